@@ -105,7 +105,7 @@ def test_one_server(new_cluster: Callable[..., LocalCluster]) -> None:
     mismatch = f"failed to write snapshot, size didn't match ({size} != 1)"
     assert refused(address, with_meta(meta(Size=1))) == raft + mismatch
     foreign = packed([(META, meta()), (STATE, b"state"), (SUMS, sums((META, meta()), (STATE, b"state")))])
-    assert refused(address, foreign).startswith(f"{raft}not a state of this machine")
+    assert refused(address, foreign).startswith(f"{raft}invalid state for this state machine")
     assert paths(address) == ["kept", "later"]
 
     for method in ("PUT", "POST"):

@@ -27,8 +27,8 @@ def test_a_server_with_a_complete_list_waits_for_a_late_server(tmp_path: Path) -
     machines = Machines(tmp_path, 3)
     patient, impatient = server(3, retry_join=machines.rpc), server(3, start_join=machines.rpc)
     with ExitStack() as stack:
-        stack.enter_context(running(*machines.agent(1, server=patient))).wait_for("1 of 3 servers have met")
-        stack.enter_context(running(*machines.agent(2, server=impatient))).wait_for("2 of 3 servers have met")
+        stack.enter_context(running(*machines.agent(1, server=patient))).wait_for("found 1 of 3 servers")
+        stack.enter_context(running(*machines.agent(2, server=impatient))).wait_for("found 2 of 3 servers")
         stack.enter_context(running(*machines.agent(3, server=impatient)))
         wait_for_leader(machines)
 
@@ -44,7 +44,7 @@ def test_one_attempt_is_enough_if_the_other_server_is_the_coordinator(tmp_path: 
     machines = Machines(tmp_path, 2)
     machines.rpc.sort()
     with running(*machines.agent(1, expect=2)) as coordinator:
-        coordinator.wait_for("1 of 2 servers have met")
+        coordinator.wait_for("found 1 of 2 servers")
         with running(*machines.agent(2, server=server(2, protocol=3, start_join=machines.rpc[:1]))):
             wait_for_leader(machines)
 
@@ -56,6 +56,6 @@ def test_a_listed_server_whose_start_join_is_its_own_address_waits(tmp_path: Pat
         "raftsim": {"servers": [{"address": address} for address in machines.rpc]},
     }
     with running(*machines.agent(1, **settings)) as first:
-        first.wait_for("1 of 2 servers have met")
+        first.wait_for("found 1 of 2 servers")
         with running(*machines.agent(2, **settings)):
             wait_for_leader(machines)

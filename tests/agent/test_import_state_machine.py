@@ -77,6 +77,9 @@ def test_foreign_command_in_the_log_stops_the_server() -> None:
     assert world.ask("n1", Command(acquire_command("door", "ann"))).kind == OK
     world.crash("n1")
     world.restart("n1")
-    told = r"n1 failed: UnreadableState: the entry at index \d+ is no command of this machine: invalid command"
+    told = (
+        r"n1 failed: UnreadableState: the entry at index \d+ isn't a valid command for this state machine: "
+        "invalid command"
+    )
     with pytest.raises(InvariantViolated, match=told):
         world.run(5.0)

@@ -40,7 +40,7 @@ def test_three_servers_bootstrap_and_a_fourth_joins_leaves_and_rejoins(tmp_path:
     first = stack.enter_context(
         running(*machines.agent(1, 1, expect=3), "-cluster-id=mine")
     )  # its own address in retry_join is ignored
-    first.wait_for("1 of 3 servers have met")
+    first.wait_for("found 1 of 3 servers")
     for number in (2, 3):
         stack.enter_context(running(*machines.agent(number, 1, expect=3), "-cluster-id=mine"))
     three = {"n1.global": True, "n2.global": True, "n3.global": True}
@@ -66,7 +66,7 @@ def test_operator_joins_two_servers(tmp_path: Path, stack: ExitStack) -> None:
     single = stack.enter_context(running(*machines.agent(1, expect=1)))
     single.wait_for("entering leader state")
     waiting = stack.enter_context(running(*machines.agent(2, 3, interval="1h")))
-    waiting.wait_for(f"no server of a cluster was found at {machines.rpc[2]}")
+    waiting.wait_for(f"no existing cluster found at {machines.rpc[2]}")
     joined = raftsim("server", "join", machines.rpc[1], env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
     assert (joined.returncode, joined.stdout) == (0, "Joined 1 servers successfully\n")
     wait_until(lambda: machines.peers(1) == {"n1.global": True, "n2.global": False})
@@ -144,12 +144,12 @@ def test_servers_join_through_gossip_ports_and_regions_see_each_other(tmp_path: 
 def test_waiting_server_can_be_stopped_and_honors_retry_max(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     with running(*machines.agent(1, 2, expect=2)) as waiting:
-        waiting.wait_for("1 of 2 servers have met")
+        waiting.wait_for("found 1 of 2 servers")
         assert waiting.end(signal.SIGINT) == 1
     assert waiting.lines[-1] == "==> Caught signal: interrupt"
     with running(*machines.agent(1, 2, expect=2), "-retry-max=2", "-retry-interval=10ms") as impatient:
         assert impatient.wait() == 1
-    assert f"gave up after 2 attempts: 1 of 2 servers have met; {machines.rpc[1]} is missing" in impatient.output
+    assert f"gave up after 2 attempts: found 1 of 2 servers; {machines.rpc[1]} is missing" in impatient.output
     assert "Traceback" not in impatient.output
 
 
@@ -240,9 +240,9 @@ def test_corrected_list_takes_effect_before_bootstrap(tmp_path: Path, stack: Exi
         return stack.enter_context(running(*machines.agent(number, server=server)))
 
     first = start(1, 3)
-    first.wait_for(f"waiting to bootstrap the cluster: 1 of 2 servers have met; {machines.rpc[2]} is missing")
+    first.wait_for(f"waiting to bootstrap the cluster: found 1 of 2 servers; {machines.rpc[2]} is missing")
     told = raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
-    assert f"belongs to no cluster yet: 1 of 2 servers have met; {machines.rpc[2]} is missing." in told
+    assert f"belongs to no cluster yet: found 1 of 2 servers; {machines.rpc[2]} is missing." in told
     first.end(signal.SIGTERM)
     start(1, 2)
     start(2, 1)
@@ -291,12 +291,12 @@ def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
     """With two servers, the hostname plus the server's own address looks like a complete list."""
     named = Named(tmp_path, stack)
     first = named.start(1, 2, "servers")
-    first.wait_for(f"1 of 2 servers have met; failed to resolve servers:{named.rpc}: ")
+    first.wait_for(f"found 1 of 2 servers; failed to resolve servers:{named.rpc}: ")
     told = named.command("why").stdout
     assert "failed to resolve servers" in told
     assert "missing" not in told
     named.name(servers="1")
-    wait_until(lambda: first.lines[-1].strip() == "1 of 2 servers have met")
+    wait_until(lambda: first.lines[-1].strip() == "found 1 of 2 servers")
     second = named.start(2, 2)  # it has no list: the first one must find it
     second.wait_for(STARTED)
     named.name(servers="129")  # no server is at the last address
@@ -324,12 +324,12 @@ def test_misspelled_hostname_in_a_complete_list(tmp_path: Path, stack: ExitStack
     named.name(one="1")
     (tmp_path / "one.json").write_text('{"advertise": {"rpc": "one"}}')
     first = named.start(1, 2, "one", "tow", more=(f"-config={tmp_path}/one.json",))
-    reason = f"1 of 2 servers have met; failed to resolve tow:{named.rpc}: "
+    reason = f"found 1 of 2 servers; failed to resolve tow:{named.rpc}: "
     first.wait_for(f"waiting to bootstrap the cluster: {reason}")
     assert reason in named.command("why").stdout
 
 
-CONFLICT = "n2 is in region rome, this server in oslo"
+CONFLICT = "n2 is in region rome, but this server is in oslo"
 
 
 def why(machines: Machines, number: int) -> str:
@@ -350,7 +350,7 @@ def test_initial_servers_in_different_regions_do_not_bootstrap(tmp_path: Path) -
         running(*machines.agent(2, region="rome", server=both)) as second,
     ):
         first.wait_for(CONFLICT)
-        second.wait_for("n1 is in region oslo, this server in rome")
+        second.wait_for("n1 is in region oslo, but this server is in rome")
         wait_until(lambda: CONFLICT in why(machines, 1))
         assert not leader(machines, 1)
 
@@ -367,7 +367,7 @@ def test_member_whose_region_changed_is_isolated(tmp_path: Path) -> None:
         agents[2].end(signal.SIGTERM)
         moved = stack.enter_context(running(*machines.agent(2, 1, expect=3, region="rome")))
         agents[1].wait_for(CONFLICT)
-        moved.wait_for("is in region oslo, this server in rome")
+        moved.wait_for("is in region oslo, but this server is in rome")
         wait_until(lambda: CONFLICT in why(machines, 1))
         assert leader(machines, 1)
         assert not leader(machines, 2)

@@ -236,7 +236,7 @@ def test_nothing_to_recover(tmp_path: Path, *, begun: bool) -> None:
         DataDir.open(tmp_path, cluster_id="c1", server_id=A).close()
     (tmp_path / "raft").mkdir(exist_ok=True)
     file = order(tmp_path, [A])
-    with pytest.raises(StorageError, match="there is no Raft state here to recover"):
+    with pytest.raises(StorageError, match="no Raft state to recover"):
         recover(tmp_path, 2, whose())
     assert file.exists()
 
@@ -244,7 +244,7 @@ def test_nothing_to_recover(tmp_path: Path, *, begun: bool) -> None:
 def test_running_server_and_foreign_data_are_left_alone(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A, B])
-    with pytest.raises(StorageError, match=f"holds the data of server '{A}', this is server '{B}'"):
+    with pytest.raises(StorageError, match=f"contains data for server '{A}', but this is server '{B}'"):
         recover(tmp_path, 2, whose(id=B))
     data = DataDir.open(tmp_path, cluster_id="c1", server_id=A)
     with pytest.raises(StorageError, match="in use by process"):

@@ -148,4 +148,4 @@ def test_server_with_an_invalid_file_does_not_start(tmp_path: Path) -> None:
     assert done.stderr == f"==> Error starting agent: {file}: line 2, column 1: invalid JSON: Expecting ',' delimiter\n"
     file.write_text(json.dumps(servers.rpc))
     done = raftsim("agent", f"-config={servers.configs[0]}")
-    assert done.stderr == f"==> Error starting agent: {servers.raft(0)}: there is no Raft state here to recover\n"
+    assert done.stderr == f"==> Error starting agent: {servers.raft(0)}: no Raft state to recover\n"

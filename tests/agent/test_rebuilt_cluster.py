@@ -30,7 +30,7 @@ def test_a_stale_server_is_rejected_until_its_data_is_removed(site: Site) -> Non
     assert site.read(3) is None
     assert site.read(1) == "new"
     for number in INITIAL:
-        assert "move its data directory away" in site.agents[number].wait_for(CAUSE)
+        assert "move its data directory aside" in site.agents[number].wait_for(CAUSE)
     assert site.agents[2].output.count("closed the connection with") < 5, "retries aren't logged"
     for number in (1, 3):
         why = raftsim("why", f"-address=http://{site.machines.http[number - 1]}")

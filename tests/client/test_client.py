@@ -69,7 +69,7 @@ async def test_invalid_commands_are_refused_without_a_retry(cluster: Cluster) ->
         assert refused.value.reason == "invalid"
         with pytest.raises(Refused, match="unknown query"):
             await client.query(("nonsense",))
-        with pytest.raises(Refused, match="no index to wait for"):
+        with pytest.raises(Refused, match="its result has no index"):
             await client.query(("session", 1), after=1)
 
 

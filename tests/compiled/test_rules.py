@@ -22,7 +22,7 @@ IDENTITY = {
     "raft.hard is not raft.durable.written": HardState,
     "self._in_progress is change": Wish,
     "trips.progress is not progress": Progress,
-    "config is self._made_for": Config,
+    "config is self._last_config": Config,
     "dst is not src": Host,
     "judged is not history": History,
     "other is not view": View,

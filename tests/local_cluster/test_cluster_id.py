@@ -87,7 +87,7 @@ def test_a_server_with_stale_data_does_not_start_and_keeps_the_data(
     assert current.await_leader(PATIENCE_S)
     current.wipe("n3")
     raft_dir = leftover.rename(current.nodes["n3"].raft_dir)
-    with pytest.raises(ClusterError, match=r"^n3 failed to start: .*earlier cluster, move this directory away"):
+    with pytest.raises(ClusterError, match=r"^n3 failed to start: .*earlier cluster, move this directory aside"):
         current.restart("n3")
     assert list((raft_dir / "wal").glob("*.wal"))
     current.destroy()  # only this object can reap the processes that it started

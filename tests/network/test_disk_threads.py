@@ -196,7 +196,7 @@ async def test_a_snapshot_that_cannot_be_kept_or_read_is_a_failure(
 ) -> None:
     bench.data.error = DamagedSnapshot("snapshots/5", 8, "not sound")
     ask(bench.disk)
-    await eventually(lambda: bench.failures == ["snapshots/5: damaged at offset 8: not sound"])
+    await eventually(lambda: bench.failures == ["snapshots/5: corrupt at offset 8: not sound"])
     bench.data.error = None
     ask(bench.disk)
     await bench.disk.stop()

@@ -95,7 +95,11 @@ ATTACKS = {
     "oversize": (False, b"\xff\xff\xff\xff", "a frame of 4294967295 bytes exceeds"),
     "not msgpack": (False, frame(b"\xc1\xc1"), "not msgpack"),
     "not raftsim": (False, frame(b"\x90"), "it does not speak the raftsim peer protocol"),
-    "foreign cluster": (False, hello("cluster-b"), "belongs to cluster 'cluster-b', this server to 'cluster-a'"),
+    "foreign cluster": (
+        False,
+        hello("cluster-b"),
+        "belongs to cluster 'cluster-b', but this server belongs to 'cluster-a'",
+    ),
     "my own id": (False, hello(id="n1"), "it has this server's own id 'n1'"),
     "a second hello": (True, hello(), "not a message"),
     "garbage later": (True, frame(b"\xff\xff\xff"), "not msgpack"),
@@ -152,8 +156,12 @@ async def test_a_server_of_a_foreign_cluster_hears_why(ports: list[int], caplog:
     node = FakeNode()
     await stranger.start(node, ("127.0.0.1", ports[2]))
     stranger.set_peers({"n1": f"127.0.0.1:{ports[0]}"})
-    await eventually(lambda: any("'cluster-a', this server to 'cluster-b'" in line for line in warnings(caplog)))
-    await eventually(lambda: any("'cluster-b', this server to 'cluster-a'" in line for line in warnings(caplog)))
+    await eventually(
+        lambda: any("'cluster-a', but this server belongs to 'cluster-b'" in line for line in warnings(caplog))
+    )
+    await eventually(
+        lambda: any("'cluster-b', but this server belongs to 'cluster-a'" in line for line in warnings(caplog))
+    )
     assert not stranger.send(vote("n3", "n1"))
     assert node.seen == []
     await stranger.stop()

@@ -359,7 +359,7 @@ async def test_a_leader_with_a_lease_reads_without_a_round(cluster: Cluster) -> 
 @pytest.mark.parametrize(
     ("outcome", "message"),
     [
-        (Outcome(REFUSED, reason=STOPPED), "nothing was done: stopped"),
+        (Outcome(REFUSED, reason=STOPPED), "nothing was changed: stopped"),
         (Outcome(UNKNOWN, reason=STOPPED), "the outcome is unknown, so the server may have been added: stopped"),
     ],
 )

@@ -137,7 +137,7 @@ async def test_a_snapshot_that_rotted_stops_the_server_that_would_send_it(cluste
     await eventually(lambda: cluster.failures)
     ((failed, why),) = cluster.failures
     assert failed == leader
-    assert why.startswith(f"{snapshot}: damaged at offset ")
+    assert why.startswith(f"{snapshot}: corrupt at offset ")
 
 
 async def test_a_snapshot_that_rots_before_it_is_restored_keeps_the_server_from_serving(cluster: Cluster) -> None:
@@ -152,5 +152,5 @@ async def test_a_snapshot_that_rots_before_it_is_restored_keeps_the_server_from_
     await server.start()
     ((failed, why),) = cluster.failures
     assert failed == "n1"
-    assert why.startswith(f"{snapshot}: damaged at offset ")
+    assert why.startswith(f"{snapshot}: corrupt at offset ")
     await server.stop()

@@ -35,25 +35,25 @@ def test_a_follower_that_was_heard_and_has_the_log_is_healthy() -> None:
 def test_silence_beyond_the_threshold_is_not() -> None:
     station = leader_of_three()
     station.clock.time += 0.25
-    assert trouble(station, "b") == "it was last heard 0.250 s ago, and LastContactThreshold is 0.2 s"
+    assert trouble(station, "b") == "it was last heard from 0.250 s ago, but LastContactThreshold is 0.2 s"
     assert trouble(station, "b", last_contact_threshold_ns=250_000_001) == ""
     assert trouble(station, "a") == ""
 
 
 def test_below_zero_no_server_is_healthy_not_even_the_leader() -> None:
     station = leader_of_three()
-    assert trouble(station, "a", last_contact_threshold_ns=-1).startswith("it was last heard 0.000 s ago")
+    assert trouble(station, "a", last_contact_threshold_ns=-1).startswith("it was last heard from 0.000 s ago")
 
 
 def test_a_log_that_ends_in_an_earlier_term_is_not() -> None:
     station = leader_of_three(ready=False)
-    assert trouble(station, "b") == "its log ends in term 0, and the leader's in term 1"
+    assert trouble(station, "b") == "its log ends in term 0, but the leader's ends in term 1"
 
 
 def test_a_log_that_lags_by_more_than_is_allowed_is_not() -> None:
     station = leader_of_three()
     station.ask(*[Command(b"x")] * 3)
-    assert trouble(station, "b", max_trailing_logs=2) == "it is 3 entries behind, and MaxTrailingLogs is 2"
+    assert trouble(station, "b", max_trailing_logs=2) == "it's 3 entries behind, but MaxTrailingLogs is 2"
     assert trouble(station, "b", max_trailing_logs=3) == ""
 
 
@@ -62,7 +62,7 @@ def test_the_dead_are_told_from_the_silent() -> None:
     station.clock.time += 60
     raft, now = station.node.raft, station.now()
     dead = health(raft, "b", AutopilotConfig(last_contact_threshold_ns=1 << 60), 60.0, now)
-    assert (dead.alive, dead.trouble) == (False, "it was last heard 60.0 s ago")
+    assert (dead.alive, dead.trouble) == (False, "it was last heard from 60.0 s ago")
     assert health(raft, "b", AutopilotConfig(last_contact_threshold_ns=1 << 60), 60.1, now).alive
     assert health(raft, "a", AutopilotConfig(), 0.0, now).alive
 
@@ -99,14 +99,14 @@ RISKS = [  # voters; the reason why dead ones must stay, or ""
     ([A, B, *dead("c")], ""),
     ([A, B, C, *dead("d")], ""),
     ([A, B, C, *dead("d", "e")], ""),
-    ([A, *dead("b")], "1 of 2 voters are dead, and no more than 0 may be removed"),
-    ([A, *dead("b", "c")], "2 of 3 voters are dead, and no more than 1 may be removed"),
-    ([A, B, *dead("c", "d")], "2 of 4 voters are dead, and no more than 1 may be removed"),
-    ([A, B, *dead("c", "d", "e")], "3 of 5 voters are dead, and no more than 2 may be removed"),
-    ([A, server("b", sick=True), *dead("c")], "of the 2 voters that would remain 1 are healthy, which is no majority"),
+    ([A, *dead("b")], "1/2 voters are dead, but at most 0 can be removed"),
+    ([A, *dead("b", "c")], "2/3 voters are dead, but at most 1 can be removed"),
+    ([A, B, *dead("c", "d")], "2/4 voters are dead, but at most 1 can be removed"),
+    ([A, B, *dead("c", "d", "e")], "3/5 voters are dead, but at most 2 can be removed"),
+    ([A, server("b", sick=True), *dead("c")], "only 1/2 remaining voters would be healthy, which isn't a majority"),
     (
         [A, B, server("c", sick=True), *dead("d", "e")],
-        "of the 4 voters that would remain 2 are healthy, which is no majority",
+        "only 2/4 remaining voters would be healthy, which isn't a majority",
     ),
     ([A, B, C, server("d", sick=True), *dead("e")], ""),
 ]
@@ -134,7 +134,7 @@ def test_removals_leave_a_majority_of_healthy_voters(size: int, sick: int, gone:
 def test_min_quorum_and_the_switch_keep_the_dead() -> None:
     five = [A, B, C, *dead("d", "e")]
     assert wanted(*five, min_quorum=4) == ["remove d", "remove e"]
-    assert wanted(*five[:4], min_quorum=4) == ["remove d: MinQuorum is 4, and 3 would remain"]
+    assert wanted(*five[:4], min_quorum=4) == ["remove d: MinQuorum is 4, but only 3 would remain"]
     assert wanted(A, B, *dead("c"), cleanup_dead_servers=False) == ["remove c: CleanupDeadServers is false"]
 
 
@@ -143,13 +143,13 @@ def test_non_voters_come_first_and_cost_no_quorum() -> None:
     assert wanted(A, *dead("b"), learner, gone) == [
         "promote n",
         "remove x",
-        "remove b: 1 of 2 voters are dead, and no more than 0 may be removed",
+        "remove b: 1/2 voters are dead, but at most 0 can be removed",
     ]
-    assert wanted(A, gone, min_quorum=2) == ["remove x: MinQuorum is 2, and 1 would remain"]
+    assert wanted(A, gone, min_quorum=2) == ["remove x: MinQuorum is 2, but only 1 would remain"]
 
 
 def test_votes_are_for_those_that_were_healthy_long_enough() -> None:
-    late = "it has been healthy for 4.0 s, and ServerStabilizationTime is 10 s"
+    late = "it has been healthy for 4.0 s, but ServerStabilizationTime is 10 s"
     assert wanted(A, server("n", voter=False, since=6.0)) == [f"promote n: {late}"]
     assert wanted(A, server("n", voter=False, since=6.0), server_stabilization_time_ns=4 * 10**9) == ["promote n"]
     assert wanted(A, server("n", voter=False, sick=True)) == ["promote n: it is sick"]

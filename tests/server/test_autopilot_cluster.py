@@ -203,7 +203,7 @@ def test_two_dead_of_three_are_not_removed() -> None:
     world.crash(other)
     world.run(4 * SOON_S)
     assert leading(world).config_index == 1
-    held = "2 of 3 voters are dead, and no more than 1 may be removed."
+    held = "2/3 voters are dead, but at most 1 can be removed."
     assert told(world)[-2:] == [
         f"The autopilot would remove {name}.global, but not now: {held}" for name in sorted((one, other))
     ]
@@ -216,7 +216,7 @@ def test_two_dead_of_three_are_not_removed() -> None:
 @pytest.mark.parametrize(
     ("fields", "reason"),
     [
-        ({"min_quorum": 5}, "MinQuorum is 5, and 4 would remain"),
+        ({"min_quorum": 5}, "MinQuorum is 5, but only 4 would remain"),
         ({"cleanup_dead_servers": False}, "CleanupDeadServers is false"),
     ],
 )

@@ -208,7 +208,7 @@ def test_far_behind_a_snapshot_waits_for_eight_thresholds(threshold: dict[str, i
 
 @pytest.mark.usefixtures("events")
 def test_far_behind_an_entry_of_another_machine_stops_the_server() -> None:
-    with pytest.raises(UnreadableState, match="index 7 is no command"):
+    with pytest.raises(UnreadableState, match="index 7 isn't a valid command"):
         after([*map(put, range(5)), b"other", *map(put, range(20))])
 
 

@@ -96,7 +96,9 @@ def test_the_expected_number_of_servers_begins_one_cluster(lists: dict[str, str]
 
 
 def test_a_server_without_a_list_says_that_it_asks_nobody() -> None:
-    assert Assembly(info("a"), 3, ["a:1"]).waits_for.startswith("1 of 3 servers have met; it knows of no other: name")
+    assert Assembly(info("a"), 3, ["a:1"]).waits_for.startswith(
+        "found 1 of 3 servers; no other servers are known, so add"
+    )
 
 
 @pytest.mark.parametrize(("expect", "listed", "waits"), [(0, [], True), (0, ["b:1"], False), (3, [], False)])
@@ -109,8 +111,8 @@ def test_too_few_wait_and_say_for_whom() -> None:
     for _ in range(4):
         crowd.round()
     assert not crowd.decided
-    assert crowd.servers["a"].waits_for == "2 of 3 servers have met; c:1 is missing"
-    assert crowd.servers["b"].waits_for == "2 of 3 servers have met"
+    assert crowd.servers["a"].waits_for == "found 2 of 3 servers; c:1 is missing"
+    assert crowd.servers["b"].waits_for == "found 2 of 3 servers"
 
 
 @pytest.mark.parametrize("expect", [0, 3])
@@ -132,7 +134,7 @@ def test_different_expectations_never_agree() -> None:
         one.hear(other.view, "b:1")
         other.hear(one.view, "a:1")
     assert one.decision is other.decision is None
-    assert one.waits_for == "2 of 2 servers have met; b.global has bootstrap_expect = 3"
+    assert one.waits_for == "found 2 of 2 servers; b.global has bootstrap_expect = 3"
 
 
 @pytest.mark.parametrize("listed", ["*", "abcde"])
@@ -168,7 +170,7 @@ def test_half_of_the_servers_of_a_name_begin_nothing(part: str) -> None:
     for _ in range(4):
         crowd.round()
     assert not crowd.decided
-    assert crowd.servers[part[0]].waits_for == "3 of 3 servers have met; a majority of the addresses of *:1 is missing"
+    assert crowd.servers[part[0]].waits_for == "found 3 of 3 servers; a majority of the addresses of *:1 is missing"
 
 
 def test_one_address_of_a_machine_with_two_is_enough() -> None:
@@ -241,7 +243,7 @@ def test_a_name_that_dials_must_answer_again() -> None:
 def test_servers_with_copies_of_one_node_id_say_so() -> None:
     server = Assembly(info("a"), 2, ["b:1"])
     server.hear(View(replace(info("b"), id=info("a").id), "", 2), "b:1")
-    assert server.waits_for == "1 of 2 servers have met; b:1 has a copy of this server's node-id"
+    assert server.waits_for == "found 1 of 2 servers; b:1 has a copy of this server's node-id file"
 
 
 def test_servers_with_one_address_say_so_until_it_is_corrected() -> None:
@@ -249,13 +251,13 @@ def test_servers_with_one_address_say_so_until_it_is_corrected() -> None:
     same = replace(info("b"), address="a:1")
     server.hear(replace(server.view, met=()), "localhost:1")  # this server itself, by another name
     server.hear(View(same, "", 2), "b:1")  # an earlier release does not send its process
-    assert server.waits_for == "1 of 2 servers have met"
+    assert server.waits_for == "found 1 of 2 servers"
     server.hear(View(same, "", 2, process="2"), "b:1")
-    other = "b.global at b:1 has the same address as this server, a:1: correct advertise.rpc"
-    assert server.waits_for == f"1 of 2 servers have met; {other}"
+    other = "b.global at b:1 has the same address as this server (a:1), so check advertise.rpc"
+    assert server.waits_for == f"found 1 of 2 servers; {other}"
     assert server.obstacle_at("b.global")
     server.hear(View(info("b"), "", 2, ("b:1",), process="3"), "b:1")
-    assert server.waits_for == "2 of 2 servers have met"
+    assert server.waits_for == "found 2 of 2 servers"
 
 
 def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> None:
@@ -263,7 +265,7 @@ def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> Non
     server = Assembly(replace(info("a"), name="a.here"), 0, ["b:1"], (here,))
     server.hear(View(replace(info("b"), name="b.there"), "x"), "b:1")
     assert server.decision is None
-    assert server.waits_for.endswith("; b is in region there, this server in here")
+    assert server.waits_for.endswith("; b is in region there, but this server is in here")
     server.hear(View(replace(info("c"), name="c.here"), "x"), "c:1")
     assert server.decision is not None
 

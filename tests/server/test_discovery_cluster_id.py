@@ -112,7 +112,7 @@ def test_servers_with_different_lists_say_so() -> None:
 def test_a_planned_server_reports_why_a_query_was_rejected() -> None:
     server = PlannedAssembly(info("a"), plan_of("ab"))
     server.rejections["b:1"] = "different keys"
-    assert server.waits_for == "1 of 2 servers have met; b:1 is missing; b:1: different keys"
+    assert server.waits_for == "found 1 of 2 servers; b:1 is missing; b:1: different keys"
 
 
 def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
@@ -121,7 +121,7 @@ def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
     server.hear(PlannedAssembly(info("b"), plan_of("ab")).view, "b:1")
     assert server.decision is None
     assert "d:1" in server.others
-    assert server.waits_for.startswith("2 of 2 servers have met; waiting for a response from d:1, ")
+    assert server.waits_for.startswith("found 2 of 2 servers; waiting for a response from d:1, ")
     assert server.waits_for.endswith("stop them and restart this server")
 
 

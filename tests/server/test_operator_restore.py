@@ -27,7 +27,7 @@ from raftsim.server.requests import (
 from tests.server.harness import ALL, Recorder, Station
 
 BEGIN, END = b"\0", 2
-SUPERSEDED = "another restore has begun, or this one took too long"
+SUPERSEDED = "another restore has started, or this one took too long"
 
 
 def taken(index: int, refused: str = "") -> Outcome:
@@ -104,7 +104,7 @@ def test_nothing_happens_if_a_part_is_missing() -> None:
     for order in ((begin, two), (begin, one, last), (begin, last)):
         servers = RestoringMachine()
         said = [servers.apply(step) for step in order]
-        assert said == [""] * (len(order) - 1) + ["a part is missing"]
+        assert said == [""] * (len(order) - 1) + ["part of the state is missing"]
         assert servers.machine.commands == [b"old"]
         assert servers.apply(last) != ""
 
@@ -131,7 +131,7 @@ def test_an_invalid_state_changes_nothing() -> None:
     assert [servers.apply(step) for step in all_steps([b"spoilt"], 11)] == [
         "",
         "",
-        "not a state of this machine: it is spoilt",
+        "invalid state for this state machine: it is spoilt",
     ]
     assert servers.machine.commands == [b"old"]
     assert servers.staging.replaced == 0

@@ -156,7 +156,7 @@ def test_an_invalid_state_changes_nothing_and_stops_no_server() -> None:
         assert finish(world, restoring) == REFUSED
         assert restoring.outcome is not None
         assert restoring.outcome.reason == INVALID
-        assert restoring.outcome.detail.startswith("not a state of this machine: ")
+        assert restoring.outcome.detail.startswith("invalid state for this state machine: ")
     assert len(world.alive) == 3
     assert values(world) == {"k1": "before"}
 

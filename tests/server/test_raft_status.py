@@ -16,7 +16,7 @@ def test_a_server_that_died_before_this_leader_was_elected() -> None:
     cluster.down = {"c"}
     cluster.elect("a")
     cluster.run()
-    assert cannot_lead(cluster, "a") == {"c": "it has not answered this leader yet"}
+    assert cannot_lead(cluster, "a") == {"c": "it hasn't responded to this leader yet"}
 
 
 def test_a_server_that_lags() -> None:
@@ -26,4 +26,4 @@ def test_a_server_that_lags() -> None:
     cluster.down = {"c"}
     leader.propose(b"x", b"y")
     cluster.run()
-    assert cannot_lead(cluster, "a") == {"c": "its log lacks 2 committed entries"}
+    assert cannot_lead(cluster, "a") == {"c": "its log is missing 2 committed entries"}

@@ -142,7 +142,7 @@ def test_a_command_too_large_for_a_message_is_refused(make: Callable[..., Statio
     """In the log of a leader it stayed uncommitted for ever, and all later entries with it."""
     station = make(max_command_bytes=4)
     last = station.node.raft.log.last_index
-    reason = "a command of 5 bytes exceeds the limit of 4"
+    reason = "the command is 5 bytes, which exceeds the limit of 4"
     assert station.ask(Command(b"12345")) == [Outcome(REFUSED, reason=INVALID, detail=reason)]
     assert (station.node.raft.log.last_index, station.took(Relay)) == (last, [])
     assert station.ask(Command(b"1234")) == []

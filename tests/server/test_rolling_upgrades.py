@@ -77,7 +77,7 @@ def test_an_old_server_stops_at_an_entry_it_does_not_know() -> None:
     assert world.ask(leader, ACQUIRE).kind == OK
     follower = next(name for name in world.names if name != leader)
     restart(world, follower, OLDEST_PROTOCOL)
-    why = "the entry at index 3 is of peer protocol 7, and this server speaks 6: upgrade it"
+    why = "the entry at index 3 requires peer protocol 7, but this server speaks 6. Upgrade the server"
     assert world.hosts[follower].halted == why
     restart(world, follower, PEER_PROTOCOL)
     settle(world)
@@ -92,7 +92,7 @@ def test_an_old_server_stops_at_a_snapshot_it_does_not_know() -> None:
     world.run(1.0)
     follower = next(name for name in world.names if name != leader)
     restart(world, follower, OLDEST_PROTOCOL)
-    assert world.hosts[follower].halted.startswith("the state in the snapshot is of peer protocol 7")
+    assert world.hosts[follower].halted.startswith("the state in the snapshot requires peer protocol 7")
 
 
 def test_a_restore_is_refused_during_an_upgrade() -> None:

@@ -22,7 +22,7 @@ from raftsim.sim.world import World
 from raftsim.trace.events import CRASH, ERROR, FAULT, HALT, Event
 from tests.sim.scenes import disk_of_the_leader_stalls
 
-UNTIL_RESTARTED = r" \(the log takes no more writes until the server is started again\)"
+UNTIL_RESTARTED = r" \(the log takes no more writes until the server is restarted\)"
 
 
 @dataclass
@@ -100,7 +100,7 @@ def test_a_server_whose_disk_fails_stops_and_says_why(
     while world.hosts[name].node is not None:
         asked = world.submit(bench.leader, put("key", "x" * 20))
         world.run(0.01)
-    expected = f"{name}/raft/wal/{file}: {reason} (the log takes no more writes until the server is started again)"
+    expected = f"{name}/raft/wal/{file}: {reason} (the log takes no more writes until the server is restarted)"
     assert world.hosts[name].halted == expected
     world.run(0.1)
     assert [(event.node, event.kind) for event in bench.events] == [("", FAULT), (name, HALT), (name, CRASH)]
@@ -226,7 +226,7 @@ def test_a_rotten_byte_in_the_log_is_refused() -> None:
     world, name = bench.world, bench.follower
     world.crash(name)
     world.disk(name).rot(path := f"{name}/raft/wal/0000000001.wal", 200)
-    damaged(bench, name, f"{path}: damaged at offset ")
+    damaged(bench, name, f"{path}: corrupt at offset ")
 
 
 def test_a_rotten_vote_is_refused() -> None:
@@ -238,7 +238,7 @@ def test_a_rotten_vote_is_refused() -> None:
     content = bench.store(name).files.directory(f"{name}/raft/wal").open("0000000001.wal").read()
     assert before.vote is not None
     world.disk(name).rot(path, content.index(before.vote.encode()))
-    damaged(bench, name, f"{path}: damaged at offset ")
+    damaged(bench, name, f"{path}: corrupt at offset ")
 
 
 def test_a_misdirected_write_is_refused() -> None:
@@ -249,7 +249,7 @@ def test_a_misdirected_write_is_refused() -> None:
     bench.put(4)
     world.run(0.5)
     world.crash(name)
-    damaged(bench, name, "wal: damaged at offset ")
+    damaged(bench, name, "wal: corrupt at offset ")
 
 
 def test_lying_syncs_are_found_out_by_a_power_cut() -> None:
@@ -284,7 +284,7 @@ def test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader(form: Fo
     reason = world.hosts[name].halted
     assert "the log ends at index 14, but this server" in reason
     assert "acknowledged entries up to index 18 to leader" in reason
-    assert "comes back without a vote" in reason
+    assert "rejoin as a non-voter" in reason
     for leader_is_up in (True, False):
         if not leader_is_up:
             world.crash(bench.leader)
@@ -335,7 +335,7 @@ def test_a_rotten_snapshot_stops_the_leader_that_reads_it() -> None:
     world.disk(name).rot(path := f"{name}/raft/snapshots/{snapshot}", 700)
     world.heal()
     assert world.run_until(bench.down(name), 5)
-    assert world.hosts[name].halted.startswith(f"{path}: damaged at offset ")
+    assert world.hosts[name].halted.startswith(f"{path}: corrupt at offset ")
 
 
 def test_an_older_snapshot_replaces_a_rotten_one() -> None:

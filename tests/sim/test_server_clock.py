@@ -106,7 +106,7 @@ def test_an_armed_timer_follows_a_clock_change() -> None:
 
 @pytest.mark.parametrize(("rate", "jump_s"), [(0, 0), (-1, 0), (float("inf"), 0), (float("nan"), 0), (1, -0.1)])
 def test_a_clock_never_stands_still_nor_goes_back(rate: float, jump_s: float) -> None:
-    with pytest.raises(ValueError, match="a clock runs forward"):
+    with pytest.raises(ValueError, match="a clock must run forward"):
         World(1).set_clock("n1", rate=rate, jump_s=jump_s)
 
 

@@ -33,7 +33,10 @@ def test_a_peer_says_who_it_is() -> None:
 @pytest.mark.parametrize(
     ("theirs", "reason"),
     [
-        (replace(THEIRS, cluster_id="cluster-b"), "belongs to cluster 'cluster-b', this server to 'cluster-a'"),
+        (
+            replace(THEIRS, cluster_id="cluster-b"),
+            "belongs to cluster 'cluster-b', but this server belongs to 'cluster-a'",
+        ),
         (replace(THEIRS, info=MINE.info), "it has this server's own id 'n1'"),
         (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "server 'n3' answered where 'n2' was expected"),
         (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "'nowhere' is not an address"),
@@ -49,7 +52,7 @@ def test_reasons_to_part(theirs: Hello, reason: str) -> None:
 @pytest.mark.parametrize("region", ["rome", ""])  # earlier releases do not send it
 def test_servers_of_two_regions_refuse_each_other(region: str) -> None:
     theirs = Hello("cluster-a", replace(THEIRS.info, name="n2.rome"), region)
-    with pytest.raises(ProtocolViolation, match=r"^n2 is in region rome, this server in oslo$"):
+    with pytest.raises(ProtocolViolation, match=r"^n2 is in region rome, but this server is in oslo$"):
         accept_hello(payload_of(theirs), replace(MINE, region="oslo"))
     assert accept_hello(payload_of(theirs), replace(MINE, region="rome")) == theirs
 

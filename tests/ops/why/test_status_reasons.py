@@ -217,12 +217,12 @@ def test_intended_changes_of_the_autopilot_and_why_they_wait() -> None:
     sick = autopilot(
         server(N1),
         server(N3, "it was last heard 61.0 s ago"),
-        wishes=((N2, "promote", ""), (N3, "remove", "MinQuorum is 3, and 2 would remain")),
+        wishes=((N2, "promote", ""), (N3, "remove", "MinQuorum is 3, but only 2 would remain")),
     )
     told = [
         "n3.global is not healthy: it was last heard 61.0 s ago.",
         "The autopilot would give a vote to n2.global.",
-        "The autopilot would remove n3.global, but not now: MinQuorum is 3, and 2 would remain.",
+        "The autopilot would remove n3.global, but not now: MinQuorum is 3, but only 2 would remain.",
     ]
     assert status_reasons.autopilot({**status(), "autopilot": sick}) == told
     idle = "It does nothing by itself: this server was started without it."

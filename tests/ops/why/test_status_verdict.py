@@ -207,10 +207,10 @@ def test_a_new_cluster_waits_for_its_first_servers() -> None:
     world.start_pings()
     world.crash("n3")
     world.run(5)
-    assert seen(world, "n1").text == "No leader yet: 2 of 3 servers have met; n3 is missing. Start n3"
+    assert seen(world, "n1").text == "No leader yet: found 2 of 3 servers; n3 is missing. Start n3"
     world.crash("n2")
     world.run(5)
-    alone = "No leader yet: 1 of 3 servers have met; n2 and n3 are missing. Start n2 and n3"
+    alone = "No leader yet: found 1 of 3 servers; n2 and n3 are missing. Start n2 and n3"
     assert seen(world, "n1").text == alone
 
 

@@ -250,7 +250,7 @@ def test_a_restart_must_fail_with_starts_false_and_succeed_otherwise() -> None:
     damaged = ends(FELT["rot"].replace("starts: false", "within: 1s"))
     assert (damaged.verdict, damaged.line) == (VIOLATED, 9)
     assert damaged.reason.startswith("restart bad: no response within 1 s")
-    assert "damaged at offset 40" in damaged.reason
+    assert "corrupt at offset 40" in damaged.reason
 
 
 def test_a_corrupt_disk_can_be_replaced() -> None:

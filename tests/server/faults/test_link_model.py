@@ -51,13 +51,13 @@ def test_a_long_tail_has_its_median_and_its_worst_hundredth() -> None:
 
 @pytest.mark.parametrize(("middle", "worst"), [(0, 1), (2, 1)])
 def test_an_invalid_long_tail_is_refused(middle: float, worst: float) -> None:
-    with pytest.raises(ValueError, match="a long tail needs"):
+    with pytest.raises(ValueError, match="a long-tail delay requires"):
         LongTail(middle, worst)
 
 
 @pytest.mark.parametrize("model", [{"bytes_per_s": 0}, {"queue_bytes": -1}])
 def test_bandwidth_and_queue_must_be_positive(model: dict[str, int]) -> None:
-    with pytest.raises(ValueError, match="bandwidth and queue must be positive"):
+    with pytest.raises(ValueError, match="bandwidth and queue size must be positive"):
         NetworkModel(**model)  # type: ignore[arg-type]
 
 

@@ -114,8 +114,8 @@ def test_bootstrap_never_forgets_a_vote(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("ids", "message"),
     [
-        ({"cluster_id": "c2"}, "holds the data of cluster 'c1', this is cluster 'c2'"),
-        ({"server_id": "n2"}, "holds the data of server 'n1', this is server 'n2'"),
+        ({"cluster_id": "c2"}, "contains data for cluster 'c1', but this is cluster 'c2'"),
+        ({"server_id": "n2"}, "contains data for server 'n1', but this is server 'n2'"),
     ],
 )
 def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], message: str) -> None:
@@ -128,12 +128,12 @@ def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], messag
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        ("{", "identity.json: not valid JSON"),
-        ("[]", "identity.json: not an identity"),
-        ('{"format": 1, "cluster_id": "c1"}', "identity.json: not an identity"),
+        ("{", "identity.json: invalid JSON"),
+        ("[]", "identity.json: invalid identity file"),
+        ('{"format": 1, "cluster_id": "c1"}', "identity.json: invalid identity file"),
         (
             '{"format": 2, "cluster_id": "c1", "server_id": "n1"}',
-            "identity.json: format 2; this program reads format 1",
+            "identity.json: unsupported format 2; this release reads only format 1",
         ),
     ],
 )
@@ -147,7 +147,7 @@ def test_a_damaged_identity_is_refused(tmp_path: Path, content: str, message: st
 def test_an_identity_whose_log_is_gone_is_refused(tmp_path: Path) -> None:
     open_dir(tmp_path).close()
     (tmp_path / "raft" / "wal" / "0000000001.wal").unlink()
-    with pytest.raises(StorageError, match="raft/wal: the log is gone, and its votes with it"):
+    with pytest.raises(StorageError, match="raft/wal: the log is missing, along with the votes recorded in it"):
         open_dir(tmp_path)
 
 
@@ -159,7 +159,7 @@ def test_a_log_whose_identity_is_gone_is_refused_unless_it_is_empty(tmp_path: Pa
     data.append([vote(1, "n1")])
     data.close()
     (tmp_path / "raft" / "identity.json").unlink()
-    with pytest.raises(StorageError, match=r"identity\.json: missing, though there is a log beside it"):
+    with pytest.raises(StorageError, match=r"identity\.json: missing, although the directory contains a log"):
         open_dir(tmp_path)
 
 
@@ -240,7 +240,7 @@ def test_what_was_written_in_part_before_an_error_is_cut(tmp_path: Path) -> None
     data.close()
     assert data.restored == model([put(1, "x")])
     assert data.notes == [
-        f"{tmp_path}/raft/wal/0000000001.wal: cut an unfinished write, never acknowledged, at {offset}"
+        f"{tmp_path}/raft/wal/0000000001.wal: truncated an unfinished, unacknowledged write at offset {offset}"
     ]
 
 

@@ -68,7 +68,7 @@ def test_a_tail_that_is_being_written_is_left_alone(tmp_path: Path) -> None:
     found = inspect(tmp_path)
     assert everything_in(tmp_path) == before
     assert found.last_index == 1
-    assert "unfinished write" in found.notes[0]
+    assert "unfinished, unacknowledged write" in found.notes[0]
 
 
 def test_a_server_that_writes_rolls_saves_and_compacts_meanwhile_is_never_called_damaged(tmp_path: Path) -> None:
@@ -103,7 +103,7 @@ def test_a_server_that_writes_rolls_saves_and_compacts_meanwhile_is_never_called
 
 def test_a_place_without_a_log_is_refused(tmp_path: Path) -> None:
     for _ in range(2):
-        with pytest.raises(StorageError, match="raft/wal: there is no log"):
+        with pytest.raises(StorageError, match="raft/wal: no log found"):
             inspect(tmp_path)
         (tmp_path / "raft").mkdir(exist_ok=True)
 
@@ -122,4 +122,4 @@ def test_damage_is_told_as_a_start_would(tmp_path: Path) -> None:
     with pytest.raises(StorageError) as refused:
         open_dir(tmp_path)
     assert str(told.value) == str(refused.value)
-    assert "damaged at offset" in str(told.value)
+    assert "corrupt at offset" in str(told.value)

@@ -62,7 +62,7 @@ def test_a_torn_last_frame_is_cut(wal: Path, tear: Callable[[bytes, int], bytes]
         restored, notes = reopened(directory, SEGMENTS)
         assert restored == model(flat(BATCHES[:-1]))
         if any(tear(sound, at)[start:]):
-            assert notes == [f"{file}: cut an unfinished write, never acknowledged, at {start}"]
+            assert notes == [f"{file}: truncated an unfinished, unacknowledged write at offset {start}"]
         else:
             assert notes == []
         assert reopened(directory, SEGMENTS) == (restored, [])
@@ -72,19 +72,23 @@ LOSSES: list[tuple[str, Callable[[Path, int], object], str]] = [
     (
         "the file is shorter",
         lambda file, start: file.write_bytes(file.read_bytes()[:start]),
-        r"0000000002\.wal: damaged at offset \d+: the file ends here, but it was allocated with 176 bytes",
+        r"0000000002\.wal: corrupt at offset \d+: the file ends here, but it was allocated with 176 bytes",
     ),
     (
         "zeros in place of the last frame",
         lambda file, start: file.write_bytes(file.read_bytes()[:start].ljust(176, b"\0")),
-        r"0000000002\.wal: damaged at offset \d+: no valid frame, but the log was durable up to offset \d+",
+        r"0000000002\.wal: corrupt at offset \d+: no valid frame here, but the log was durable up to offset \d+",
     ),
     (
         "a bit in the last frame",
         lambda file, start: file.write_bytes(flipped(file.read_bytes(), start + 13)),
-        r"0000000002\.wal: damaged at offset \d+: no valid frame, but the log was durable up to offset \d+",
+        r"0000000002\.wal: corrupt at offset \d+: no valid frame here, but the log was durable up to offset \d+",
     ),
-    ("the last file", lambda file, _: file.unlink(), r"0000000002\.wal: missing, though the log went on there"),
+    (
+        "the last file",
+        lambda file, _: file.unlink(),
+        r"0000000002\.wal: missing, although the log continued in this file",
+    ),
 ]
 
 
@@ -98,7 +102,7 @@ def test_a_lost_end_is_no_unfinished_write(wal: Path, lose: Callable[[Path, int]
     lose(wal / "0000000002.wal", frames_in(OsDirectory(wal), 2)[-1][0])
     left = [file.read_bytes() for file in segments_in(wal)]
     for _ in range(2):
-        with pytest.raises(StorageError, match=f"{message}.*comes back without a vote"):
+        with pytest.raises(StorageError, match=f"{message}.*rejoin as a non-voter"):
             reopened(OsDirectory(wal), SEGMENTS)
     assert [file.read_bytes() for file in segments_in(wal)] == left, "a refusal changes nothing"
 
@@ -118,7 +122,7 @@ def test_a_log_without_a_noted_end_opens(wal: Path, content: bytes | None) -> No
     file.unlink() if content is None else file.write_bytes(content)
     assert reopened(OsDirectory(wal), SEGMENTS) == (model(flat(BATCHES)), [])
     (wal / "0000000002.wal").unlink()
-    with pytest.raises(StorageError, match="missing, though the log went on there"):
+    with pytest.raises(StorageError, match="missing, although the log continued in this file"):
         reopened(OsDirectory(wal), SEGMENTS)
 
 
@@ -158,8 +162,8 @@ def test_a_flipped_bit_in_any_other_frame_is_refused(wal: Path, number: int) -> 
             file.write_bytes(data)
             with pytest.raises(StorageError) as caught:
                 reopened(directory, SEGMENTS)
-            assert str(caught.value).startswith(f"{file}: damaged at offset {start}: ")
-            assert "comes back without a vote" in str(caught.value)
+            assert str(caught.value).startswith(f"{file}: corrupt at offset {start}: ")
+            assert "rejoin as a non-voter" in str(caught.value)
             assert "\n" not in str(caught.value)
             assert file.read_bytes() == data, "a refusal changes nothing"
 
@@ -171,7 +175,7 @@ def test_a_corrupted_vote_record_is_refused(tmp_path: Path) -> None:
     file = tmp_path / "0000000001.wal"
     data = file.read_bytes()
     file.write_bytes(data.replace(b"candidate", b"candidata"))
-    with pytest.raises(StorageError, match=r"0000000001\.wal: damaged at offset \d+: .*without a vote"):
+    with pytest.raises(StorageError, match=r"0000000001\.wal: corrupt at offset \d+: .*rejoin as a non-voter"):
         reopened(directory)
     file.write_bytes(data)
     assert reopened(directory)[0].hard == HardState(7, "candidate")
@@ -181,7 +185,7 @@ def test_frames_lost_at_the_end_of_an_earlier_segment_are_missed(wal: Path) -> N
     file = wal / "0000000001.wal"
     start, _ = frames_in(OsDirectory(wal), 1)[-1]
     file.write_bytes(file.read_bytes()[:start].ljust(SEGMENTS.segment_bytes, b"\0"))
-    with pytest.raises(StorageError, match=r"0000000002.wal: damaged at offset 0: the log before this segment"):
+    with pytest.raises(StorageError, match=r"0000000002.wal: corrupt at offset 0: this segment doesn't start where"):
         reopened(OsDirectory(wal))
 
 
@@ -190,14 +194,14 @@ def test_noise_behind_the_frames_of_an_earlier_segment_is_refused(wal: Path) -> 
     data = bytearray(file.read_bytes())
     data[-1] = 1
     file.write_bytes(data)
-    with pytest.raises(StorageError, match="not the last segment"):
+    with pytest.raises(StorageError, match="segment that isn't the last"):
         reopened(OsDirectory(wal))
 
 
 def test_a_missing_segment_is_refused(wal: Path) -> None:
     fill(OsDirectory(wal), [[put(5, "x" * 300, term=2)]], SEGMENTS)
     (wal / "0000000002.wal").unlink()
-    with pytest.raises(StorageError, match=r"0000000002\.wal: missing, though 0000000003\.wal is there"):
+    with pytest.raises(StorageError, match=r"0000000002\.wal: missing, although 0000000003\.wal exists"):
         reopened(OsDirectory(wal))
     (wal / "0000000001.wal").unlink()
     with pytest.raises(StorageError, match=r"0000000001\.wal: missing"):
@@ -206,7 +210,7 @@ def test_a_missing_segment_is_refused(wal: Path) -> None:
 
 def test_a_segment_copied_over_another_is_refused(wal: Path) -> None:
     shutil.copy(wal / "0000000001.wal", wal / "0000000002.wal")
-    with pytest.raises(StorageError, match=r"0000000002\.wal: damaged at offset 8: its header is not valid"):
+    with pytest.raises(StorageError, match=r"0000000002\.wal: corrupt at offset 8: invalid header"):
         reopened(OsDirectory(wal))
 
 
@@ -228,7 +232,7 @@ def test_a_newer_format_is_refused(wal: Path) -> None:
     data = bytearray(file.read_bytes())
     data[7] = 2
     file.write_bytes(data)
-    with pytest.raises(StorageError, match=r"0000000001\.wal: format 2; this program reads format 1 only"):
+    with pytest.raises(StorageError, match=r"0000000001\.wal: unsupported format 2; this release reads only format 1"):
         reopened(OsDirectory(wal))
 
 
@@ -241,7 +245,7 @@ def test_a_header_no_server_can_have_written_is_refused(wal: Path, header: objec
     file = wal / "0000000001.wal"
     begun = file.read_bytes()[:8] + frames.encode_frame(msgpack.packb(header), 1, 8)
     file.write_bytes(begun.ljust(SEGMENTS.segment_bytes, b"\0"))
-    with pytest.raises(StorageError, match=r"0000000001\.wal: damaged at offset 8: its header is not valid: "):
+    with pytest.raises(StorageError, match=r"0000000001\.wal: corrupt at offset 8: invalid header: "):
         reopened(OsDirectory(wal))
 
 
@@ -254,10 +258,10 @@ def test_what_a_crash_left_unfinished_is_removed(wal: Path) -> None:
 @pytest.mark.parametrize(
     ("payload", "reason"),
     [
-        ([(None, 7, [(3, 1, b"")], None)], "a hole in the log: index 7 after 4"),
-        ([(None, 0, [(3, 1, b"")], None)], "a hole in the log: index 0 after 4"),
-        ([(None, 5, [(1, 1, b"")], None)], "the term falls from 2 to 1 at index 5"),
-        ([(None, 1, [(3, 1, b""), (2, 1, b"")], None)], "the term falls from 3 to 2 at index 2"),
+        ([(None, 7, [(3, 1, b"")], None)], "gap in the log: index 7 follows 4"),
+        ([(None, 0, [(3, 1, b"")], None)], "gap in the log: index 0 follows 4"),
+        ([(None, 5, [(1, 1, b"")], None)], "the term decreases from 2 to 1 at index 5"),
+        ([(None, 1, [(3, 1, b""), (2, 1, b"")], None)], "the term decreases from 3 to 2 at index 2"),
         ([(None, 5, [(3, 9, b"")], None)], "malformed log entry"),
         ([(("a", 1), 0, [], None)], "malformed hard state"),
         ([(None, "5", [(3, 1, b"")], None)], "not supported"),
@@ -275,7 +279,7 @@ def test_a_whole_frame_no_server_can_have_written_is_refused_even_at_the_end(
     data = file.read_bytes()
     frame = frames.encode_frame(msgpack.packb(payload), 2, offset)
     file.write_bytes((data[:offset] + frame).ljust(len(data), b"\0"))
-    with pytest.raises(StorageError, match=f"damaged at offset {offset}: .*{reason}"):
+    with pytest.raises(StorageError, match=f"corrupt at offset {offset}: .*{reason}"):
         reopened(OsDirectory(wal))
 
 

@@ -78,7 +78,7 @@ def a_bit_flipped_in_the_middle() -> None:
     del disk.wal.inodes[durable_end.FILE]
     offset, _ = frames_in(disk.wal, 1)[5]
     disk.wal.inodes["0000000001.wal"].cached[offset + 20] ^= 1
-    with pytest.raises(StorageError, match="damaged"):
+    with pytest.raises(StorageError, match="corrupt"):
         reopened(disk)
 
 

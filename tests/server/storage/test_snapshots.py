@@ -149,9 +149,9 @@ def test_damage_is_found_whenever_a_snapshot_is_read() -> None:
     (file,) = disk.snapshots.inodes.values()
     file.cached[file.cached.index(STATE[BLOCK_BYTES : BLOCK_BYTES + 9])] ^= 1
     assert snapshots.read_chunk(30, 0, BLOCK_BYTES) == (STATE[:BLOCK_BYTES], False)
-    with pytest.raises(DamagedSnapshot, match="not a sound block of the state"):
+    with pytest.raises(DamagedSnapshot, match="invalid data block"):
         snapshots.read_chunk(30, 0, BLOCK_BYTES + 1)
-    with pytest.raises(DamagedSnapshot, match="not a sound block of the state"):
+    with pytest.raises(DamagedSnapshot, match="invalid data block"):
         list(snapshots.load(meta_of(30, 1)))
 
 
@@ -206,7 +206,7 @@ def test_what_was_not_received_as_a_whole_is_removed_and_noted(tmp_path: Path) -
     data = open_dir(tmp_path)
     data.close()
     (note,) = data.notes
-    assert note.endswith("20.snap.receiving: removed, this snapshot had not been received as a whole")
+    assert note.endswith("20.snap.receiving: removed a partially received snapshot")
     assert names(tmp_path) == []
 
 

@@ -99,14 +99,16 @@ def test_a_bit_flipped_anywhere_in_the_newest_is_noted_and_the_older_one_stands_
         content[at] ^= 1 << at % 8
         file.write_bytes(content)
         if at == 7:  # the format version: the file may be from a later version
-            with pytest.raises(StorageError, match=r"30\.snap: format \d+; this program reads format 1 only"):
+            with pytest.raises(
+                StorageError, match=r"30\.snap: unsupported format \d+; this release reads only format 1"
+            ):
                 start(data)
             continue
         restored, (note,) = start(data)
         assert restored == expected_without_newest(restored)
         where = closing if at in padding else offset_of_part(sound, at)
-        assert note.startswith(f"{file}: damaged at offset {where}: ")
-        assert note.endswith("; not used, an older state and the log stand in for it")
+        assert note.startswith(f"{file}: corrupt at offset {where}: ")
+        assert note.endswith("; recovering from older data and the log instead")
         assert "\n" not in note
 
 
@@ -117,7 +119,7 @@ def test_a_truncated_or_extended_snapshot_is_damaged(data: Path) -> None:
         file.write_bytes(content)
         restored, (note,) = start(data)
         assert restored == expected_without_newest(restored)
-        assert f"{file}: damaged at offset " in note
+        assert f"{file}: corrupt at offset " in note
 
 
 def test_a_snapshot_copied_over_another_is_damaged(data: Path) -> None:
@@ -128,7 +130,7 @@ def test_a_snapshot_copied_over_another_is_damaged(data: Path) -> None:
     writer.close()
     restored, (note,) = start(data)
     assert restored.snapshot == OLDER
-    assert "its header is not that of a snapshot of this name" in note
+    assert "the header doesn't describe the snapshot in the filename" in note
 
 
 def test_the_server_goes_on_after_it_fell_back_and_the_damaged_one_goes(data: Path) -> None:
@@ -152,7 +154,7 @@ def test_with_both_damaged_only_a_whole_log_will_do(data: Path, tmp_path_factory
         start(data)
     message = str(caught.value)
     assert message.index(name_of(1, 30)) < message.index(name_of(1, 20)) < message.index("0000000001.wal: missing, ")
-    assert "comes back without a vote" in message
+    assert "rejoin as a non-voter" in message
     assert "\n" not in message
     whole = tmp_path_factory.mktemp("whole")
     wal = open_in(whole)
@@ -175,12 +177,10 @@ def test_a_damaged_received_snapshot_is_refused(received: Path, *, goes_on: bool
         wal.close()
     file = file_of(received, 2, 20)
     file.write_bytes(file.read_bytes()[:-1])
-    with pytest.raises(
-        StorageError, match=r"20\.snap: damaged at offset \d+: .*; .*comes back without a vote"
-    ) as caught:
+    with pytest.raises(StorageError, match=r"20\.snap: corrupt at offset \d+: .*; .*rejoin as a non-voter") as caught:
         start(received)
-    assert ("begins anew" in str(caught.value)) == goes_on
-    assert ("does not hold all" in str(caught.value)) != goes_on
+    assert ("the log restarts" in str(caught.value)) == goes_on
+    assert ("doesn't contain everything" in str(caught.value)) != goes_on
 
 
 def test_a_received_snapshot_that_is_gone_is_refused_once_the_log_stands_on_it(received: Path) -> None:
@@ -188,7 +188,7 @@ def test_a_received_snapshot_that_is_gone_is_refused_once_the_log_stands_on_it(r
     wal.append([put(21, "behind", term=2)])
     wal.close()
     file_of(received, 2, 20).unlink()
-    with pytest.raises(StorageError, match=r"begins anew .*no sound snapshot stands for the log up to index 20"):
+    with pytest.raises(StorageError, match=r"the log restarts .*no valid snapshot covers the log up to index 20"):
         start(received)
 
 
@@ -198,7 +198,7 @@ def test_a_missing_first_segment_is_refused_without_a_snapshot_that_covers_it(da
     for index in (20, 30):
         file_of(data, 1, index).unlink()
     with pytest.raises(
-        StorageError, match=r"0000000001\.wal: missing, though .* no sound snapshot stands .*comes back without a vote"
+        StorageError, match=r"0000000001\.wal: missing, although .* no valid snapshot covers .*rejoin as a non-voter"
     ):
         start(data)
 
@@ -228,13 +228,13 @@ def test_corruption_is_refused_even_where_a_snapshot_covers_it(data: Path) -> No
     content = bytearray(segment.read_bytes())
     content[100] ^= 1
     segment.write_bytes(content)
-    with pytest.raises(StorageError, match=r"\.wal: damaged at offset .*comes back without a vote"):
+    with pytest.raises(StorageError, match=r"\.wal: corrupt at offset .*rejoin as a non-voter"):
         start(data)
 
 
 def test_a_foreign_file_among_the_snapshots_is_refused(data: Path) -> None:
     (data / "snapshots" / "1-20.snap").write_bytes(b"")
-    with pytest.raises(StorageError, match=r"snapshots/1-20\.snap: not a snapshot; move it away"):
+    with pytest.raises(StorageError, match=r"snapshots/1-20\.snap: not a snapshot; move it out"):
         start(data)
 
 
