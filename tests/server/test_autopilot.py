@@ -204,7 +204,7 @@ def test_it_asks_for_one_thing_at_a_time_and_only_while_it_leads() -> None:
     assert left[-2:] == ["e", ""]
     made = [(wish.op, wish.id, wish.reason) for kind, wish in station.told if kind == AUTOPILOT_CHANGE]
     assert [(op, id) for op, id, _ in made] == [(REMOVE, "d"), (REMOVE, "e")]
-    assert all(re.fullmatch(r"it was last heard \d+\.\d s ago", reason) for *_, reason in made)
+    assert all(re.fullmatch(r"it was last heard from \d+\.\d s ago", reason) for *_, reason in made)
     assert station.node.autopilot.view() is not None
     station.node.raft.follow(9, None)
     station.turn()

@@ -103,5 +103,5 @@ def test_followers_are_measured_anew_by_a_new_leadership_and_forgotten_with_it()
     assert trips(leader) == {}
     assert trips(follower_of_b()) == {}
     measures = leader.node.latencies
-    measures.answered("b", leader.clock.time)  # b is no follower of this server any more
+    measures.record_reply("b", leader.clock.time)  # b is no follower of this server any more
     assert measures.view()["round_trips"] == []

@@ -72,7 +72,7 @@ def test_an_incarnation_that_is_none(tmp_path: Path, number: object) -> None:
     open_dir(tmp_path).close()
     path = tmp_path / "raft" / "identity.json"
     path.write_text(json.dumps(json.loads(path.read_text()) | {"incarnation": number}))
-    with pytest.raises(StorageError, match="not an identity"):
+    with pytest.raises(StorageError, match="invalid identity file"):
         open_dir(tmp_path)
 
 
