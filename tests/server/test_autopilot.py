@@ -1,4 +1,4 @@
-"""The rules of the autopilot as unit tests; test_autopilot_cluster.py runs whole clusters."""
+"""Unit tests for autopilot's rules. test_autopilot_cluster.py tests them on whole clusters."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ def trouble(station: Station, id: str, **fields: Any) -> str:
 # health
 
 
-def test_a_follower_that_was_heard_and_has_the_log_is_healthy() -> None:
+def test_a_responsive_up_to_date_follower_is_healthy() -> None:
     station = leader_of_three()
     for id in ("a", "b", "c"):
         assert trouble(station, id) == ""
 
 
-def test_silence_beyond_the_threshold_is_not() -> None:
+def test_silence_beyond_the_threshold_is_unhealthy() -> None:
     station = leader_of_three()
     station.clock.time += 0.25
     assert trouble(station, "b") == "it was last heard from 0.250 s ago, but LastContactThreshold is 0.2 s"
@@ -40,24 +40,24 @@ def test_silence_beyond_the_threshold_is_not() -> None:
     assert trouble(station, "a") == ""
 
 
-def test_below_zero_no_server_is_healthy_not_even_the_leader() -> None:
+def test_a_negative_threshold_makes_even_the_leader_unhealthy() -> None:
     station = leader_of_three()
     assert trouble(station, "a", last_contact_threshold_ns=-1).startswith("it was last heard from 0.000 s ago")
 
 
-def test_a_log_that_ends_in_an_earlier_term_is_not() -> None:
+def test_a_log_that_ends_in_an_earlier_term_is_unhealthy() -> None:
     station = leader_of_three(ready=False)
     assert trouble(station, "b") == "its log ends in term 0, but the leader's ends in term 1"
 
 
-def test_a_log_that_lags_by_more_than_is_allowed_is_not() -> None:
+def test_a_log_that_lags_too_far_is_unhealthy() -> None:
     station = leader_of_three()
     station.ask(*[Command(b"x")] * 3)
     assert trouble(station, "b", max_trailing_logs=2) == "it's 3 entries behind, but MaxTrailingLogs is 2"
     assert trouble(station, "b", max_trailing_logs=3) == ""
 
 
-def test_the_dead_are_told_from_the_silent() -> None:
+def test_dead_servers_are_distinguished_from_silent_ones() -> None:
     station = leader_of_three()
     station.clock.time += 60
     raft, now = station.node.raft, station.now()
@@ -76,7 +76,7 @@ def server(id: str, *, voter: bool = True, dead: bool = False, sick: bool = Fals
 
 
 def wanted(*servers: Health, now: float = STABLE_S, returning: tuple[str, ...] = (), **fields: Any) -> list[str]:
-    """The intended changes as texts, such as "remove d", with the reason if one must wait."""
+    """Return the planned changes as strings such as "remove d", with the reason if a change has to wait."""
     members = Config(
         voters=tuple(server.id for server in servers if server.voter),
         learners=tuple(server.id for server in servers if not server.voter),
@@ -113,7 +113,7 @@ RISKS = [  # voters; the reason why dead ones must stay, or ""
 
 
 @pytest.mark.parametrize(("voters", "why"), RISKS)
-def test_never_more_are_removed_than_a_quorum_can_bear(voters: list[Health], why: str) -> None:
+def test_removals_never_exceed_the_fault_tolerance(voters: list[Health], why: str) -> None:
     gone = [voter.id for voter in voters if not voter.alive]
     assert wanted(*voters) == [f"remove {id}: {why}" if why else f"remove {id}" for id in gone]
 
@@ -122,7 +122,7 @@ def test_never_more_are_removed_than_a_quorum_can_bear(voters: list[Health], why
 @pytest.mark.parametrize("sick", range(8))
 @pytest.mark.parametrize("gone", range(8))
 def test_removals_leave_a_majority_of_healthy_voters(size: int, sick: int, gone: int) -> None:
-    """Removes servers until the autopilot intends no more, for every cluster up to seven."""
+    """Remove servers until autopilot plans no more removals, for every cluster of up to seven servers."""
     states = (["dead"] * gone + ["sick"] * sick + ["well"] * size)[:size]
     voters = [server(str(n), dead=state == "dead", sick=state == "sick") for n, state in enumerate(states)]
     while steps := [text.removeprefix("remove ") for text in wanted(*voters) if ":" not in text]:
@@ -131,14 +131,14 @@ def test_removals_leave_a_majority_of_healthy_voters(size: int, sick: int, gone:
     assert size - len(voters) <= (size - 1) // 2
 
 
-def test_min_quorum_and_the_switch_keep_the_dead() -> None:
+def test_min_quorum_and_cleanup_dead_servers_prevent_removal() -> None:
     five = [A, B, C, *dead("d", "e")]
     assert wanted(*five, min_quorum=4) == ["remove d", "remove e"]
     assert wanted(*five[:4], min_quorum=4) == ["remove d: MinQuorum is 4, but only 3 would remain"]
     assert wanted(A, B, *dead("c"), cleanup_dead_servers=False) == ["remove c: CleanupDeadServers is false"]
 
 
-def test_non_voters_come_first_and_cost_no_quorum() -> None:
+def test_non_voters_are_removed_first_and_do_not_affect_the_quorum() -> None:
     learner, gone = server("n", voter=False), server("x", voter=False, dead=True)
     assert wanted(A, *dead("b"), learner, gone) == [
         "promote n",
@@ -148,7 +148,7 @@ def test_non_voters_come_first_and_cost_no_quorum() -> None:
     assert wanted(A, gone, min_quorum=2) == ["remove x: MinQuorum is 2, but only 1 would remain"]
 
 
-def test_votes_are_for_those_that_were_healthy_long_enough() -> None:
+def test_servers_are_promoted_only_after_the_stabilization_time() -> None:
     late = "it has been healthy for 4.0 s, but ServerStabilizationTime is 10 s"
     assert wanted(A, server("n", voter=False, since=6.0)) == [f"promote n: {late}"]
     assert wanted(A, server("n", voter=False, since=6.0), server_stabilization_time_ns=4 * 10**9) == ["promote n"]
@@ -173,7 +173,7 @@ def test_failure_tolerance() -> None:
 
 
 def listening(**node_settings: Any) -> Station:
-    """A leader of three with an active autopilot and the non-voters d and e."""
+    """Create a leader of three voters, with autopilot enabled and the non-voters d and e."""
     station = leader_of_three(autopilot=True, **node_settings)
     for id in ("d", "e"):
         station.ask(ChangeMembership(((LEARNER, id, id),)))
@@ -187,7 +187,7 @@ def learners(station: Station) -> str:
 
 
 def look_again(station: Station, *heard: str) -> None:
-    """Run the next check of the autopilot and its changes, while b, c and the `heard` servers reply."""
+    """Run autopilot's next check and its changes, while b, c, and the `heard` servers reply."""
     for _ in range(round(EVERY_S / 0.1) + 1):
         station.wait(0.1)
         station.sync()
@@ -195,7 +195,7 @@ def look_again(station: Station, *heard: str) -> None:
             acknowledge(station, by=id)
 
 
-def test_it_asks_for_one_thing_at_a_time_and_only_while_it_leads() -> None:
+def test_requests_one_change_at_a_time_and_only_as_leader() -> None:
     station = listening(dead_after_s=4.0)
     left = []
     while learners(station):

@@ -1,4 +1,4 @@
-"""The autopilot in virtual time: which servers it promotes and removes, and when it does neither."""
+"""Tests in virtual time of which servers autopilot promotes and removes, and when it does neither."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ STABLE_S = AutopilotConfig().server_stabilization_time_ns / 1e9
 
 
 def seen(world: World) -> dict[str, Any]:
-    """The autopilot's state on the leader."""
+    """Return the leader's autopilot status."""
     status = world.status(world.leader() or "")
     assert status is not None
     found: dict[str, Any] = status["autopilot"]
@@ -35,14 +35,14 @@ def seen(world: World) -> dict[str, Any]:
 
 
 def told(world: World) -> list[str]:
-    """The output of `raftsim why autopilot`."""
+    """Return the output of `raftsim why autopilot`."""
     status = world.status(world.leader() or "")
     assert status is not None
     return status_reasons.autopilot(status)
 
 
 def configure(world: World, **fields: Any) -> int:
-    """Change the autopilot's configuration. Returns the index of the change."""
+    """Change the autopilot configuration and return the index of the change."""
     changed = world.ask(elected(world), Command(set_command(AutopilotConfig(**fields), None))).value
     assert changed["applied"]
     index: int = changed["index"]
@@ -89,7 +89,7 @@ def test_a_silent_server_is_unhealthy_since_its_last_message() -> None:
     assert found["voters"][-1] == world.ids[gone]
 
 
-def test_a_removed_server_is_gone_from_the_health_at_once() -> None:
+def test_a_removed_server_leaves_the_health_report_immediately() -> None:
     world = World(3, seed=1)
     gone = followers(world)[0]
     world.run(2 * EVERY_S)
@@ -99,7 +99,7 @@ def test_a_removed_server_is_gone_from_the_health_at_once() -> None:
 
 @pytest.mark.parametrize("seed", range(1, 6))
 def test_a_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
-    """A mere transfer of leadership must raise no alarm."""
+    """A leadership transfer alone must not trigger an alert."""
     world = World(3, seed=seed)
     old, new = elected(world), followers(world)[0]
     world.run(2 * EVERY_S)
@@ -149,7 +149,7 @@ def test_a_new_leader_restarts_the_stabilization_time() -> None:
     assert voters(world) == {"n1", "n2", "n3", "n4"}
 
 
-def test_the_core_refuses_a_vote_to_a_lagging_server() -> None:
+def test_the_core_refuses_to_promote_a_lagging_server() -> None:
     world = World(3, seed=1, node_settings=ACTS, settings=Settings(max_append_entries=1))
     configure(world, max_trailing_logs=1 << 20, server_stabilization_time_ns=0)
     world.add("n4")
@@ -177,7 +177,7 @@ def test_one_dead_of_five_is_removed() -> None:
     settle(world, retire=True)
 
 
-def test_two_dead_of_five_are_removed_one_after_the_other() -> None:
+def test_two_dead_of_five_are_removed_one_at_a_time() -> None:
     asked: list[Any] = []
 
     def note(event: Event) -> None:
@@ -233,7 +233,7 @@ def test_a_dead_server_stays_if_the_configuration_says_so(fields: dict[str, Any]
     assert gone not in members(world)
 
 
-def test_a_dead_non_voter_is_removed_too() -> None:
+def test_a_dead_non_voter_is_also_removed() -> None:
     world = with_a_non_voter()
     world.run(1)
     world.crash("n4")
@@ -241,7 +241,7 @@ def test_a_dead_non_voter_is_removed_too() -> None:
     assert members(world) == ["n1", "n2", "n3"]
 
 
-def test_a_flapping_server_is_not_removed_before_its_time() -> None:
+def test_a_flapping_server_is_not_removed_early() -> None:
     world = World(3, seed=1, node_settings=ACTS)
     flapping = followers(world)[0]
     for _ in range(5):
@@ -286,7 +286,7 @@ def test_a_leader_removes_no_server_after_its_own_pause(how: str) -> None:
     assert members(world) == ["n1", "n2"]
 
 
-def test_without_the_autopilot_the_leader_changes_no_membership() -> None:
+def test_membership_does_not_change_without_autopilot() -> None:
     world = World(3, seed=1, node_settings=NodeSettings(dead_after_s=DEAD_AFTER_S))
     gone = followers(world)[0]
     world.crash(gone)
@@ -337,7 +337,7 @@ def test_the_autopilot_keeps_every_invariant_during_crashes(seed: int) -> None:
     settle(world, retire=True)
 
 
-def test_a_vote_and_a_removal_do_not_meet() -> None:
+def test_a_promotion_and_a_removal_do_not_overlap() -> None:
     world = with_a_non_voter()
     gone = followers(world)[0]
     world.run(STABLE_S - DEAD_AFTER_S)
@@ -364,8 +364,8 @@ def test_the_initial_configuration_is_used_until_an_operator_changes_it() -> Non
     assert (config()["min_quorum"], config()["modify_index"]) == (0, changed)
 
 
-def test_a_server_that_answers_late_stays_a_member() -> None:
-    """Its disk takes a second or more for a sync, and every answer waits for one."""
+def test_a_slow_server_stays_a_member() -> None:
+    """Its disk takes at least a second to sync, and every reply waits for a sync."""
     world = World(3, seed=1, node_settings=ACTS)
     slow, _ = followers(world)
     world.disk(slow).slow(6000)

@@ -1,4 +1,4 @@
-"""Changes of the machine: the ring buffer of a server, and the same events on all servers of a cluster."""
+"""Tests of the ring buffer of state machine changes, and that all servers in a cluster report the same events."""
 
 from __future__ import annotations
 
@@ -46,13 +46,13 @@ def indexes(follower: Subscriber) -> list[int]:
     ("asked", "got"),
     [(0, [3, 5, 9]), (1, [3, 5, 9]), (3, [3, 5, 9]), (4, [5, 9]), (5, [5, 9]), (9, [9]), (10, [9]), (1 << 64, [9])],
 )
-def test_it_is_entered_at_the_nearest_index(asked: int, got: list[int]) -> None:
+def test_a_subscription_starts_at_the_nearest_index(asked: int, got: list[int]) -> None:
     follower = follow(filled(3, 5, 9), asked)
     assert indexes(follower) == got
     assert indexes(follower) == []
 
 
-def test_later_changes_wake_the_follower_and_are_taken_then() -> None:
+def test_later_changes_wake_the_subscriber() -> None:
     events, woken = Events(), []
     follower = events.follow(ALL, 7, lambda: woken.append(1))
     assert indexes(follower) == []
@@ -72,7 +72,7 @@ def test_the_changes_of_one_entry_stay_together() -> None:
     assert [[found.key for found in batch.changes] for batch in batches] == [["a", "b"], ["c"]]
 
 
-def test_one_that_is_slower_than_the_ring_is_told_so() -> None:
+def test_a_subscriber_that_falls_behind_the_ring_gets_a_gap() -> None:
     events = filled(1)
     slow = follow(events)
     for index in range(2, MAX_BATCHES + 1):
@@ -86,7 +86,7 @@ def test_one_that_is_slower_than_the_ring_is_told_so() -> None:
     assert indexes(follow(events))[0] == 2
 
 
-def test_a_replaced_state_is_a_gap_for_every_follower() -> None:
+def test_a_replaced_state_is_a_gap_for_every_subscriber() -> None:
     events = filled(3, 5)
     behind, up_to_date = follow(events), follow(events)
     up_to_date.take()
@@ -100,12 +100,12 @@ def test_a_replaced_state_is_a_gap_for_every_follower() -> None:
     assert indexes(anew) == [4]
 
 
-def test_so_much_is_taken_at_once() -> None:
+def test_batches_per_read_are_limited() -> None:
     follower = follow(filled(*range(1, AT_ONCE + 11)))
     assert [len(follower.take()) for _ in range(3)] == [AT_ONCE, 10, 0]
 
 
-def test_batches_wanted_as_a_whole_are_shared_and_others_are_reduced() -> None:
+def test_fully_matching_batches_are_shared_and_others_are_filtered() -> None:
     events = filled(3)
     events.changed(change(4, "a"))
     events.changed(change(4, "b"))
@@ -150,7 +150,7 @@ def test_filters(topics: dict[str, list[str]], namespace: str, taken: str) -> No
 
 @pytest.fixture
 def events(monkeypatch: pytest.MonkeyPatch) -> Events:
-    """Of the stations in this test, which have the standard machine."""
+    """Collect the events of this test's stations, which use the standard state machine."""
     events = Events()
 
     def machine() -> Machine:
@@ -167,7 +167,7 @@ def put(number: int, cas: int | None = None) -> bytes:
 
 
 def after(commands: list[bytes], far_behind: int = 8, **settings: int) -> harness.Station:
-    """A follower that gets these commands at once, all committed. An empty one is a new leader's entry."""
+    """Create a follower that receives these commands together, all committed. An empty one is a new leader's entry."""
     station = harness.follower_of_b(apply_batch_entries=4, **settings)
     station.node.far_behind = far_behind
     entries = [Entry(1, COMMAND if data else NOOP, data) for data in commands]
@@ -175,7 +175,7 @@ def after(commands: list[bytes], far_behind: int = 8, **settings: int) -> harnes
     return station
 
 
-def test_far_behind_the_state_is_the_same_and_followers_learn_of_the_gap(events: Events) -> None:
+def test_far_behind_the_state_is_the_same_and_subscribers_get_a_gap(events: Events) -> None:
     lock = acquire_command("default", "a/1", None, 5, "id", 10**10, 0)
     commands = [put(0), put(1), put(2), put(0, cas=9), lock, put(1), delete_command("default", "a/2", None), put(3)]
     commands += [register_command(1), put(4), session_command(10, 1, put(7)), put(8), b"", put(9), put(10), put(3)]
@@ -239,7 +239,7 @@ OFTEN = NodeSettings(snapshot_threshold_entries=20, trailing_entries=5)
 
 
 class ClusterWithEvents:
-    """A cluster, and the events of each server's present life by its name."""
+    """A cluster, with the events of each server's current incarnation by server name."""
 
     def __init__(self) -> None:
         self.rings: dict[str, Events] = {}

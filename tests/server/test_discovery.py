@@ -1,6 +1,6 @@
-"""Discovery: servers find a cluster, or bootstrap one together.
+"""Tests of discovery, in which servers find an existing cluster or bootstrap a new one.
 
-Servers that start together begin one cluster or none, despite lost messages, partitions and restarts.
+Servers that start together bootstrap at most one cluster, despite lost messages, partitions, and restarts.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def info(name: str) -> PeerInfo:
 
 
 class Crowd:
-    """Servers that contact each other. After a restart a server knows its decision, but no views."""
+    """A group of servers that contact each other. A restarted server keeps its decision but loses its views."""
 
     def __init__(self, names: str, expect: int, lists: dict[str, str]) -> None:
         self.lists = {name: [f"{other}:1" for other in lists.get(name, names)] for name in names}
@@ -46,7 +46,7 @@ class Crowd:
         )
 
     def ask(self, name: str, address: str, *, answered: bool = True) -> None:
-        """`name` asks the server at `address`. The question arrives, and the answer if `answered`."""
+        """Have `name` query the server at `address`. The query always arrives, and the response does if `answered`."""
         other = address.partition(":")[0]
         if other == "*":
             self.servers[name].resolved(address, self.named)
@@ -72,7 +72,7 @@ class Crowd:
                 self.ask(name, address)
 
     def begun(self) -> set[str]:
-        """Ids of clusters that can elect a leader: all their first servers have decided for them."""
+        """Return the IDs of the clusters that can elect a leader, because all their initial servers have chosen them."""
         chosen = {name: decision for name, decision in self.decided.items() if decision.first is not None}
         return {
             decision.cluster_id
@@ -86,7 +86,7 @@ class Crowd:
 
 
 @pytest.mark.parametrize("lists", [{}, {"a": "", "b": "a", "c": "a"}, {"a": "b", "b": "c", "c": "a"}])
-def test_the_expected_number_of_servers_begins_one_cluster(lists: dict[str, str]) -> None:
+def test_the_expected_number_of_servers_bootstraps_one_cluster(lists: dict[str, str]) -> None:
     crowd = Crowd("abc", 3, lists)
     for _ in range(4):
         crowd.round()
@@ -95,7 +95,7 @@ def test_the_expected_number_of_servers_begins_one_cluster(lists: dict[str, str]
     assert len(crowd.begun()) == 1
 
 
-def test_a_server_without_a_list_says_that_it_asks_nobody() -> None:
+def test_a_server_without_a_join_list_reports_that_it_knows_no_others() -> None:
     assert Assembly(info("a"), 3, ["a:1"]).waits_for.startswith(
         "found 1 of 3 servers; no other servers are known, so add"
     )
@@ -106,7 +106,7 @@ def test_only_a_server_with_nothing_to_try_waits_for_a_join(expect: int, listed:
     assert Assembly(info("a"), expect, listed).waits_for_join is waits
 
 
-def test_too_few_wait_and_say_for_whom() -> None:
+def test_too_few_servers_wait_and_report_who_is_missing() -> None:
     crowd = Crowd("ab", 3, {"a": "abc", "b": "a"})
     for _ in range(4):
         crowd.round()
@@ -138,7 +138,7 @@ def test_different_expectations_never_agree() -> None:
 
 
 @pytest.mark.parametrize("listed", ["*", "abcde"])
-def test_more_servers_than_expected_begin_together(listed: str) -> None:
+def test_more_servers_than_expected_bootstrap_together(listed: str) -> None:
     crowd = Crowd("abcde", 3, dict.fromkeys("abcde", listed))
     for _ in range(4):
         crowd.round()
@@ -153,7 +153,7 @@ def test_one_server_that_expects_three_is_enough() -> None:
     assert (len(crowd.decided), len(crowd.begun())) == (3, 1)
 
 
-def test_a_name_is_asked_again_although_it_had_only_this_server() -> None:
+def test_a_hostname_that_resolved_only_to_this_server_is_queried_again() -> None:
     crowd = Crowd("abc", 3, {"a": "*", "b": "", "c": ""})
     crowd.named = ["a:1"]
     crowd.round()
@@ -164,7 +164,7 @@ def test_a_name_is_asked_again_although_it_had_only_this_server() -> None:
 
 
 @pytest.mark.parametrize("part", ["abc", "def"])
-def test_half_of_the_servers_of_a_name_begin_nothing(part: str) -> None:
+def test_half_of_a_hostnames_servers_cannot_bootstrap(part: str) -> None:
     crowd = Crowd(part, 3, dict.fromkeys(part, "*"))
     crowd.named = [f"{name}:1" for name in "abcdef"]
     for _ in range(4):
@@ -173,12 +173,12 @@ def test_half_of_the_servers_of_a_name_begin_nothing(part: str) -> None:
     assert crowd.servers[part[0]].waits_for == "found 3 of 3 servers; a majority of the addresses of *:1 is missing"
 
 
-def test_one_address_of_a_machine_with_two_is_enough() -> None:
+def test_one_of_a_hosts_two_addresses_is_enough() -> None:
     assert name_is_met(["10.0.0.1:1", "127.0.1.1:1"], {"127.0.1.1:1"})
     assert not name_is_met(["10.0.0.1:1", "[::1]:1"], {"10.0.0.1:1", "[::1]:1"})
 
 
-def test_its_own_address_and_another_name_of_a_server_are_no_servers() -> None:
+def test_own_address_and_aliases_do_not_count_as_extra_servers() -> None:
     server = Assembly(info("a"), 2, ["a:1", "localhost:1", "other-name-of-b:1"])
     server.hear(server.view, "localhost:1")
     assert server.missing == ["other-name-of-b:1"]
@@ -192,7 +192,7 @@ def test_its_own_address_and_another_name_of_a_server_are_no_servers() -> None:
 
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_partitions_and_restarts_never_lead_to_two_clusters(seed: int) -> None:
-    """More servers than expected, in parts that cannot reach each other, and restarting."""
+    """More servers than expected are started, partitioned from each other, and restarted."""
     rng = Random(seed)
     names = "abcdef"[: rng.randint(2, 6)]
     common = rng.choice(names)
@@ -214,14 +214,14 @@ def test_partitions_and_restarts_never_lead_to_two_clusters(seed: int) -> None:
 
 
 def test_the_runs_above_could_have_two_clusters_and_often_have_one() -> None:
-    """Lists without a common address allow two clusters. In most of the random runs one cluster begins."""
+    """Join lists with no common address allow two clusters. Most of the random runs bootstrap one cluster."""
     apart = Crowd("abcd", 2, {"a": "b", "b": "a", "c": "d", "d": "c"})
     for _ in range(3):
         apart.round()
     assert len(apart.begun()) == 2
 
 
-def test_whom_a_cluster_dials_begins_nothing_without_it() -> None:
+def test_a_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
     server = Assembly(info("c"), 2, [])
     server.hear_of("a:1")
     server.hear(View(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
@@ -230,7 +230,7 @@ def test_whom_a_cluster_dials_begins_nothing_without_it() -> None:
     assert server.decision == Decision("x", None, running=True)
 
 
-def test_a_name_that_dials_must_answer_again() -> None:
+def test_a_hostname_that_dials_must_respond_again() -> None:
     server = Assembly(info("c"), 3, ["a:1"])
     server.resolved("a:1", ["10.0.0.1:1"])
     server.hear(View(info("a"), "", 3), "10.0.0.1:1")
@@ -240,13 +240,13 @@ def test_a_name_that_dials_must_answer_again() -> None:
     assert server.missing == ["a:1"]
 
 
-def test_servers_with_copies_of_one_node_id_say_so() -> None:
+def test_a_duplicate_node_id_is_reported() -> None:
     server = Assembly(info("a"), 2, ["b:1"])
     server.hear(View(replace(info("b"), id=info("a").id), "", 2), "b:1")
     assert server.waits_for == "found 1 of 2 servers; b:1 has a copy of this server's node-id file"
 
 
-def test_servers_with_one_address_say_so_until_it_is_corrected() -> None:
+def test_a_duplicate_address_is_reported_until_it_is_corrected() -> None:
     server = Assembly(info("a"), 2, ["b:1"], process="1")
     same = replace(info("b"), address="a:1")
     server.hear(replace(server.view, met=()), "localhost:1")  # this server itself, by another name

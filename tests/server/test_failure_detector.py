@@ -1,4 +1,4 @@
-"""Failure detection: every server knows which others are alive, failed or left from their messages."""
+"""Tests that every server can tell from its messages which other servers are alive, have failed, or have left."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SOON_S = 0.3
 
 @pytest.fixture
 def world() -> World:
-    """Five servers that know each other; n1 and n2 are followers, so they exchange no messages but pings."""
+    """Create five servers that know each other. n1 and n2 are followers, so they exchange only pings."""
     world = World(5, seed=0)
     elected(world)
     leader = world.leader()
@@ -31,17 +31,17 @@ def world() -> World:
 
 
 def seen(world: World, gone: str) -> set[str]:
-    """The status of the stopped server in the eyes of the others, to which all the rest must be alive."""
+    """Return the stopped server's status as the others see it, and check that they see each other as alive."""
     views = {name: world.members(name) for name in world.alive if name != gone}
     assert {status for view in views.values() for name, status in view.items() if name != gone} == {"alive"}
     return {view[gone] for view in views.values()}
 
 
-def test_silence_between_followers_is_no_failure(world: World) -> None:
+def test_silence_between_followers_is_not_a_failure(world: World) -> None:
     assert [world.members(name) for name in world.names] == [dict.fromkeys(world.names, "alive")] * 5
 
 
-def test_a_crashed_server_has_failed_at_once_and_is_alive_after_a_restart(world: World) -> None:
+def test_a_crashed_server_fails_immediately_and_is_alive_after_a_restart(world: World) -> None:
     world.crash("n1")
     world.run(SOON_S)
     assert seen(world, "n1") == {"failed"}
@@ -195,7 +195,7 @@ def test_equal_stamps_have_the_same_winner_on_every_server() -> None:
     assert one.get_mark("c") == other.get_mark("c") == PRUNED
 
 
-def test_the_only_other_server_does_not_contradict_before_it_returns() -> None:
+def test_the_only_other_server_does_not_refute_a_mark_until_it_returns() -> None:
     world = World(2, seed=0)
     elected(world)
     world.start_pings()
@@ -235,7 +235,7 @@ def move(world: World, name: str) -> str:
 
 
 def agree(world: World, name: str, new: str) -> bool:
-    """Whether every server has the new address, once, in the configuration, the members and the autopilot's state."""
+    """Return whether every server lists the new address exactly once in its configuration, members, and autopilot."""
     for other in world.alive:
         node = world.hosts[other].node
         assert node is not None
@@ -263,7 +263,7 @@ def test_a_server_at_another_address_keeps_its_identity_and_its_vote(leads: bool
     assert world.ask(name, put("a", "b")).kind == OK
 
 
-def test_all_servers_move_one_after_another_and_nothing_is_lost() -> None:
+def test_all_servers_move_one_at_a_time_without_data_loss() -> None:
     world = a_world()
     assert world.ask("n1", put("a", "b")).kind == OK
     news = {}
@@ -275,7 +275,7 @@ def test_all_servers_move_one_after_another_and_nothing_is_lost() -> None:
 
 
 def test_a_server_at_the_address_of_a_member_does_not_replace_it() -> None:
-    """Addresses are used again after a reschedule. The other member has moved too, or comes back elsewhere."""
+    """Addresses are reused after rescheduling. The other member has also moved, or comes back elsewhere."""
     world = a_world()
     voters = leading(world).config.voters
     old = {name: host.info.address for name, host in world.hosts.items()}

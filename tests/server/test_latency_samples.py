@@ -1,4 +1,4 @@
-"""Latencies of the disk and the followers, of which a server keeps the latest."""
+"""Tests of the recent disk and follower latencies that a server keeps."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ def syncs(station: Station) -> dict[str, Any]:
 
 
 def beat(station: Station) -> None:
-    """The leader begins a heartbeat round."""
+    """Start a heartbeat round on the leader."""
     station.wait(station.node.raft.heartbeat_deadline - station.clock.time)
     assert station.took(Append)
 
 
-def test_a_round_trip_is_from_the_beginning_of_a_round_to_its_first_answer() -> None:
+def test_a_round_trip_lasts_from_the_start_of_a_round_to_the_first_reply() -> None:
     leader = leader_of_three()
     beat(leader)
     leader.clock.time += 0.003
@@ -42,7 +42,7 @@ def test_a_round_trip_is_from_the_beginning_of_a_round_to_its_first_answer() -> 
     assert found["c"]["max_ms"] == pytest.approx(7)
 
 
-def test_a_late_answer_to_an_older_round_says_nothing() -> None:
+def test_a_late_reply_to_an_older_round_is_ignored() -> None:
     leader = leader_of_three()
     beat(leader)
     older = leader.node.raft.round
@@ -60,7 +60,7 @@ def test_without_replies_there_are_no_round_trips() -> None:
     assert trips(leader_of_three()) == {"b": never, "c": never}
 
 
-def test_a_sync_is_from_the_write_to_its_end() -> None:
+def test_a_sync_is_timed_from_the_write_to_its_completion() -> None:
     leader = leader_of_three()
     before = syncs(leader)["count"]
     leader.ask(Command(b"x"))
@@ -70,7 +70,7 @@ def test_a_sync_is_from_the_write_to_its_end() -> None:
     assert syncs(leader)["max_ms"] == pytest.approx(250)
 
 
-def test_quantiles_of_many() -> None:
+def test_quantiles_of_many_samples() -> None:
     leader = leader_of_three()
     for milliseconds in range(101):
         beat(leader)
@@ -95,7 +95,7 @@ def test_only_the_latest_are_kept() -> None:
     assert trips(leader)["b"]["count"] == syncs(leader)["count"] == SAMPLES
 
 
-def test_followers_are_measured_anew_by_a_new_leadership_and_forgotten_with_it() -> None:
+def test_round_trips_are_reset_when_leadership_changes() -> None:
     leader = leader_of_three()
     beat(leader)
     acknowledge(leader, by="b")

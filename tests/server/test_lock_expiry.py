@@ -1,4 +1,4 @@
-"""Variable locks in virtual time: a renewed lock is kept and any other expires, even after a new election."""
+"""Tests in virtual time that renewed locks are kept and all others expire, even after an election."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ DELETED_WITHIN_S = 1.0  # a leader looks in each turn, and its heartbeats bring 
 
 
 def acquire(world: World, id: str, server: str = "") -> str:
-    """Try to acquire the lock. Returns the result."""
+    """Try to acquire the lock and return the result."""
     command = acquire_command("default", "job", None, 0, id, int(TTL_S * 1e9), int(DELAY_S * 1e9))
     outcome = world.ask(server or elected(world), Command(command))
     assert outcome.kind == OK
@@ -76,7 +76,7 @@ def test_a_renewal_without_a_lock_fails() -> None:
     assert renew(world, "one") == "unlocked"
 
 
-def test_a_new_leader_restarts_the_time_of_locks() -> None:
+def test_a_new_leader_restarts_lock_timers() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
     world.run(LEASE_TTLS * TTL_S - 2)
@@ -107,7 +107,7 @@ def test_an_old_leader_renews_nothing() -> None:
     assert renew(world, "one", old) == "locked"
 
 
-def test_a_server_that_does_not_lead_renews_no_lock() -> None:
+def test_a_non_leader_does_not_renew_locks() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
     node = world.hosts[followers(world)[0]].node
@@ -115,7 +115,7 @@ def test_a_server_that_does_not_lead_renews_no_lock() -> None:
     assert node.lock_expiry.renew(RenewLock("default", "job", "one")) == Outcome(REFUSED, reason=NOT_LEADER)
 
 
-def test_a_lock_that_is_acquired_again_has_a_new_time() -> None:
+def test_a_reacquired_lock_gets_a_new_timer() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
     world.run(LEASE_TTLS * TTL_S + DELETED_WITHIN_S)
@@ -169,7 +169,7 @@ STEPS = st.lists(
 @settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.integers(0, 1000), STEPS)
 def test_there_are_never_two_holders(seed: int, steps: list[Step]) -> None:
-    """Two clients compete for the lock. Each counts on it for a TTL from its request, if that was granted."""
+    """Two clients compete for the lock. After a successful request, each relies on it for one TTL from that request."""
     world = World(3, seed=seed)
     elected(world)
     believes: dict[str, float] = {"one": -1.0, "other": -1.0}  # until when

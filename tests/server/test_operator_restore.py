@@ -1,4 +1,4 @@
-"""An operator's restore: log entries with parts of a state, which replace the machine's state atomically."""
+"""Tests of operator restores, which atomically replace the state using log entries that each carry one part."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def taken(index: int, refused: str = "") -> Outcome:
 
 
 def drive(state: list[bytes], answer: Callable[[RestoreStep], Outcome]) -> tuple[Outcome, list[bytes]]:
-    """Returns the outcome of the restore, and its steps."""
+    """Return the restore's outcome and its steps."""
     requests = restore_steps(state)
     sent = [next(requests)]
     while True:
@@ -46,7 +46,7 @@ def drive(state: list[bytes], answer: Callable[[RestoreStep], Outcome]) -> tuple
 
 
 def all_steps(state: list[bytes], restore_index: int) -> list[bytes]:
-    """The steps of a restore whose first step has the index `restore_index`."""
+    """Return the steps of a restore whose first step is at `restore_index`."""
     return drive(state, lambda _: taken(restore_index))[1]
 
 
@@ -59,7 +59,7 @@ def small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class RestoringMachine:
-    """A machine and the buffer of its restore. Steps are applied from index 11 on."""
+    """A state machine and its restore buffer. Steps are applied starting at index 11."""
 
     def __init__(self) -> None:
         self.machine = Recorder()
@@ -76,7 +76,7 @@ class RestoringMachine:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_the_last_step_replaces_the_state_and_none_before_it() -> None:
+def test_only_the_last_step_replaces_the_state() -> None:
     servers = RestoringMachine()
     *before, last = all_steps([b"a", b"|bcd|", b"", b"e"], 11)
     assert len(before) == 5
@@ -91,7 +91,7 @@ def test_the_last_step_replaces_the_state_and_none_before_it() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_part_that_comes_again_counts_once() -> None:
+def test_a_duplicate_part_counts_once() -> None:
     servers = RestoringMachine()
     begin, one, two, last = all_steps([b"abcdef"], 11)
     assert [servers.apply(step) for step in (begin, one, one, two, one, two, last)] == [""] * 7
@@ -110,7 +110,7 @@ def test_nothing_happens_if_a_part_is_missing() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_later_restore_takes_the_place_of_one_that_is_not_over() -> None:
+def test_a_later_restore_supersedes_an_unfinished_one() -> None:
     servers = RestoringMachine()
     begin, one, _, last = all_steps([b"abcdef"], 11)
     servers.apply(begin)
@@ -122,7 +122,7 @@ def test_a_later_restore_takes_the_place_of_one_that_is_not_over() -> None:
     assert servers.machine.commands == [b"new"]
 
 
-def test_a_step_without_a_beginning() -> None:
+def test_a_step_without_a_begin_step() -> None:
     assert RestoringMachine().apply(all_steps([b"abc"], 11)[1]) == SUPERSEDED
 
 
@@ -138,8 +138,8 @@ def test_an_invalid_state_changes_nothing() -> None:
 
 
 @pytest.mark.parametrize("data", [b"", b"\x07", b"\1", b"\1\0\0", b"\2", b"\xff" * 40])
-def test_bytes_that_are_no_step_change_nothing(data: bytes) -> None:
-    """A peer may put any bytes into the log, and they are applied."""
+def test_a_malformed_step_changes_nothing(data: bytes) -> None:
+    """A peer can put arbitrary bytes in the log, and they get applied."""
     servers = RestoringMachine()
     assert servers.apply(data) == SUPERSEDED
     servers.apply(BEGIN)
@@ -147,7 +147,7 @@ def test_bytes_that_are_no_step_change_nothing(data: bytes) -> None:
     assert servers.machine.commands == [b"old"]
 
 
-def test_its_bytes_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_size_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(operator_restore, "PART_BYTES", 4)
     monkeypatch.setattr(operator_restore, "MAX_BYTES", 8)
     assert [RestoringMachine().apply(step) for step in all_steps([b"12345678"], 11)[:1]] == [""]
@@ -157,7 +157,7 @@ def test_its_bytes_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not servers.staging.in_progress(servers.index)
 
 
-def test_so_is_how_long_it_may_take(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_length_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(operator_restore, "MAX_ENTRIES", 5)
     begin, one, last = all_steps([b"abc"], 11)
     for end, said in ((15, ""), (16, SUPERSEDED)):
@@ -171,7 +171,7 @@ def test_so_is_how_long_it_may_take(monkeypatch: pytest.MonkeyPatch) -> None:
 # making the steps
 
 
-def test_the_outcome_names_the_entry() -> None:
+def test_the_outcome_reports_the_entry_index() -> None:
     outcome, sent = drive([b"abc"], lambda step: taken(30 if step.data[0] == END else 20))
     assert outcome == Outcome(OK, {"index": 30})
     assert len(sent) == 3
@@ -180,7 +180,7 @@ def test_the_outcome_names_the_entry() -> None:
 UNKNOWN_ONCE = Outcome(UNKNOWN, reason=LEADERSHIP_LOST)
 
 
-def test_an_unknown_step_is_asked_for_again_but_for_the_last() -> None:
+def test_steps_with_an_unknown_outcome_are_retried_except_the_last() -> None:
     answers = iter([UNKNOWN_ONCE, taken(20), UNKNOWN_ONCE, UNKNOWN_ONCE, taken(21), UNKNOWN_ONCE])
     outcome, sent = drive([b"abc"], lambda _: next(answers))
     assert outcome == UNKNOWN_ONCE
@@ -210,7 +210,7 @@ def test_a_restore_without_its_last_step_has_no_effect(answers: list[Outcome], e
 
 
 def alone(**node_settings: Any) -> Station:
-    """A cluster of one server. `finish` does the work of its disk."""
+    """Create a single-server cluster. `finish` completes its disk operations."""
     station = Station("a", of("a"), node_settings=NodeSettings(**node_settings))
     station.wait(station.deadline)
     while station.unsynced:
@@ -225,7 +225,7 @@ def ask(station: Station, *requests: Command | RestoreStep) -> list[Outcome]:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_server_answers_the_steps_and_then_from_the_new_state() -> None:
+def test_a_server_completes_the_steps_and_then_serves_the_new_state() -> None:
     station = alone()
     ask(station, Command(b"old"))
     outcome, sent = drive([b"a|b|cd"], lambda step: ask(station, step)[0])
@@ -237,7 +237,7 @@ def test_a_server_answers_the_steps_and_then_from_the_new_state() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_the_new_state_is_taken_a_slice_in_each_turn_and_the_old_one_is_there_meanwhile() -> None:
+def test_the_new_state_loads_one_slice_per_turn_while_the_old_state_is_served() -> None:
     station = alone()
     ask(station, Command(b"old"))
     *before, last = all_steps([b"a|b|cd"], station.node.raft.log.last_index + 1)
@@ -264,9 +264,11 @@ def test_the_new_state_is_taken_a_slice_in_each_turn_and_the_old_one_is_there_me
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_no_snapshot_is_taken_while_something_is_kept_aside_and_one_right_after() -> None:
-    """A snapshot would not contain the parts. After the restore they are useless, so the next one removes them from the
-    log, despite `trailing_entries`."""
+def test_snapshots_wait_for_the_restore_and_follow_it_immediately() -> None:
+    """A snapshot wouldn't contain the buffered parts.
+
+    The parts are useless after the restore, so the next snapshot removes them from the log despite `trailing_entries`.
+    """
     station = alone(snapshot_threshold_entries=4, trailing_entries=1000)
     index = station.node.raft.log.last_index + 1
     *before, last = all_steps([b"abcdefghi"], index)
@@ -283,7 +285,7 @@ def test_no_snapshot_is_taken_while_something_is_kept_aside_and_one_right_after(
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_restart_in_the_middle_goes_on_from_the_log() -> None:
+def test_a_restore_resumes_from_the_log_after_a_restart() -> None:
     station = alone()
     *before, last = all_steps([b"abcdef"], station.node.raft.log.last_index + 2)
     ask(station, RestoreStep(b"junk"), *map(RestoreStep, before))

@@ -1,4 +1,4 @@
-"""An operator's restore among crashes and changes of the leader: all or nothing, and the same on every server."""
+"""Tests that an operator restore is atomic and identical on every server, despite crashes and leader changes."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ END = 2  # the first byte of the last step
 
 @pytest.fixture(autouse=True)
 def _small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Makes the parts small, so that a restore takes some seconds in a slow network."""
+    """Use small parts, so that a restore takes a few seconds on a slow network."""
     monkeypatch.setattr(operator_restore, "PART_BYTES", 60)
 
 
 def archive() -> list[bytes]:
-    """The state of another cluster, whose log is much longer than the one that is restored."""
+    """Return the state of another cluster, whose log is much longer than the target cluster's."""
     world = World(1)
     leader = elected(world)
     for number in range(KEYS):
@@ -49,13 +49,13 @@ def state_of(world: World, name: str) -> list[bytes]:
 
 
 def states(world: World) -> set[bytes]:
-    """The states of all members, once they agree."""
+    """Return the states of all members once they agree."""
     assert world.run_until(lambda: converged(world), 20)
     return {b"".join(state_of(world, name)) for name in members(world)}
 
 
 def values(world: World) -> dict[str, str]:
-    """Values by path, as the leader's clients read them."""
+    """Return the values by path, as the leader's clients read them."""
     found = world.ask(elected(world), Query(("list", "default", "")))
     assert found.kind == OK
     paths = [each["Path"] for each in found.value["variables"]]
@@ -63,14 +63,14 @@ def values(world: World) -> dict[str, str]:
 
 
 def finish(world: World, restoring: PendingOutcome) -> str:
-    """Wait for the end of a restore. Returns its outcome."""
+    """Wait for a restore to finish and return its outcome."""
     assert world.run_until(lambda: restoring.outcome is not None, 120)
     assert restoring.outcome is not None
     return restoring.outcome.kind
 
 
 def part_number(restoring: PendingOutcome) -> int:
-    """The number of the part that the restore has reached."""
+    """Return the number of the part that the restore has reached."""
     return int.from_bytes(restoring.request.data[9:13], "big")  # type: ignore[union-attr]
 
 
@@ -110,8 +110,8 @@ def test_a_snapshot_of_any_server_can_be_restored_in_another_cluster() -> None:
     settle(other)
 
 
-def test_a_restore_does_not_take_over_indexes() -> None:
-    """The archive's indexes are far ahead of this log: later writes would reach the same indexes again."""
+def test_a_restore_does_not_keep_the_archives_indexes() -> None:
+    """The archive's indexes are far ahead of this log, so later writes would reuse them."""
     world = World(3, seed=4)
     restoring = world.restore(elected(world), archive())
     assert finish(world, restoring) == OK
@@ -222,7 +222,7 @@ def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
 
 @pytest.mark.slow
 def test_storms() -> None:
-    """Under random faults a restore takes effect completely or not at all, and its outcome is true."""
+    """Under random faults, a restore takes effect completely or not at all, and its outcome is accurate."""
     assert {storm(seed) for seed in range(25)} >= {OK, REFUSED}
 
 

@@ -1,4 +1,4 @@
-"""The reasons why a member could not be elected now, as the leader sees them."""
+"""Tests of the reasons that the leader gives for why a member couldn't currently be elected."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ def cannot_lead(cluster: Cluster, leader: str) -> dict[str, str]:
     return reasons(cluster.hosts[leader].raft, cluster.time.now)["cannot_lead"]
 
 
-def test_a_server_that_died_before_this_leader_was_elected() -> None:
-    """The leader does not know its log, so the reason does not mention it."""
+def test_a_server_that_crashed_before_this_leader_was_elected() -> None:
+    """The leader doesn't know the server's log, so the reason doesn't mention it."""
     cluster = Cluster(*"abc")
     cluster.down = {"c"}
     cluster.elect("a")
@@ -19,7 +19,7 @@ def test_a_server_that_died_before_this_leader_was_elected() -> None:
     assert cannot_lead(cluster, "a") == {"c": "it hasn't responded to this leader yet"}
 
 
-def test_a_server_that_lags() -> None:
+def test_a_lagging_server() -> None:
     cluster = Cluster(*"abc")
     leader = cluster.elect("a")
     cluster.run()

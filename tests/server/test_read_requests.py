@@ -1,4 +1,4 @@
-"""Reads: linearizable ones on a follower, those of the whole state, and blocking queries."""
+"""Tests of linearizable reads on a follower, reads of the entire state, and blocking queries."""
 
 from __future__ import annotations
 
@@ -43,14 +43,14 @@ def answer(station: Station, relay: Relay, index: int) -> None:
 
 
 def feed(station: Station, commit: int) -> None:
-    """The leader b sends one more command and its commit index."""
+    """Have the leader b send another command and its commit index."""
     log = station.node.raft.log
     entry = Entry(1, COMMAND, b"%d" % (log.last_index + 1))
     station.receive(Append(1, "b", "a", log.last_index, log.last_term, [entry], commit, 0))
     station.sync()
 
 
-def test_the_answer_waits_until_the_read_index_is_applied() -> None:
+def test_the_response_waits_until_the_read_index_is_applied() -> None:
     station = follower_of_b()
     outcomes = station.ask(ALL)
     (relay,) = station.took(Relay)
@@ -61,8 +61,8 @@ def test_the_answer_waits_until_the_read_index_is_applied() -> None:
     assert outcomes == [Outcome(OK, (b"2", b"3"))]
 
 
-def test_the_queries_of_a_turn_ask_once_and_later_ones_ask_again() -> None:
-    """A query must not be answered at an index that was confirmed before it came in."""
+def test_queries_in_one_turn_share_a_read_index_and_later_ones_request_another() -> None:
+    """A query must not be served at an index that was confirmed before the query arrived."""
     station = follower_of_b()
     first = station.ask(ALL, ALL, ALL)
     (relay,) = station.took(Relay)
@@ -74,7 +74,7 @@ def test_the_queries_of_a_turn_ask_once_and_later_ones_ask_again() -> None:
     assert later == [Outcome(OK, ())]
 
 
-def test_a_bad_query_is_refused_by_the_server_that_was_asked() -> None:
+def test_an_invalid_query_is_refused_by_the_server_that_received_it() -> None:
     station = follower_of_b()
     outcomes = station.ask(Query(("bad",)))
     (relay,) = station.took(Relay)
@@ -82,7 +82,7 @@ def test_a_bad_query_is_refused_by_the_server_that_was_asked() -> None:
     assert outcomes == [Outcome(REFUSED, reason=INVALID, detail="a bad query")]
 
 
-def test_one_that_is_late_does_not_take_the_others_with_it() -> None:
+def test_one_timed_out_read_does_not_affect_the_others() -> None:
     station = follower_of_b(max_query_wait_s=1.0)
     outcomes = station.ask(ALL, ALL)
     station.receive(Append(2, "c", "a", 1, 0, [], 0, 0))  # another leader: both ask again
@@ -95,7 +95,7 @@ def test_one_that_is_late_does_not_take_the_others_with_it() -> None:
 
 
 def test_a_read_that_timed_out_never_reaches_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The request has timed out. A blocking query would otherwise start to wait without a client."""
+    """Otherwise, a blocking query that has already timed out would start waiting without a client."""
     station = follower_of_b()
     outcomes = station.ask(ALL)
     (relay,) = station.took(Relay)
@@ -121,7 +121,7 @@ def test_a_read_that_was_confirmed_survives_a_change_of_leader() -> None:
     assert station.took(Relay) == []
 
 
-def test_the_leader_gives_an_index_when_a_quorum_has_confirmed_it() -> None:
+def test_the_leader_returns_an_index_once_a_quorum_has_confirmed_it() -> None:
     station = leader_of_three()
     (put,) = (station.ask(Command(b"x")),)
     station.receive(Relay("b", "a", 70, ReadIndex()))
@@ -143,7 +143,7 @@ def taken(outcome: Outcome) -> tuple[SnapshotMeta, bytes]:
     return outcome.value.meta, b"".join(outcome.value.parts)
 
 
-def test_the_leader_gives_its_state_with_index_and_term() -> None:
+def test_the_leader_returns_its_state_with_index_and_term() -> None:
     station = alone()
     ask(station, Command(b"one"), Command(set_command(AutopilotConfig(min_quorum=3), None)))
     [outcome] = station.ask(ReadState())
@@ -164,7 +164,7 @@ def test_entries_applied_later_are_not_in_the_state() -> None:
     assert b"two" not in taken(outcome)[1]
 
 
-def test_a_follower_without_a_leader_gives_only_a_stale_state() -> None:
+def test_a_follower_without_a_leader_returns_only_a_stale_state() -> None:
     station = follower_of_b()
     station.node.link_lost("b")
     stale, _ = taken(station.ask(STALE)[0])
@@ -192,8 +192,8 @@ def test_a_server_that_has_just_started_waits_for_its_own_snapshot() -> None:
     assert state == b"one|two|three"
 
 
-def test_a_server_that_lags_waits_for_the_configuration_of_its_state() -> None:
-    """A saved state named a configuration later than its index, and nobody could read it."""
+def test_a_lagging_server_waits_for_the_configuration_of_its_state() -> None:
+    """A saved state whose configuration is later than its index would be unreadable."""
     station = follower_of_b(apply_batch_entries=1)
     config = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
     entries = [Entry(1, COMMAND, b"x"), Entry(1, CONFIG, config), Entry(1, COMMAND, b"y")]
@@ -209,8 +209,8 @@ def test_a_server_that_lags_waits_for_the_configuration_of_its_state() -> None:
 # Blocking queries that wake together are answered in several turns, so that their responses leave time for others.
 
 
-def test_none_is_forgotten_while_every_turn_applies_an_entry() -> None:
-    """The first ones wait for something else, and are looked at again and again."""
+def test_no_blocking_query_starves_while_every_turn_applies_an_entry() -> None:
+    """The first queries are waiting for something else, and are reevaluated repeatedly."""
     station = leader_of_three()
     count = 2 * MAX_WAKEUPS_PER_TURN + 10
     others = station.ask(*[Query(("acl-tokens",), stale=True, after=1, wait_s=60.0)] * count)
@@ -253,7 +253,7 @@ class Client:
 
 
 @pytest.mark.parametrize("leads", [True, False])
-def test_a_disconnected_client_frees_its_place_at_once(leads: bool) -> None:
+def test_a_disconnected_client_frees_its_slot_immediately(leads: bool) -> None:
     world = World(3, seed=1, node_settings=NodeSettings(max_blocking_queries=1))
     leader = elected(world)
     name = leader if leads else next(name for name in world.names if name != leader)

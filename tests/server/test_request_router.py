@@ -1,4 +1,4 @@
-"""Every request ends as ok, refused or unknown, and never as a guess. A follower's: test_leader_forwarding.py."""
+"""Tests that every request ends accurately as ok, refused, or unknown. See test_leader_forwarding.py for followers."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def test_a_proposed_command_is_unknown_after_leadership_is_lost() -> None:
 
 
 def test_a_command_whose_entry_was_replaced_is_never_ok() -> None:
-    """When only the index was compared, a client got `ok` although another command had replaced its entry."""
+    """Comparing only the index would return `ok` even though another command had replaced the entry."""
     station = leader_of_three()
     outcomes = station.ask(Command(b"mine"))
     theirs = Append(2, "b", "a", 2, 1, [Entry(2, COMMAND, b"theirs")], 3, 1)
@@ -93,7 +93,7 @@ def test_a_reused_index_does_not_answer_an_older_request() -> None:
     assert len(first) == 1
 
 
-def test_a_command_that_does_not_get_done_in_time_is_unknown() -> None:
+def test_a_command_that_times_out_is_unknown() -> None:
     station = leader_of_three(settings=Settings(check_quorum=False))
     outcomes = station.ask(Command(b"x"))
     station.sync()
@@ -119,8 +119,8 @@ def test_a_command_unknown_to_the_machine_is_never_proposed() -> None:
     assert outcomes == [Outcome(REFUSED, reason=INVALID, detail="a bad query")]
 
 
-def test_more_than_can_be_worked_on_is_refused_as_busy() -> None:
-    """Without a limit, clients filled the memory of a server that could commit nothing."""
+def test_excess_requests_are_refused_as_busy() -> None:
+    """Without a limit, clients could exhaust the memory of a server that can't commit anything."""
     station = leader_of_three(max_pending_requests=2)
     first = station.ask(Command(b"1"), Command(b"2"))
     assert station.ask(Command(b"3"), ALL) == [Outcome(REFUSED, reason=BUSY, detail="max_pending_requests")] * 2
@@ -139,7 +139,7 @@ def test_a_full_log_is_refused_as_busy() -> None:
 
 @pytest.mark.parametrize("make", [leader_of_three, follower_of_b])
 def test_a_command_too_large_for_a_message_is_refused(make: Callable[..., Station]) -> None:
-    """In the log of a leader it stayed uncommitted for ever, and all later entries with it."""
+    """It would stay uncommitted in the leader's log forever, along with all later entries."""
     station = make(max_command_bytes=4)
     last = station.node.raft.log.last_index
     reason = "the command is 5 bytes, which exceeds the limit of 4"
@@ -151,7 +151,7 @@ def test_a_command_too_large_for_a_message_is_refused(make: Callable[..., Statio
 # reads
 
 
-def test_a_stale_query_is_answered_at_once_by_anybody() -> None:
+def test_any_server_serves_a_stale_query_immediately() -> None:
     station = Station("a", of("a", "b", "c"))
     assert station.ask(Query(("all",), stale=True)) == [Outcome(OK, ())]
     assert station.ask(ReadMembership(stale=True))[0].value["leader"] == ""
@@ -179,8 +179,8 @@ def test_a_query_on_a_new_leader_waits_for_the_first_commit_of_its_term() -> Non
     assert outcomes == [Outcome(OK, ())]
 
 
-def test_a_read_goes_on_under_the_next_leader() -> None:
-    """Reads change nothing, so a waiting read is sent to the next leader. It used to be forgotten."""
+def test_a_read_continues_under_the_next_leader() -> None:
+    """Reads change nothing, so a waiting read is sent to the next leader instead of being dropped."""
     station = leader_of_three(ready=False)
     outcomes = station.ask(ALL)
     depose(station)
@@ -190,8 +190,8 @@ def test_a_read_goes_on_under_the_next_leader() -> None:
     assert (relay.dst, relay.request) == ("c", ReadIndex())
 
 
-def test_a_read_that_was_confirmed_needs_no_other_leader() -> None:
-    """Its read index stays valid: the read waits until this server has applied it, under any leader."""
+def test_a_confirmed_read_does_not_need_another_leader() -> None:
+    """Its read index stays valid, so the read waits until this server has applied it, under any leader."""
     station = leader_of_three(ready=False)
     outcomes = station.ask(ALL)
     station.receive(AppendReply(1, "b", "a", ok=False, index=1, round=station.node.raft.round))
@@ -225,7 +225,7 @@ def test_without_a_leader_a_request_waits_and_is_then_refused() -> None:
     assert station.node.view.status()["pending_requests"] == 0
 
 
-def test_waiting_requests_are_done_when_this_server_becomes_leader() -> None:
+def test_waiting_requests_are_handled_when_this_server_becomes_leader() -> None:
     station = Station("a", of("a"))
     outcomes = station.ask(Command(b"x"), ALL)
     station.wait(1.0)
@@ -238,7 +238,7 @@ def test_waiting_requests_are_done_when_this_server_becomes_leader() -> None:
 # stopping
 
 
-def test_a_stop_answers_everything_and_guesses_nothing() -> None:
+def test_stopping_gives_every_request_an_accurate_outcome() -> None:
     station = leader_of_three()
     command, query = station.ask(Command(b"x")), station.ask(ALL)
     waiting = Station("a", of("a", "b", "c"))
@@ -256,7 +256,7 @@ def test_a_stop_answers_everything_and_guesses_nothing() -> None:
 # Requests that a server answers alone: its status and the compaction policy.
 
 
-def test_every_server_says_how_it_is() -> None:
+def test_every_server_reports_its_status() -> None:
     station = follower_of_b()
     (outcome,) = station.ask(ReadStatus())
     assert outcome.kind == OK
@@ -264,7 +264,7 @@ def test_every_server_says_how_it_is() -> None:
     assert station.took(Relay) == []
 
 
-def test_a_follower_asks_the_leader_how_the_leader_is() -> None:
+def test_a_follower_forwards_a_request_for_the_leaders_status() -> None:
     follower, leader = follower_of_b(), leader_of_three()
     outcomes = follower.ask(ReadStatus(leader=True))
     (relay,) = follower.took(Relay)
@@ -276,7 +276,7 @@ def test_a_follower_asks_the_leader_how_the_leader_is() -> None:
     assert outcomes == [Outcome(OK, reply.outcome.value, forwarded=True)]
 
 
-def test_the_policy_of_snapshots_changes_while_the_server_runs() -> None:
+def test_the_snapshot_policy_can_change_at_runtime() -> None:
     station = leader_of_three(trailing_entries=7)
     (outcome,) = station.ask(SetCompaction(snapshot_threshold_entries=3))
     policy = {"snapshot_threshold_entries": 3, "snapshot_threshold_bytes": 64 << 20}
@@ -298,7 +298,7 @@ def test_the_policy_of_snapshots_changes_while_the_server_runs() -> None:
         (SetCompaction(trailing_entries=5, snapshot_threshold_entries=1 << 60), "snapshot_threshold_entries must be"),
     ],
 )
-def test_a_policy_that_cannot_be_changes_nothing(request_: SetCompaction, detail: str) -> None:
+def test_an_invalid_policy_changes_nothing(request_: SetCompaction, detail: str) -> None:
     station = leader_of_three()
     before = station.node.view.status()["compaction"]
     (outcome,) = station.ask(request_)
@@ -352,7 +352,7 @@ class Clients:
 
 
 def disturb(world: World, clients: Clients, rng: Random, *, removals: bool) -> None:
-    """One random step: mostly progress, sometimes a fault."""
+    """Take one random step, which usually makes progress and sometimes injects a fault."""
     station = world[rng.choice(IDS)]
     step = rng.random()
     if step < 0.08:
@@ -394,7 +394,9 @@ SNAPSHOTS = NodeSettings(snapshot_threshold_entries=4, trailing_entries=1, snaps
 @pytest.mark.parametrize("node_settings", [NodeSettings(), SNAPSHOTS], ids=["whole logs", "snapshots"])
 @pytest.mark.parametrize("removals", [False, True])
 @pytest.mark.parametrize("seed", range(10))
-def test_every_request_is_answered_once_and_truly(seed: int, removals: bool, node_settings: NodeSettings) -> None:
+def test_every_request_gets_exactly_one_accurate_outcome(
+    seed: int, removals: bool, node_settings: NodeSettings
+) -> None:
     rng = Random(seed)
     settings = Settings(pre_vote=seed % 3 != 0, stickiness=seed % 2 == 0)
     world = World(*IDS, seed=seed, settings=settings, node_settings=node_settings)

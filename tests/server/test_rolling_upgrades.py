@@ -1,4 +1,4 @@
-"""Servers of two versions in one cluster: new commands wait for the last upgrade; then a downgrade is impossible."""
+"""Tests of mixed-version clusters. New commands wait for the last upgrade, and downgrading is then impossible."""
 
 from __future__ import annotations
 

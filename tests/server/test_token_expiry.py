@@ -16,7 +16,7 @@ ACCESSOR = "00000001-2222-3333-4444-555555555555"
 
 
 class Clocks:
-    """The wall clock of a server may be wrong."""
+    """A server's clocks, of which the wall clock may be wrong."""
 
     def __init__(self) -> None:
         self.now_s = 0.0
@@ -27,7 +27,7 @@ class Clocks:
 
 
 def removals(clocks: Clocks, made_s: float, hours: float) -> list[Any]:
-    """The commands of a leader within `hours`, while there is a token that lives for eight."""
+    """Return the commands that a leader submits within `hours`, given a token with an eight-hour lifetime."""
     acl, asked = WithAcl(standard_machine()), []
     times = round(made_s * 1e9), round((made_s + 8 * HOUR_S) * 1e9)
     token = Token(ACCESSOR, ACCESSOR, "", "client", ("p",), False, *times, 0, 0, 0)  # noqa: FBT003
@@ -39,18 +39,18 @@ def removals(clocks: Clocks, made_s: float, hours: float) -> list[Any]:
     return asked
 
 
-def test_an_expired_token_is_removed_late() -> None:
+def test_an_expired_token_is_removed_after_a_grace_period() -> None:
     late = GRACE_PERIOD_S / HOUR_S
     assert removals(Clocks(), 0, 8 + late) == []
     assert removals(Clocks(), 0, 8 + late + 0.1)[0] == Command(delete_command([ACCESSOR]))
 
 
-def test_the_wrong_clock_of_a_leader_removes_nothing() -> None:
+def test_a_wrong_clock_on_the_leader_removes_nothing() -> None:
     clocks = Clocks()
     clocks.ahead_s = 9 * HOUR_S
     assert removals(clocks, 0, 8) == []
 
 
-def test_the_wrong_clock_of_another_server_removes_nothing() -> None:
-    """The token was made by a clock that is ahead, so it still lives for the leader when its life has passed."""
+def test_a_wrong_clock_on_another_server_removes_nothing() -> None:
+    """The token was created by a clock that runs ahead, so the leader still sees it as valid after its lifetime."""
     assert removals(Clocks(), 9 * HOUR_S, 17) == []

@@ -1,4 +1,4 @@
-"""The model of a link by itself. tests/sim/test_network.py has its effects on a cluster."""
+"""Unit tests for the link model. tests/sim/test_network.py covers its effects on a cluster."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from tests.raft.harness import command
 @pytest.mark.parametrize(
     ("delay", "mean"), [(Uniform(0.01, 0.03), 0.02), (Normal(0.02, 0.002), 0.02), (Exponential(0.02, 0.005), 0.02)]
 )
-def test_delays_have_the_mean_they_say(delay: Delay, mean: float) -> None:
+def test_delays_have_the_configured_mean(delay: Delay, mean: float) -> None:
     rng = Random(1)
     draws = [delay.draw(rng) for _ in range(5_000)]
     assert min(draws) >= 0
@@ -41,7 +41,7 @@ def test_a_probability_is_between_0_and_1(wrong: dict[str, float]) -> None:
         NetworkModel(**wrong)  # type: ignore[arg-type]
 
 
-def test_a_long_tail_has_its_median_and_its_worst_hundredth() -> None:
+def test_long_tail_has_the_configured_median_and_p99() -> None:
     rng = Random(1)
     drawn = sorted(LongTail(0.01, 0.2).draw(rng) for _ in range(20_000))
     assert median(drawn) == pytest.approx(0.01, rel=0.05)
@@ -61,7 +61,7 @@ def test_bandwidth_and_queue_must_be_positive(model: dict[str, int]) -> None:
         NetworkModel(**model)  # type: ignore[arg-type]
 
 
-def test_the_kinds_and_indexes_of_messages() -> None:
+def test_message_kinds_and_indexes() -> None:
     one, two, meta = "a", "b", World(1).status("n1")
     assert meta is not None
     votes = [Vote(2, one, two, 7, 1, pre=pre) for pre in (False, True)]
@@ -96,6 +96,6 @@ def test_the_kinds_and_indexes_of_messages() -> None:
         (Match(index=lambda index: index == 5), False),
     ],
 )
-def test_the_fields_of_a_match(match: Match, fits: bool) -> None:
+def test_match_fields(match: Match, fits: bool) -> None:
     assert match.fits(Append(2, "a", "b", 5, 1, [command(1, 6)])) is fits
     assert not Match(index=lambda _: True).fits(TimeoutNow(2, "a", "b"))

@@ -23,7 +23,7 @@ from raftsim.server.storage.files import OsFile
 from tests.server.storage.helpers import forget_last_sync, model, open_dir, put, vote
 
 
-def test_a_new_directory_is_made_and_found_again(tmp_path: Path) -> None:
+def test_a_new_directory_is_created_and_reopened(tmp_path: Path) -> None:
     path = tmp_path / "a" / "b"
     data = open_dir(path)
     assert (data.restored, data.notes) == (Restored(), [])
@@ -39,7 +39,7 @@ def test_a_new_directory_is_made_and_found_again(tmp_path: Path) -> None:
     data.close()
 
 
-def test_a_torn_tail_is_noted(tmp_path: Path) -> None:
+def test_a_torn_tail_is_reported(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
     data.close()
@@ -54,7 +54,7 @@ def test_a_torn_tail_is_noted(tmp_path: Path) -> None:
     assert str(segment) in data.notes[0]
 
 
-def test_the_incarnation_is_that_of_the_first_start(tmp_path: Path) -> None:
+def test_the_incarnation_from_the_first_start_is_kept(tmp_path: Path) -> None:
     for number in (7, 8):
         data = DataDir.open(tmp_path, cluster_id="c1", server_id="n1", incarnation=number)
         assert data.restored.incarnation == 7
@@ -68,7 +68,7 @@ def test_the_incarnation_is_that_of_the_first_start(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("number", ["7", -1, 1 << 49, True])
-def test_an_incarnation_that_is_none(tmp_path: Path, number: object) -> None:
+def test_an_invalid_incarnation_is_rejected(tmp_path: Path, number: object) -> None:
     open_dir(tmp_path).close()
     path = tmp_path / "raft" / "identity.json"
     path.write_text(json.dumps(json.loads(path.read_text()) | {"incarnation": number}))
@@ -76,7 +76,7 @@ def test_an_incarnation_that_is_none(tmp_path: Path, number: object) -> None:
         open_dir(tmp_path)
 
 
-def test_that_a_server_is_a_founder_is_kept(tmp_path: Path) -> None:
+def test_the_founder_flag_is_persisted(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([Write(1, HardState(0, None, founder=True))])
     data.close()
@@ -137,7 +137,7 @@ def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], messag
         ),
     ],
 )
-def test_a_damaged_identity_is_refused(tmp_path: Path, content: str, message: str) -> None:
+def test_a_corrupt_identity_is_rejected(tmp_path: Path, content: str, message: str) -> None:
     open_dir(tmp_path).close()
     (tmp_path / "raft" / "identity.json").write_text(content)
     with pytest.raises(StorageError, match=message):
@@ -179,21 +179,21 @@ def test_a_second_process_is_told_who_holds_the_directory(tmp_path: Path) -> Non
     open_dir(tmp_path).close()  # the lock ended with its process
 
 
-def test_the_lock_is_free_again_after_a_refusal(tmp_path: Path) -> None:
+def test_the_lock_is_released_after_a_failed_open(tmp_path: Path) -> None:
     open_dir(tmp_path).close()
     for _ in range(2):
         with pytest.raises(StorageError, match="this is server 'n2'"):
             open_dir(tmp_path, server_id="n2")
 
 
-def test_a_place_that_can_not_be_a_directory_is_named(tmp_path: Path) -> None:
+def test_the_error_includes_a_path_that_cannot_be_a_directory(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(StorageError, match=r"file.*: Not a directory"):
         open_dir(tmp_path / "file" / "data")
 
 
 @pytest.mark.parametrize(("call", "number"), [("pwrite", errno.ENOSPC), ("sync", errno.EIO)])
-def test_an_error_of_the_disk_names_the_file(
+def test_a_disk_error_includes_the_filename(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, call: str, number: int
 ) -> None:
     def fail(*_: object, **__: object) -> int:
@@ -210,8 +210,8 @@ def test_an_error_of_the_disk_names_the_file(
 
 
 @pytest.mark.linux
-def test_a_full_disk_names_the_file(tmp_path: Path) -> None:
-    """The error comes from the system, for a device that is always full."""
+def test_a_disk_full_error_includes_the_filename(tmp_path: Path) -> None:
+    """The error comes from the operating system, using a device that is always full."""
     data = open_dir(tmp_path)
     segment = data._wal._segment
     segment._file.close()
@@ -223,8 +223,8 @@ def test_a_full_disk_names_the_file(tmp_path: Path) -> None:
     open_dir(tmp_path).close()
 
 
-def test_what_was_written_in_part_before_an_error_is_cut(tmp_path: Path) -> None:
-    """The system writes some bytes and refuses the rest."""
+def test_a_partial_write_before_an_error_is_truncated(tmp_path: Path) -> None:
+    """The operating system writes some bytes and fails on the rest."""
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
     offset = data._wal._segment._offset
@@ -244,8 +244,8 @@ def test_what_was_written_in_part_before_an_error_is_cut(tmp_path: Path) -> None
     ]
 
 
-def test_a_read_only_disk_is_refused_at_the_start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A start makes the log durable. A server that cannot write must not acknowledge anything."""
+def test_a_read_only_disk_fails_at_startup(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Startup makes the log durable. A server that can't write must not acknowledge anything."""
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
     data.close()
@@ -265,8 +265,8 @@ def test_a_read_only_disk_is_refused_at_the_start(tmp_path: Path, monkeypatch: p
     assert data.restored == model([put(1, "x")])
 
 
-def test_a_part_written_is_followed_by_the_rest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The system may write fewer bytes than requested."""
+def test_a_short_write_is_completed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The operating system may write fewer bytes than requested."""
     whole = os.pwrite
     data = open_dir(tmp_path)
     with monkeypatch.context() as patch:

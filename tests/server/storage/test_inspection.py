@@ -1,4 +1,4 @@
-"""Tests of `inspect`: it reports the same state as a start, and changes nothing."""
+"""Tests that `inspect` reports the same state as startup would, without changing anything."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def test_a_tail_that_is_being_written_is_left_alone(tmp_path: Path) -> None:
     assert "unfinished, unacknowledged write" in found.notes[0]
 
 
-def test_a_server_that_writes_rolls_saves_and_compacts_meanwhile_is_never_called_damaged(tmp_path: Path) -> None:
+def test_concurrent_writes_and_compaction_are_never_reported_as_corruption(tmp_path: Path) -> None:
     data, enough = open_dir(tmp_path), Event()
     reached = [0]
 
@@ -101,14 +101,14 @@ def test_a_server_that_writes_rolls_saves_and_compacts_meanwhile_is_never_called
         data.close()
 
 
-def test_a_place_without_a_log_is_refused(tmp_path: Path) -> None:
+def test_a_directory_without_a_log_is_rejected(tmp_path: Path) -> None:
     for _ in range(2):
         with pytest.raises(StorageError, match="raft/wal: no log found"):
             inspect(tmp_path)
         (tmp_path / "raft").mkdir(exist_ok=True)
 
 
-def test_damage_is_told_as_a_start_would(tmp_path: Path) -> None:
+def test_corruption_is_reported_as_it_would_be_at_startup(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
     data.append([put(2, "y")])

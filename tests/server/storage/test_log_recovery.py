@@ -1,4 +1,4 @@
-"""Tests of damaged logs: a torn tail is cut off and reported, every other damage is refused with the file's name."""
+"""Tests of corrupt logs. A torn tail is truncated and reported, and other corruption fails with the filename."""
 
 from __future__ import annotations
 
@@ -44,14 +44,14 @@ TEAR: list[tuple[str, Callable[[bytes, int], bytes]]] = [
 
 @pytest.fixture
 def wal(tmp_path: Path) -> Path:
-    """The directory of a log with four frames in two segments."""
+    """Return a log directory with four frames in two segments."""
     fill(OsDirectory(tmp_path), BATCHES, SEGMENTS)
     assert [len(frames_in(OsDirectory(tmp_path), number)) for number in (1, 2)] == [3, 3]
     return tmp_path
 
 
 @pytest.mark.parametrize("tear", [tear for _, tear in TEAR], ids=[name for name, _ in TEAR])
-def test_a_torn_last_frame_is_cut(wal: Path, tear: Callable[[bytes, int], bytes]) -> None:
+def test_a_torn_last_frame_is_truncated(wal: Path, tear: Callable[[bytes, int], bytes]) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
     sound = file.read_bytes()
@@ -97,7 +97,9 @@ def flipped(data: bytes, at: int) -> bytes:
 
 
 @pytest.mark.parametrize(("lose", "message"), [row[1:] for row in LOSSES], ids=[row[0] for row in LOSSES])
-def test_a_lost_end_is_no_unfinished_write(wal: Path, lose: Callable[[Path, int], object], message: str) -> None:
+def test_a_lost_end_is_not_treated_as_an_unfinished_write(
+    wal: Path, lose: Callable[[Path, int], object], message: str
+) -> None:
     """The last frame was synced, so it may have been acknowledged."""
     lose(wal / "0000000002.wal", frames_in(OsDirectory(wal), 2)[-1][0])
     left = [file.read_bytes() for file in segments_in(wal)]
@@ -107,7 +109,7 @@ def test_a_lost_end_is_no_unfinished_write(wal: Path, lose: Callable[[Path, int]
     assert [file.read_bytes() for file in segments_in(wal)] == left, "a refusal changes nothing"
 
 
-def test_a_shorter_file_of_a_release_that_noted_no_end_is_refused(wal: Path) -> None:
+def test_a_short_segment_without_an_end_marker_is_rejected(wal: Path) -> None:
     (wal / durable_end.FILE).unlink()
     file = wal / "0000000002.wal"
     file.write_bytes(file.read_bytes()[:-1])
@@ -116,8 +118,8 @@ def test_a_shorter_file_of_a_release_that_noted_no_end_is_refused(wal: Path) -> 
 
 
 @pytest.mark.parametrize("content", [None, b"", b"no frame" * 9], ids=["missing", "empty", "damaged"])
-def test_a_log_without_a_noted_end_opens(wal: Path, content: bytes | None) -> None:
-    """As a log of a release that noted none. From then on its end is known."""
+def test_a_log_without_an_end_marker_opens(wal: Path, content: bytes | None) -> None:
+    """Older releases write no marker. Opening the log creates one."""
     file = wal / durable_end.FILE
     file.unlink() if content is None else file.write_bytes(content)
     assert reopened(OsDirectory(wal), SEGMENTS) == (model(flat(BATCHES)), [])
@@ -126,7 +128,7 @@ def test_a_log_without_a_noted_end_opens(wal: Path, content: bytes | None) -> No
         reopened(OsDirectory(wal), SEGMENTS)
 
 
-def test_a_cut_log_goes_on(wal: Path) -> None:
+def test_a_truncated_log_accepts_new_writes(wal: Path) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
     _, end = frames_in(directory, 2)[-1]
@@ -137,7 +139,7 @@ def test_a_cut_log_goes_on(wal: Path) -> None:
     assert reopened(directory, SEGMENTS) == (model(flat(BATCHES[:-1] + more)), [])
 
 
-def test_a_torn_frame_with_its_first_page_lost_is_cut(wal: Path) -> None:
+def test_a_torn_frame_with_its_first_page_lost_is_truncated(wal: Path) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
     start, _ = frames_in(directory, 2)[-1]
@@ -181,7 +183,7 @@ def test_a_corrupted_vote_record_is_refused(tmp_path: Path) -> None:
     assert reopened(directory)[0].hard == HardState(7, "candidate")
 
 
-def test_frames_lost_at_the_end_of_an_earlier_segment_are_missed(wal: Path) -> None:
+def test_frames_lost_at_the_end_of_an_earlier_segment_are_detected(wal: Path) -> None:
     file = wal / "0000000001.wal"
     start, _ = frames_in(OsDirectory(wal), 1)[-1]
     file.write_bytes(file.read_bytes()[:start].ljust(SEGMENTS.segment_bytes, b"\0"))
@@ -189,7 +191,7 @@ def test_frames_lost_at_the_end_of_an_earlier_segment_are_missed(wal: Path) -> N
         reopened(OsDirectory(wal))
 
 
-def test_noise_behind_the_frames_of_an_earlier_segment_is_refused(wal: Path) -> None:
+def test_garbage_after_the_frames_of_an_earlier_segment_is_rejected(wal: Path) -> None:
     file = wal / "0000000001.wal"
     data = bytearray(file.read_bytes())
     data[-1] = 1
@@ -241,7 +243,7 @@ def test_a_newer_format_is_refused(wal: Path) -> None:
     [(1, "crc99", 0, 0, (0, None)), (9, "crc32", 0, 0, (0, None)), (1, "crc32", 0, 0, (0,)), "text"],
     ids=["unknown checksum", "another number", "no vote record", "another form"],
 )
-def test_a_header_no_server_can_have_written_is_refused(wal: Path, header: object) -> None:
+def test_an_impossible_header_is_rejected(wal: Path, header: object) -> None:
     file = wal / "0000000001.wal"
     begun = file.read_bytes()[:8] + frames.encode_frame(msgpack.packb(header), 1, 8)
     file.write_bytes(begun.ljust(SEGMENTS.segment_bytes, b"\0"))
@@ -249,7 +251,7 @@ def test_a_header_no_server_can_have_written_is_refused(wal: Path, header: objec
         reopened(OsDirectory(wal))
 
 
-def test_what_a_crash_left_unfinished_is_removed(wal: Path) -> None:
+def test_unfinished_files_from_a_crash_are_removed(wal: Path) -> None:
     (wal / "0000000003.wal.tmp").write_bytes(bytes(10))
     assert reopened(OsDirectory(wal), SEGMENTS) == (model(flat(BATCHES)), [])
     assert sorted(file.name for file in wal.iterdir()) == ["0000000001.wal", "0000000002.wal", durable_end.FILE]
@@ -269,10 +271,8 @@ def test_what_a_crash_left_unfinished_is_removed(wal: Path) -> None:
         (7, "not iterable"),
     ],
 )
-def test_a_whole_frame_no_server_can_have_written_is_refused_even_at_the_end(
-    wal: Path, payload: object, reason: str
-) -> None:
-    """Its checksums are valid, so no crash tore it. Cutting it off could lose acknowledged writes."""
+def test_an_impossible_frame_is_rejected_even_at_the_end(wal: Path, payload: object, reason: str) -> None:
+    """Its checksums are valid, so it wasn't torn by a crash. Truncating it could lose acknowledged writes."""
     file = wal / "0000000002.wal"
     _, end = frames_in(OsDirectory(wal), 2)[-1]
     offset = -(-end // frames.ALIGNMENT) * frames.ALIGNMENT
@@ -284,8 +284,8 @@ def test_a_whole_frame_no_server_can_have_written_is_refused_even_at_the_end(
 
 
 @pytest.mark.slow
-def test_a_value_that_looks_like_a_frame_is_no_frame(tmp_path: Path) -> None:
-    """A torn write stays one even if its data has copies of valid frames at aligned offsets."""
+def test_a_value_that_looks_like_a_frame_is_ignored(tmp_path: Path) -> None:
+    """A write is still treated as torn if its data contains copies of valid frames at aligned offsets."""
     directory = OsDirectory(tmp_path)
     fill(directory, BATCHES)
     file = tmp_path / "0000000001.wal"
@@ -305,8 +305,9 @@ def test_a_value_that_looks_like_a_frame_is_no_frame(tmp_path: Path) -> None:
         assert end > start + len(copied)
 
 
-def test_a_release_that_notes_no_end_removes_the_noted_one() -> None:
-    """It removes files with this ending, and refuses a log with other unknown files. A stale end would outlive entries
-    that it replaces.
+def test_older_releases_remove_the_end_marker() -> None:
+    """Older releases remove files with this suffix, and reject a log with other unknown files.
+
+    A stale marker would outlive the entries that such a release replaces.
     """
     assert durable_end.FILE.endswith(".tmp")

@@ -1,4 +1,4 @@
-"""Plants the best-known bugs of write-ahead logs, one at a time: each is detected, and without them no test fails."""
+"""Injects well-known write-ahead log bugs one at a time, and checks that each test fails only with its bug."""
 
 from __future__ import annotations
 
@@ -69,9 +69,9 @@ def append_and_ignore(segment: Segment, payload: bytes) -> None:
 
 
 def a_bit_flipped_in_the_middle() -> None:
-    """B42: a corrupted, acknowledged frame is taken for a torn one, and is cut off with all that follow.
+    """B42: a corrupt, acknowledged frame is treated as torn, and is truncated along with all later frames.
 
-    As in logs of 0.1.0, the end of the log is not noted.
+    As in logs written by 0.1.0, there's no end marker.
     """
     disk = CrashDisk()
     fill(disk, [[write] for write in WRITES])
@@ -131,7 +131,7 @@ IDS = ["b38", "b40 tried again", "b40 swallowed", "b42", "b47", "b49"]
     BUGS,
     ids=IDS,
 )
-def test_a_planted_bug_is_caught(check: Callable[[], None], owner: object, name: str, bug: object) -> None:
+def test_an_injected_bug_is_caught(check: Callable[[], None], owner: object, name: str, bug: object) -> None:
     check()
     with patch.object(owner, name, bug), pytest.raises((AssertionError, StorageError, pytest.fail.Exception)):
         check()

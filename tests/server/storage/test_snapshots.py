@@ -1,4 +1,4 @@
-"""Tests of this server's snapshots: saved while the log is written, kept, and read in parts."""
+"""Tests that local snapshots are saved while the log is being written, retained, and read in chunks."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def names(path: Path) -> list[str]:
     return sorted(file.name for file in (path / "raft" / "snapshots").iterdir())
 
 
-def test_a_saved_snapshot_is_found_again(tmp_path: Path) -> None:
+def test_a_saved_snapshot_survives_a_restart(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([vote(2, "n1"), put(1, "a", "b", "c", term=2)])
     data.save_snapshot(meta_of(2, 2), iter([b"one ", b"", b"two"]))
@@ -78,7 +78,7 @@ def test_a_snapshot_is_read_in_parts_of_any_size(length: int) -> None:
     assert snapshots.read_chunk(8, 0, 10) is None
 
 
-def test_a_snapshot_removed_by_another_thread_meanwhile_is_gone(tmp_path: Path) -> None:
+def test_a_concurrently_removed_snapshot_is_reported_as_gone(tmp_path: Path) -> None:
     snapshots = Snapshots(OsDirectory(tmp_path))
     snapshots.save(meta_of(7, 1), [STATE])
     next(tmp_path.iterdir()).unlink()
@@ -96,7 +96,7 @@ def test_a_snapshot_being_loaded_outlives_its_replacement(tmp_path: Path) -> Non
     assert b"".join([first, *state]) == STATE
 
 
-def test_snapshots_are_saved_beside_the_log(tmp_path: Path) -> None:
+def test_snapshots_are_saved_concurrently_with_appends(tmp_path: Path) -> None:
     """One thread reads the state while another one appends. They wait for each other after each part."""
     data = open_dir(tmp_path)
     data.append([put(1, "first")])
@@ -118,7 +118,7 @@ def test_snapshots_are_saved_beside_the_log(tmp_path: Path) -> None:
     assert b"".join(data.load_snapshot(meta_of(1, 1))) == b"part" * 48
 
 
-def test_a_failure_to_save_leaves_nothing_and_the_log_goes_on() -> None:
+def test_a_failed_save_leaves_no_files_and_the_log_usable() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
     wal.append([put(1, "a")])
@@ -142,7 +142,7 @@ def test_a_failure_to_save_leaves_nothing_and_the_log_goes_on() -> None:
     assert disk.open_files == 0
 
 
-def test_damage_is_found_whenever_a_snapshot_is_read() -> None:
+def test_corruption_is_detected_on_every_read() -> None:
     disk = CrashDisk()
     snapshots = Snapshots(disk.snapshots, BLOCK_BYTES)
     snapshots.save(meta_of(30, 1), [STATE])
@@ -155,7 +155,7 @@ def test_damage_is_found_whenever_a_snapshot_is_read() -> None:
         list(snapshots.load(meta_of(30, 1)))
 
 
-def test_an_error_names_the_file(tmp_path: Path) -> None:
+def test_an_error_includes_the_filename(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([put(1, "a")])
     data.save_snapshot(meta_of(1, 1), [STATE])
@@ -171,7 +171,7 @@ def test_an_error_names_the_file(tmp_path: Path) -> None:
 # Tests of snapshots from a leader: received in chunks, with a log that continues after them.
 
 
-def test_a_received_snapshot_is_whole_when_append_returns(tmp_path: Path) -> None:
+def test_a_received_snapshot_is_complete_when_append_returns(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     first, second, third = chunks(meta_of(20, 3), STATE[:50], STATE[50:99], STATE[99:])
     data.append([vote(3, None), put(1, "a")])
@@ -188,7 +188,7 @@ def test_a_received_snapshot_is_whole_when_append_returns(tmp_path: Path) -> Non
     assert data.restored == Restored(HardState(3), [], 20, 3, meta_of(20, 3))
 
 
-def test_a_snapshot_begun_anew_replaces_what_was_received(tmp_path: Path) -> None:
+def test_a_restarted_transfer_replaces_the_received_data(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([vote(3, None), chunks(meta_of(30, 3), b"lost", b"lost")[0]])
     data.append([chunks(meta_of(20, 3), b"lost", b"lost")[0]])
@@ -198,7 +198,7 @@ def test_a_snapshot_begun_anew_replaces_what_was_received(tmp_path: Path) -> Non
     data.close()
 
 
-def test_what_was_not_received_as_a_whole_is_removed_and_noted(tmp_path: Path) -> None:
+def test_a_partially_received_snapshot_is_removed_and_reported(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append(chunks(meta_of(20, 3), b"part", b"")[:1])
     data.close()
@@ -219,14 +219,14 @@ def test_what_was_not_received_as_a_whole_is_removed_and_noted(tmp_path: Path) -
         Chunk(meta_of(21, 3), 4, b"of another index", last=False),
     ],
 )
-def test_b51_chunks_that_do_not_follow_are_never_mixed(chunk: Chunk) -> None:
+def test_b51_out_of_sequence_chunks_are_never_mixed(chunk: Chunk) -> None:
     wal = open_wal(CrashDisk())
     wal.append(chunks(meta_of(20, 3), b"part", b"")[:1])
     with pytest.raises(AssertionError, match="B51"):
         wal.append([Write(0, None, chunk=chunk)])
 
 
-def test_a_chunk_alone_costs_the_log_nothing() -> None:
+def test_a_chunk_alone_writes_nothing_to_the_log() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
     wal.append([vote(3, None)])
@@ -237,8 +237,8 @@ def test_a_chunk_alone_costs_the_log_nothing() -> None:
 
 @pytest.mark.parametrize("restart", [False, True])
 @pytest.mark.parametrize("entries", ["ab", "abcd", "abcdefg"], ids=["shorter", "as long", "longer"])
-def test_b47_the_log_goes_on_behind_a_snapshot_that_it_contradicts(entries: str, *, restart: bool) -> None:
-    """Entries written after the snapshot are kept, the former ones are dropped."""
+def test_b47_the_log_restarts_after_a_conflicting_snapshot(entries: str, *, restart: bool) -> None:
+    """Entries written after the snapshot are kept, and earlier entries are dropped."""
     disk = CrashDisk()
     wal = open_wal(disk, SMALL)
     wal.append([vote(3, None), put(1, *entries)])
@@ -255,7 +255,7 @@ def test_b47_the_log_goes_on_behind_a_snapshot_that_it_contradicts(entries: str,
     assert wal.restored == Restored(HardState(3, "a"), put(5, "new", "more" * 50, term=3).entries, 4, 3, meta_of(4, 3))
 
 
-def test_entries_behind_a_snapshot_that_the_log_agrees_with_are_kept() -> None:
+def test_entries_after_a_matching_snapshot_are_kept() -> None:
     disk = CrashDisk()
     wal = open_wal(disk, SMALL)
     wal.append([vote(3, None), put(1, *"abcdefg")])
@@ -277,8 +277,8 @@ def test_b46_an_old_snapshot_never_becomes_the_newest() -> None:
     assert open_wal(disk).restored == Restored(HardState(1), put(1, *"abcdefgh").entries, 0, 0, meta_of(6, 1))
 
 
-def test_a_term_that_only_a_snapshot_knows_of_was_reached() -> None:
-    """This server's snapshot may be durable before the write that began its term."""
+def test_the_term_is_recovered_from_a_snapshot() -> None:
+    """A local snapshot may become durable before the write that started its term."""
     disk = CrashDisk()
     wal = open_wal(disk, SMALL)
     wal.append([vote(1, "a"), put(1, *"abc")])

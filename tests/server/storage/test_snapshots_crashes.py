@@ -1,4 +1,4 @@
-"""Tests of power cuts at any point, with snapshots: all acknowledged data is found, and no other."""
+"""Tests of power loss at any point, with snapshots. Recovery must find all acknowledged data and nothing else."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ PLENTY = 1 << 30
 
 
 def run_until_cut(disk: CrashDisk, model: Model, ops: list[Op], power: int | None) -> list[Op]:
-    """Perform `ops` and apply the acknowledged ones to `model`. Returns the others, first the one in progress."""
+    """Perform `ops` and apply the acknowledged ones to `model`. Return the rest, starting with the one in progress."""
     wal, number = open_wal(disk, SMALL), 0
     disk.power = power
     try:
@@ -34,7 +34,7 @@ def run_until_cut(disk: CrashDisk, model: Model, ops: list[Op], power: int | Non
 
 
 def check_start(disk: CrashDisk, model: Model, in_flight: list[Op]) -> Model:
-    """Start, compare the state with the model, and check all snapshots. Returns the model of that state."""
+    """Start up, compare the state with the model, and check all snapshots. Return the model of that state."""
     wal = open_wal(disk, SMALL)
     found = after_crash(model, in_flight[:1], wal.restored)
     check_snapshots(wal)
@@ -50,9 +50,9 @@ def check_snapshots(wal: Wal) -> None:
 
 
 def sweep(seed: int, points: int | None) -> int:
-    """Cut the power within each operation of a random run: at `points` random places, or at every byte.
+    """Simulate power loss during each operation of a random run, and return the number of power losses.
 
-    Returns the number of power cuts.
+    Power is lost at `points` random offsets, or at every byte.
     """
     rng, disk, model, count, cuts = Random(seed), CrashDisk(), Model(), 0, 0
     open_wal(disk, SMALL).close()
@@ -75,22 +75,22 @@ def sweep(seed: int, points: int | None) -> int:
 
 
 @pytest.mark.slow
-def test_power_cuts_in_every_operation_of_a_life() -> None:
+def test_power_loss_in_every_operation_of_a_run() -> None:
     assert sweep(seed=1, points=3) > OPERATIONS
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.timeout(3600)
-def test_power_cut_at_every_byte_of_a_life(seed: int) -> None:
+def test_power_loss_at_every_byte_of_a_run(seed: int) -> None:
     assert sweep(seed, points=None) > 100 * OPERATIONS
 
 
 @pytest.mark.slow
 @given(st.integers(0, 2**32), st.lists(st.integers(0, 4000), min_size=1, max_size=5))
 @example(3038, [2625])
-def test_power_cuts_in_a_random_life(seed: int, powers: list[int]) -> None:
-    """Several power cuts, also during a start. Each start finds all acknowledged data and continues."""
+def test_power_loss_in_a_random_run(seed: int, powers: list[int]) -> None:
+    """Power is lost several times, including during startup. Each startup recovers all acknowledged data."""
     rng, disk, model = Random(seed), CrashDisk(), Model()
     for power in powers:
         in_flight: list[Op] = []

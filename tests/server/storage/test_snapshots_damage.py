@@ -1,4 +1,4 @@
-"""Tests of damaged and missing snapshots: the log replaces them if it can, otherwise the start is refused."""
+"""Tests of corrupt and missing snapshots. The log replaces them if possible, and otherwise startup fails."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def file_of(path: Path, term: int, index: int) -> Path:
 
 @pytest.fixture
 def data(tmp_path: Path) -> Path:
-    """A log compacted as far as possible, with two snapshots of this server."""
+    """Create a fully compacted log with two local snapshots."""
     wal = open_in(tmp_path)
     for write in WRITES:
         wal.append([write])
@@ -53,7 +53,7 @@ def data(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def received(tmp_path: Path) -> Path:
-    """A snapshot of this server, then a received one, and a log that continues after it."""
+    """Create a local snapshot, then a received snapshot, and a log that continues after it."""
     wal = open_in(tmp_path)
     wal.append([vote(1, "a"), put(1, "a", "b", "c")])
     wal.snapshots.save(meta_of(2, 1), [STATE])
@@ -69,7 +69,7 @@ def expected_without_newest(found: Restored) -> Restored:
 
 
 def offset_of_part(content: bytes, at: int) -> int:
-    """The start of the part that contains byte `at`."""
+    """Return the start of the part that contains byte `at`."""
     offset, found = 8, [0, 8]
     while (payload := frames.decode_frame(content, NEWEST.index, offset)) is not None:
         offset += frames.frame_size(len(payload))
@@ -79,7 +79,7 @@ def offset_of_part(content: bytes, at: int) -> int:
 
 
 def padding_of(content: bytes) -> set[int]:
-    """The offsets of the padding between frames, which only the checksum of the whole file covers."""
+    """Return the offsets of the padding between frames, which only the file checksum covers."""
     offset, found = 8, set[int]()
     while (payload := frames.decode_frame(content, NEWEST.index, offset)) is not None:
         end = offset + frames.HEAD_BYTES + len(payload)
@@ -88,7 +88,7 @@ def padding_of(content: bytes) -> set[int]:
     return found
 
 
-def test_a_bit_flipped_anywhere_in_the_newest_is_noted_and_the_older_one_stands_in(data: Path) -> None:
+def test_any_bit_flip_in_the_newest_snapshot_falls_back_to_the_older_one(data: Path) -> None:
     file = file_of(data, 1, 30)
     sound = file.read_bytes()
     padding = padding_of(sound)
@@ -112,7 +112,7 @@ def test_a_bit_flipped_anywhere_in_the_newest_is_noted_and_the_older_one_stands_
         assert "\n" not in note
 
 
-def test_a_truncated_or_extended_snapshot_is_damaged(data: Path) -> None:
+def test_a_truncated_or_extended_snapshot_is_corrupt(data: Path) -> None:
     file = file_of(data, 1, 30)
     sound = file.read_bytes()
     for content in [*(sound[:length] for length in range(len(sound))), sound + b"\0", sound + sound[-24:]]:
@@ -122,7 +122,7 @@ def test_a_truncated_or_extended_snapshot_is_damaged(data: Path) -> None:
         assert f"{file}: corrupt at offset " in note
 
 
-def test_a_snapshot_copied_over_another_is_damaged(data: Path) -> None:
+def test_a_snapshot_copied_over_another_is_corrupt(data: Path) -> None:
     file_of(data, 1, 30).write_bytes(file_of(data, 1, 20).read_bytes())
     assert start(data)[0].snapshot == OLDER
     writer = Writer(OsDirectory(data / "snapshots"), name_of(1, 30), meta_of(30, 2))
@@ -133,7 +133,7 @@ def test_a_snapshot_copied_over_another_is_damaged(data: Path) -> None:
     assert "the header doesn't describe the snapshot in the filename" in note
 
 
-def test_the_server_goes_on_after_it_fell_back_and_the_damaged_one_goes(data: Path) -> None:
+def test_the_server_continues_after_a_fallback_and_removes_the_corrupt_snapshot(data: Path) -> None:
     file_of(data, 1, 30).write_bytes(b"rot")
     wal = open_in(data)
     wal.compact(40)
@@ -147,7 +147,7 @@ def test_the_server_goes_on_after_it_fell_back_and_the_damaged_one_goes(data: Pa
     assert (restored.snapshot, restored.base_index + len(restored.entries)) == (meta_of(25, 1), 41)
 
 
-def test_with_both_damaged_only_a_whole_log_will_do(data: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_two_corrupt_snapshots_require_a_complete_log(data: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
     for index in (20, 30):
         file_of(data, 1, index).write_bytes(b"rot")
     with pytest.raises(StorageError) as caught:
@@ -169,8 +169,8 @@ def test_with_both_damaged_only_a_whole_log_will_do(data: Path, tmp_path_factory
 
 
 @pytest.mark.parametrize("goes_on", [False, True])
-def test_a_damaged_received_snapshot_is_refused(received: Path, *, goes_on: bool) -> None:
-    """It was acknowledged, and the log does not have its entries. The older snapshot would lose them."""
+def test_a_corrupt_received_snapshot_is_rejected(received: Path, *, goes_on: bool) -> None:
+    """It was acknowledged, and its entries aren't in the log. Using the older snapshot would lose them."""
     if goes_on:
         wal = open_in(received)
         wal.append([put(21, "behind", term=2)])
@@ -183,7 +183,7 @@ def test_a_damaged_received_snapshot_is_refused(received: Path, *, goes_on: bool
     assert ("doesn't contain everything" in str(caught.value)) != goes_on
 
 
-def test_a_received_snapshot_that_is_gone_is_refused_once_the_log_stands_on_it(received: Path) -> None:
+def test_a_missing_received_snapshot_fails_startup_once_the_log_depends_on_it(received: Path) -> None:
     wal = open_in(received)
     wal.append([put(21, "behind", term=2)])
     wal.close()
@@ -203,7 +203,7 @@ def test_a_missing_first_segment_is_refused_without_a_snapshot_that_covers_it(da
         start(data)
 
 
-def test_a_missing_segment_is_excused_only_by_a_snapshot_that_covers_it(data: Path) -> None:
+def test_a_missing_segment_is_allowed_only_if_a_snapshot_covers_it(data: Path) -> None:
     segments = [file.name for file in segments_in(data / "wal")]
     held = {name: (data / "wal" / name).read_bytes() for name in segments}
     outcomes = []
@@ -238,7 +238,7 @@ def test_a_foreign_file_among_the_snapshots_is_refused(data: Path) -> None:
         start(data)
 
 
-def test_a_refusal_changes_nothing(received: Path) -> None:
+def test_a_failed_startup_changes_nothing(received: Path) -> None:
     file_of(received, 2, 20).write_bytes(b"rot")
     file_of(received, 1, 9).with_suffix(".snap.tmp").write_bytes(b"left over")
     (received / "wal" / "0000000009.wal.tmp").write_bytes(b"left over")

@@ -1,4 +1,4 @@
-"""Tests of power cuts and disk errors: all acknowledged writes are found, and nothing that was never written."""
+"""Tests of power loss and disk errors. Recovery must find all acknowledged writes and nothing that wasn't written."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ FIXED: list[Batch] = [
 
 
 def write_until_cut(disk: CrashDisk, batches: Sequence[Batch], settings: WalSettings) -> int:
-    """Append the batches until the power is cut. Returns the number of acknowledged ones."""
+    """Append the batches until power is lost, and return how many were acknowledged."""
     count = 0
     try:
         wal = open_wal(disk, settings)
@@ -47,7 +47,7 @@ def write_until_cut(disk: CrashDisk, batches: Sequence[Batch], settings: WalSett
 
 
 def matching_prefix(found: Restored, done: Batch, attempted: Batch) -> Batch:
-    """The writes that explain the found state: all acknowledged ones, and the first few of those attempted."""
+    """Return the writes that explain the recovered state: all acknowledged ones, plus a prefix of those attempted."""
     for count in range(len(attempted) + 1):
         if model(done + attempted[:count]) == found:
             return done + attempted[:count]
@@ -63,7 +63,7 @@ def power_of_whole_run() -> int:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.soak)])
-def test_power_cut_at_every_byte(seed: int) -> None:
+def test_power_loss_at_every_byte(seed: int) -> None:
     for power in range(power_of_whole_run()):
         disk = CrashDisk()
         disk.power = power
@@ -76,8 +76,8 @@ def test_power_cut_at_every_byte(seed: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("goes_on", [False, True])
-def test_killed_at_every_byte_then_power_cut(*, goes_on: bool) -> None:
-    """After a kill, a start may read data that is only in the page cache. It must make that data durable."""
+def test_kill_at_every_byte_then_power_loss(*, goes_on: bool) -> None:
+    """After a kill, startup may read data that is only in the page cache. It must make that data durable."""
     for power in range(power_of_whole_run()):
         disk = CrashDisk()
         disk.power = power
@@ -93,7 +93,7 @@ def test_killed_at_every_byte_then_power_cut(*, goes_on: bool) -> None:
 
 @st.composite
 def histories(draw: st.DrawFn) -> list[Batch]:
-    """Batches of writes like a server's: terms rise, and the log grows and is sometimes cut back."""
+    """Generate realistic batches of writes, in which terms increase and the log grows and is sometimes truncated."""
     term, last, batches = 0, 0, list[Batch]()
     for _ in range(draw(st.integers(1, 8))):
         batch = Batch()
@@ -115,8 +115,8 @@ def histories(draw: st.DrawFn) -> list[Batch]:
     st.integers(0, 2**32),
     st.sampled_from([SMALL, WalSettings(segment_bytes=1024, frame_bytes=512)]),
 )
-def test_power_cuts_in_a_random_run(batches: list[Batch], powers: list[int], seed: int, settings: WalSettings) -> None:
-    """Several power cuts, also during recovery. Each start finds all acknowledged writes and continues."""
+def test_power_loss_in_a_random_run(batches: list[Batch], powers: list[int], seed: int, settings: WalSettings) -> None:
+    """Power is lost several times, including during recovery. Each startup recovers all acknowledged writes."""
     disk, rng, done, todo = CrashDisk(), Random(seed), Batch(), batches
     for power in [*powers, None]:
         disk.power = power
@@ -177,7 +177,7 @@ def lived(disk: CrashDisk) -> tuple[Wal, Model]:
     ("doing", "operation", "number"),
     [(doing, operation, number) for doing, needed in NEEDED.items() for operation, number in needed.items()],
 )
-def test_a_disk_that_fails(doing: str, operation: str, number: int, *, power_cut: bool) -> None:
+def test_disk_failure(doing: str, operation: str, number: int, *, power_cut: bool) -> None:
     disk = CrashDisk()
     wal, model = lived(disk)
     disk.failing[operation] = number
@@ -206,8 +206,8 @@ def test_a_disk_that_fails(doing: str, operation: str, number: int, *, power_cut
     ("operation", "number"),
     [("open", errno.EROFS), ("write", errno.EIO), ("sync", errno.EIO), ("remove", errno.EROFS)],
 )
-def test_a_disk_that_fails_at_the_start(operation: str, number: int) -> None:
-    """The start is refused, and the next one finds everything."""
+def test_disk_failure_at_startup(operation: str, number: int) -> None:
+    """Startup fails, and the next startup recovers everything."""
     disk = CrashDisk()
     wal, model = lived(disk)
     wal.close()
