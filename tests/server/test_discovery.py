@@ -72,7 +72,7 @@ class Crowd:
                 self.ask(name, address)
 
     def begun(self) -> set[str]:
-        """Return the IDs of the clusters that can elect a leader, because all their initial servers have chosen them."""
+        """Return the IDs of the clusters that can elect a leader, because all their initial servers chose them."""
         chosen = {name: decision for name, decision in self.decided.items() if decision.first is not None}
         return {
             decision.cluster_id
