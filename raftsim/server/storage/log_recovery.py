@@ -51,9 +51,8 @@ class DiskContent:
 
     restored: Restored
     position: Position = field(default_factory=Position)  # the end of the log, ignoring the snapshot
-    segment_starts: list[tuple[int, int]] = field(
-        default_factory=list
-    )  # (number, preceding log index) for each segment
+    # The number of each segment, and the last log index before it.
+    segment_starts: list[tuple[int, int]] = field(default_factory=list)
     image: Image | None = None
     notes: list[str] = field(default_factory=list)
     torn: bool = False  # whether the last segment ends with an unfinished write
