@@ -1,6 +1,7 @@
-"""Looks up pages and sections of the manual. Each page in docs/ is a topic.
+"""Look up pages and sections of the manual.
 
-A page with a section `## As a test` is the guide to the scenarios which that section runs.
+Each page in docs/ is a topic. HTML comments in a page hold the test setup for its examples, and readers never see
+them. A page with a `## Rehearse it` section is the guide to the scenarios that the section runs.
 """
 
 from __future__ import annotations
@@ -11,99 +12,94 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.base.data_files import shipped
+from raftsim.base.moved_topics import MOVED_TOPICS
 
 INDEX: Final = "README.md"
-_ENTRY: Final = re.compile(r"- \[(?P<title>[^]]+)\]\((?P<path>[^)]+\.md)\)(?P<rest>.*)", re.DOTALL)
-_TEST: Final = re.compile(r"^## As a test\n.*?^\$ raftsim run ([a-z0-9 -]*[a-z0-9])", re.MULTILINE | re.DOTALL)
+_FIRST_GROUP: Final = "Start here:"
+_INDEX_ENTRY: Final = re.compile(r"- \[(?P<title>[^]]+)\]\((?P<path>[^)]+\.md)\)(?P<rest>.*)", re.DOTALL)
+_REHEARSAL: Final = re.compile(r"^## Rehearse it\n.*?^\$ raftsim run ([a-z0-9 -]*[a-z0-9])", re.MULTILINE | re.DOTALL)
 _HEADING: Final = re.compile(r"^(##+) (.*)\n", re.MULTILINE)
-MOVED_TOPICS: Final = {  # topics of earlier releases whose page or section has another name now
-    "a-lost-management-token": "replace-a-lost-management-token",
-    "break-a-cluster-from-the-page": "use-the-web-ui",
-    "change-the-members": "change-membership",
-    "check-a-maintenance": "check-a-maintenance-plan",
-    "explain-a-log": "analyze-logs",
-    "from-a-failing-seed-to-a-scenario": "sweep-and-shrink",
-    "judge-the-mit-lab": "test-an-mit-lab-solution",
-    "let-autopilot-clean-up": "let-the-autopilot-clean-up",
-    "look-at-a-run": "use-the-web-ui",
-    "lost-quorum": "recover-from-quorum-loss",
-    "one-raft-two-worlds": "simulated-and-live",
-    "own-raft": "the-contract",
-    "plan-common-maintenance": "check-a-maintenance-plan",
-    "planted-bugs": "mutants",
-    "rolling-restart": "restart-and-upgrade",
-    "simulated-against-live": "simulated-and-live",
-    "survive-a-lost-quorum": "recover-from-quorum-loss",
-    "take-a-server-out": "remove-a-server",
-    "use-the-page": "use-the-web-ui",
-    "what-is-durable-when": "durability",
-}
+_HIDDEN_BLOCK: Final = re.compile(r"^<!--.*?-->\n+", re.MULTILINE | re.DOTALL)
 
 
 def topics() -> dict[str, Path]:
-    """Every topic with its page."""
+    """Return the path of each page, by topic."""
     return {path.stem: path for path in sorted(shipped("docs").rglob("*.md")) if path.name != INDEX}
 
 
+def visible_text(page: Path) -> str:
+    """Return a page's Markdown without its hidden test setup."""
+    return _HIDDEN_BLOCK.sub("", page.read_text(encoding="utf-8"))
+
+
 def sections() -> dict[str, dict[str, str]]:
-    """The index of docs/: the topics under each heading, with their descriptions."""
+    """Return the manual's index: the topics under each heading, with their descriptions."""
     topics_by_heading: dict[str, dict[str, str]] = {}
-    heading = ""
-    for block in re.split(r"\n(?=- )|\n\n", (shipped("docs") / INDEX).read_text(encoding="utf-8")):
-        if match := _ENTRY.match(block):
-            about = " ".join((match["title"] + match["rest"]).split())
-            topics_by_heading.setdefault(heading or "Begin here:", {})[Path(match["path"]).stem] = about
+    heading = _FIRST_GROUP
+    for block in re.split(r"\n(?=- )|\n\n", visible_text(shipped("docs") / INDEX)):
+        if entry := _INDEX_ENTRY.match(block):
+            description = " ".join((entry["title"] + entry["rest"]).split())
+            topics_by_heading.setdefault(heading, {})[Path(entry["path"]).stem] = description
         elif block.endswith(":"):
             heading = block
     return topics_by_heading
 
 
-def search(words: str) -> dict[str, str]:
-    """The topics with these words, in the order of the index, with their descriptions.
+def current_reference(reference: str) -> tuple[str, str]:
+    """Split `PAGE#HEADING` into its parts, replacing any name from an earlier release with the current one."""
+    page, _, heading = reference.partition("#")
+    if "#" in MOVED_TOPICS.get(heading, ""):
+        page, heading = heading, ""
+    current_page, _, current_heading = MOVED_TOPICS.get(page, page).partition("#")
+    return current_page, heading or current_heading
 
-    A test without a result is followed by the next one, which is less exact.
+
+def search(query: str) -> dict[str, str]:
+    """Return the topics that match a query, with their descriptions, in index order.
+
+    Tries the strictest way of matching first, and falls back to looser ones until something matches.
     """
-    about = {topic: text for rows in sections().values() for topic, text in rows.items()}
-    words = _plain_words(MOVED_TOPICS.get(words, words))
-    texts = {topic: path.read_text(encoding="utf-8") for topic, path in topics().items()}
+    descriptions = {topic: text for rows in sections().values() for topic, text in rows.items()}
+    phrase = _normalize(current_reference(query)[0])
+    pages = {topic: visible_text(path) for topic, path in topics().items()}
 
-    def has_words(text: str) -> bool:
-        return all(word in _plain_words(text) for word in words.split())
+    def has_all_words(text: str) -> bool:
+        return all(word in _normalize(text) for word in phrase.split())
 
-    tests: tuple[Callable[[str], bool], ...] = (
-        lambda topic: _plain_words(topic) == words,  # the name of a page
-        lambda topic: " " in words and bool(section(texts[topic], words)),  # a heading
-        has_words,  # all words in the name
-        lambda topic: has_words(about[topic]),  # all words in the description
-        lambda topic: words in _plain_words(texts[topic]),  # the phrase in the text
-        lambda topic: has_words(texts[topic]),  # all words in the text
+    matchers: tuple[Callable[[str], bool], ...] = (
+        lambda topic: _normalize(topic) == phrase,
+        lambda topic: " " in phrase and bool(section(pages[topic], phrase)),
+        has_all_words,
+        lambda topic: has_all_words(descriptions[topic]),
+        lambda topic: phrase in _normalize(pages[topic]),
+        lambda topic: has_all_words(pages[topic]),
     )
-    for fits in tests:
-        if matches := {topic: text for topic, text in about.items() if fits(topic)}:
-            return matches
+    for matches in matchers:
+        if results := {topic: text for topic, text in descriptions.items() if matches(topic)}:
+            return results
     return {}
 
 
-def _plain_words(text: str) -> str:
-    """The words alone, so that a heading is the same as its anchor in a link."""
+def _normalize(text: str) -> str:
+    """Reduce text to lowercase words, so that a heading compares equal to its link anchor."""
     return " ".join(re.sub(r"[^\w\s-]", "", text.lower()).replace("-", " ").split())
 
 
-def scenarios_of(path: Path) -> list[str]:
-    """The names of the scenarios that a page is the guide to."""
-    test = _TEST.search(path.read_text(encoding="utf-8"))
-    return [word for word in test[1].split() if not word.startswith("-")] if test else []
+def scenarios_of(page: Path) -> list[str]:
+    """Return the names of the scenarios that a page is the guide to."""
+    command = _REHEARSAL.search(visible_text(page))
+    return [word for word in command[1].split() if not word.startswith("-")] if command else []
 
 
 def guide_to(scenario: str) -> str | None:
-    """The topic that is the guide to a scenario."""
+    """Return the topic that is the guide to a scenario, if there is one."""
     return next((topic for topic, path in topics().items() if scenario in scenarios_of(path)), None)
 
 
 def section(text: str, title: str) -> str:
-    """The section of a page with this title and all of its subsections, or ""."""
+    """Return the section with the given title, including its subsections, or "" if the page has none."""
     for heading in _HEADING.finditer(text):
-        if _plain_words(heading[2]) == _plain_words(title):
+        if _normalize(heading[2]) == _normalize(title):
             end = re.compile(rf"^#{{2,{len(heading[1])}}} ", re.MULTILINE).search(text, heading.end())
             return text[heading.start() : end.start() if end else None]
     return ""

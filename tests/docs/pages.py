@@ -1,12 +1,15 @@
-"""Reads the fenced blocks of a page of docs/. The line that opens a block tells the runner how to play it:
+"""Parse the fenced blocks of a manual page.
+
+The opening fence determines how the test runner treats a block:
 
     ```console                 commands after `$ `, each followed by its expected output
-    ```console varies          the same, but times, ports, ids, server names and roles may differ (see file.py)
-    ```console terminal=1      a program that keeps running in its own terminal; later blocks of that terminal show its
-                               further output, and a line `^C` interrupts it
-    ```yaml file=my.yaml       the content of that file, for later commands
+    ```console varies          the same, but times, ports, IDs, server names, and roles may differ (see compare.py)
+    ```console terminal=1      a program that keeps running in a separate terminal. Later blocks for that terminal show
+                               more of its output, and a line containing `^C` interrupts it
+    ```yaml file=my.yaml       the contents of a file that later commands use
 
-The runner ignores all other blocks. In output, `…` matches any text within a line; alone on a line, any lines.
+The runner ignores all other blocks. In output, `…` matches any text within a line. Alone on a line, it matches any
+number of lines. Blocks inside an HTML comment run like any other, which keeps setup and cleanup out of sight.
 """
 
 from __future__ import annotations

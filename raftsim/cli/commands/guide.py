@@ -1,4 +1,4 @@
-"""`raftsim guide`: shows the manual in the terminal."""
+"""`raftsim guide`: show the manual in the terminal."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from typing import Final
 import click
 
 from raftsim.base.errors import Failure
-from raftsim.base.manual import MOVED_TOPICS, scenarios_of, search, section, sections, topics
+from raftsim.base.manual import current_reference, scenarios_of, search, section, sections, topics, visible_text
 from raftsim.cli.arguments.go_style_options import closest, command
 from raftsim.cli.arguments.shell_completion import starting_with
-from raftsim.cli.printing.markdown_text import rendered
+from raftsim.cli.printing.markdown_text import render
 from raftsim.cli.printing.tables import columnize
 
 _WIDTH: Final = (40, 100)
@@ -36,9 +36,9 @@ def guide(*, topic: tuple[str, ...]) -> None:
             print(f"{heading}\n{columnize([('', *row) for row in rows.items()])}\n")
         return
     query = " ".join(topic)
-    page, _, title = query.partition("#")
+    page, title = current_reference(query)
     pages = search(page)
-    if title and not any(section(topics()[name].read_text(encoding="utf-8"), title) for name in pages):
+    if title and not any(section(visible_text(topics()[name]), title) for name in pages):
         pages = search(title) or pages  # The section may have moved to another page.
     if not pages:
         guess = closest(query, list(topics()))
@@ -51,9 +51,9 @@ def guide(*, topic: tuple[str, ...]) -> None:
         return
     all_topics = topics()
     path = all_topics[next(iter(pages))]
-    text = path.read_text(encoding="utf-8")
+    text = visible_text(path)
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
-    excerpt = section(text, title or MOVED_TOPICS.get(query, query)) or text
-    print(rendered(excerpt, all_topics, columns), end="")
+    excerpt = section(text, title or query) or text
+    print(render(excerpt, all_topics, columns), end="")
     if scenarios := scenarios_of(path):
         print("\n" + "\n".join(f"Try it: raftsim run {scenario} -watch" for scenario in scenarios))

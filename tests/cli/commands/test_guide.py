@@ -9,6 +9,7 @@ import pytest
 
 import raftsim
 from raftsim.base import manual
+from raftsim.base.moved_topics import MOVED_TOPICS
 from raftsim.cli.main import main
 from raftsim.cli.printing import markdown_text
 from raftsim.scenario.library import names
@@ -34,7 +35,7 @@ def test_the_index_has_every_topic_once(capsys: pytest.CaptureFixture[str]) -> N
     listed = re.findall(r"^  ([a-z0-9-]+)", capsys.readouterr().out, re.MULTILINE)
     assert sorted(listed) == sorted(TOPICS)
     assert list(manual.sections()) == [
-        "Begin here:",
+        "Start here:",
         "For operators:",
         "For teachers and students:",
         "For engineers who test programs:",
@@ -68,7 +69,7 @@ name: [x](y.md)
 ## End
 """
     assert (
-        markdown_text.rendered(text, {"other": Path("other.md")}, 40)
+        markdown_text.render(text, {"other": Path("other.md")}, 40)
         == """\
 Turn *it* on
 ============
@@ -188,7 +189,7 @@ def test_guides_and_scenarios_refer_to_each_other(capsys: pytest.CaptureFixture[
     """Pages that include a test refer to bundled scenarios. tests/docs runs the commands on each page."""
     linked = {topic: manual.scenarios_of(path) for topic, path in TOPICS.items()}
     assert {name for found in linked.values() for name in found} <= set(names())
-    with_a_test = [topic for topic, path in TOPICS.items() if "\n## As a test\n" in path.read_text()]
+    with_a_test = [topic for topic, path in TOPICS.items() if "\n## Rehearse it\n" in path.read_text()]
     assert with_a_test == [topic for topic, found in linked.items() if found]
     assert main(["show", "remove-dead-peer"]) == 0
     assert capsys.readouterr().out.endswith("\nRead more: raftsim guide change-membership\n")
@@ -204,4 +205,22 @@ def test_hints_refer_to_existing_topics() -> None:
 
 def test_indented_code_keeps_its_lines() -> None:
     page = "Options:\n\n    -a=N  One.\n    -b    Two.\n"
-    assert markdown_text.rendered(page, {}, 80) == page
+    assert markdown_text.render(page, {}, 80) == page
+
+
+def test_a_block_quote_keeps_its_marker_on_every_line() -> None:
+    page = "> **Careful.** This note is\n> longer than one line.\n"
+    assert markdown_text.render(page, {}, 30) == "> Careful. This note is longer\n> than one line.\n"
+
+
+def test_hidden_setup_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
+    assert "cluster node kill" in TOPICS["recover-from-quorum-loss"].read_text()
+    assert main(["guide", "lost-quorum"]) == 0
+    assert not re.search(r"<!--|-->|node (kill|wipe) ", capsys.readouterr().out)
+
+
+@pytest.mark.parametrize(("old_name", "reference"), MOVED_TOPICS.items())
+def test_every_moved_topic_points_to_an_existing_section(old_name: str, reference: str) -> None:
+    page, _, heading = reference.partition("#")
+    assert list(manual.search(old_name)) == [page]
+    assert not heading or manual.section(manual.visible_text(TOPICS[page]), heading)
