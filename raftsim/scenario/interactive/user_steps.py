@@ -6,6 +6,7 @@ import json
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from http import HTTPStatus
 from typing import Final
 
 from raftsim.base.errors import Refused
@@ -227,6 +228,8 @@ def _format_response(name: str, action: Operator, reply: Reply, *, secret: bool)
     A variable is shown as its items, as in `n1 responded: user=alice`, with a confirmation if it was written. Any other
     response is shown as is. If `secret` is set, values that were read are redacted and locks are omitted.
     """
+    if reply.status == HTTPStatus.CONFLICT:  # the body is the stored variable, not the one that was sent
+        return f"{name} responded: 409 Conflict, so nothing was written"
     try:
         variable = json.loads(reply.body)
         items = variable.get("Items", {}) if secret and "Path" in variable else variable["Items"]

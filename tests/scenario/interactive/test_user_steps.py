@@ -54,6 +54,12 @@ def test_steps_are_recorded_and_can_be_repeated(runner: InteractiveSteps, target
     assert {"run": "3s"} in steps
 
 
+def test_a_conflict_is_not_reported_as_a_write(runner: InteractiveSteps) -> None:
+    runner.do(WRITE)
+    stale_write = {"operator": {**WRITE["operator"], "put": WRITE["operator"]["put"] + "?cas=0"}}
+    assert runner.do(stale_write) == "n1 responded: 409 Conflict, so nothing was written"
+
+
 def test_replies_reveal_no_secrets_when_acls_are_enabled(target: SimTarget) -> None:
     runner = InteractiveSteps(target, {}, target.now, acl=True)
     assert runner.do(WRITE) == "n1 responded: user=alice was written and committed by a majority"
