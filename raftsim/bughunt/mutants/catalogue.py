@@ -1,4 +1,4 @@
-"""All mutants, by id."""
+"""The catalog of all mutants, keyed by ID."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Planted bugs of client requests: wrong answers, and no limit for uncommitted entries."""
+"""Client request mutants: wrong responses and missing size limits."""
 
 from __future__ import annotations
 
@@ -9,8 +9,10 @@ from raftsim.server.request_router import RequestRouter
 
 @mutant("B70", "a client answered by index alone", needs=("partition",), judge="durability")
 def answer_by_index() -> None:
-    """A server answers ok to a client as soon as it applies any entry at the index of the client's command. But another
-    leader may have replaced that entry, so the client takes the write of another client for its own.
+    """A server reports success as soon as it applies any entry at the index of the client's command.
+
+    Another leader may have replaced that entry in the meantime, so the client mistakes another client's write for its
+    own.
 
     Source: Raft section 8; openraft 43dd8b6f, libraft#5
     """
@@ -20,7 +22,9 @@ def answer_by_index() -> None:
 
 @mutant("B71", "no limit for uncommitted entries", needs=("partition",), judge="bounded queues")
 def log_without_limit() -> None:
-    """A leader accepts commands without limit while it cannot commit any. Its log grows until its memory is full.
+    """A leader keeps accepting commands even when it can't commit any of them.
+
+    Its log grows until it runs out of memory.
 
     Source: etcd Config.MaxUncommittedEntriesSize, raft-rs max_uncommitted_size
     """
@@ -33,9 +37,11 @@ def log_without_limit() -> None:
 
 @mutant("B71", "a command that fits into no message", judge="bounded queues")
 def command_too_large() -> None:
-    """A leader accepts a command of any size. No Append can carry a very large one to the followers, so neither this
-    command nor any after it is ever committed.
+    """A leader accepts commands of any size.
 
-    Source: etcd --max-request-bytes, Consul kv_max_value_size (both limit requests)
+    A very large command doesn't fit in an Append, so it never reaches the followers. Neither that command nor any later
+    one is ever committed.
+
+    Source: etcd --max-request-bytes, Consul kv_max_value_size (both limit request size)
     """
     edit(RequestRouter, "_refusal", ("if size > limit:", "if False:"))

@@ -1,4 +1,4 @@
-"""Planted bugs of durability: a server sends or counts data that its disk does not hold, or holds only in part."""
+"""Durability mutants: a server sends or counts data that isn't fully on its disk."""
 
 from __future__ import annotations
 
@@ -31,8 +31,10 @@ from raftsim.server.storage.wal import Wal
     judge="durable before send",
 )
 def promise_before_sync() -> None:
-    """A server sends its vote while its disk is still writing it. If the server crashes now, it forgets the vote, and
-    votes for another candidate in the same term.
+    """A server sends its vote while the vote is still being written to disk.
+
+    If the server crashes at that point, the vote is lost, and the server can vote for another candidate in the same
+    term.
 
     Source: Raft Figure 2 (persistent state); PySyncObj#84, robustmq#2039
     """
@@ -48,8 +50,10 @@ def promise_before_sync() -> None:
     "B02", "term and vote written one after the other", needs=("power cut within a write",), judge="restored as written"
 )
 def term_and_vote_apart() -> None:
-    """A server writes a new term first and its vote afterwards. After a crash between the two writes, the vote of the
-    old term is stored with the new term. The server never gave that vote, and it cannot vote for another candidate.
+    """A server writes a new term first and its vote afterward.
+
+    A crash between the two writes leaves the old term's vote stored with the new term. The server never cast that vote,
+    yet it can't vote for any other candidate.
 
     Source: Raft Figure 2; hashicorp/raft#661
     """
@@ -72,8 +76,9 @@ def term_and_vote_apart() -> None:
     judge="commit quorum",
 )
 def count_own_unsynced() -> None:
-    """A leader counts its own copy of an entry as soon as the entry is in memory. So one disk of the majority lacks the
-    entry, and a single power cut can lose a committed entry.
+    """A leader counts its own copy of an entry as soon as the entry is in memory.
+
+    The entry is then one disk short of a majority, so a single power loss can destroy a committed entry.
 
     Source: Raft section 5.3, dissertation 10.2.1; d-engine#447, goraft#150
     """
@@ -83,8 +88,10 @@ def count_own_unsynced() -> None:
 @with_trap(power_cut_at_its_worst)
 @mutant("B38", "the log written without a sync", needs=("power cut",), judge="restored as written")
 def append_without_sync() -> None:
-    """A server treats entries as durable after a write without a sync. They may be only in the page cache. A killed
-    process loses nothing, so the bug stays unnoticed until a power cut loses them.
+    """A server treats entries as durable after writing them, without syncing the file.
+
+    The entries may exist only in the page cache. Killing the process doesn't lose them, so the bug goes unnoticed until
+    the machine loses power.
 
     Source: Raft Figure 2; PySyncObj#84, dragonboat#201
     """
@@ -93,8 +100,10 @@ def append_without_sync() -> None:
 
 @mutant("B39", "a single voter applies entries before they are durable", needs=("disk stall",), judge="commit quorum")
 def apply_before_durable() -> None:
-    """A single voter needs no acknowledgement from other servers. It commits and applies an entry, and answers the
-    client, while its disk is still writing. A crash then loses an acknowledged write.
+    """A single voter commits and applies an entry, and responds to the client, before the disk write completes.
+
+    It doesn't need acknowledgments from other servers, so nothing else makes it wait. A crash at that point loses an
+    acknowledged write.
 
     Source: etcd#14370, etcd#10508
     """
@@ -113,8 +122,9 @@ def apply_before_durable() -> None:
 @with_trap(a_sync_fails)
 @mutant("B40", "a failed sync ignored", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_error_swallowed() -> None:
-    """A write or sync fails, and the server continues as if it had succeeded. It acknowledges entries that are not on
-    its disk.
+    """A write or sync fails, and the server continues as if it had succeeded.
+
+    It then acknowledges entries that aren't on its disk.
 
     Source: rostam#94; Rebello et al., USENIX ATC 2020
     """
@@ -130,8 +140,10 @@ def sync_error_swallowed() -> None:
 @with_trap(a_sync_fails)
 @mutant("B40", "a failed sync tried again", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_tried_again() -> None:
-    """A server repeats a failed sync, and the second sync succeeds without writing anything: after the first one, the
-    kernel had marked the pages as clean.
+    """A server retries a failed sync and trusts the result.
+
+    The second sync succeeds without writing anything, because the kernel marked the pages as clean after the first
+    failure.
 
     Source: PostgreSQL's fsyncgate, 2018; Rebello et al., USENIX ATC 2020
     """
@@ -149,8 +161,10 @@ def sync_tried_again() -> None:
 
 @mutant("B41", "entries written before their term", needs=("power cut within a write",), judge="restored as written")
 def entries_before_term() -> None:
-    """A server writes the entries of a new term before the term itself. After a crash between the two writes, it has
-    entries of a term that it does not know. It may then follow or elect a leader of an older term.
+    """A server writes a new term's entries before it writes the term itself.
+
+    After a crash between the two writes, its log has entries from a term that it has no record of. It may then follow
+    or elect a leader from an older term.
 
     Source: Raft Figure 2; openraft, docs/protocol/io_ordering.md
     """
@@ -174,8 +188,10 @@ def entries_before_term() -> None:
     judge="restored as written",
 )
 def rewrite_in_parts() -> None:
-    """A follower rewrites every entry of an Append, also entries that it already has: it cuts its log and appends the
-    entries one by one. A power cut between these writes loses entries that it acknowledged long ago.
+    """A follower rewrites every entry in an Append, including the entries that it already has.
+
+    It truncates its log and then appends the entries one at a time. If it loses power between these writes, it loses
+    entries that it acknowledged long ago.
 
     Source: Raft section 5.3; hashicorp/raft#113 and raft.go:1564
     """
@@ -201,8 +217,9 @@ def rewrite_in_parts() -> None:
 @with_trap(power_cut_after_a_new_file)
 @mutant("B38", "the name of a new file not synced", needs=("power cut",), judge="convergence")
 def new_name_not_synced() -> None:
-    """When a log file is full, the server begins a new one and syncs its content, but not its directory. After a power
-    cut the new file is missing, with all entries in it, and the server refuses to start.
+    """When a log file fills up, the server creates a new one and syncs the file but not its directory.
+
+    After a power loss, the new file is missing along with all of its entries, and the server refuses to start.
 
     Source: Pillai et al., OSDI 2014
     """

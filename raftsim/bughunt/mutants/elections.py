@@ -1,4 +1,4 @@
-"""Planted bugs of votes: to which candidates they go, when they are sent, and how they are counted."""
+"""Voting mutants: which candidates get votes, when votes are sent, and how they're counted."""
 
 from __future__ import annotations
 
@@ -15,10 +15,11 @@ from raftsim.raft.state import RaftState
 
 @mutant("B03", "replies counted, not voters", needs=("duplicate", "hold"), judge="election safety")
 def replies_counted() -> None:
-    """A candidate counts every granted vote that arrives. If the network duplicates a reply, it counts as two votes,
-    and two servers can be elected in one term.
+    """A candidate counts every granted vote that arrives, without checking who sent it.
 
-    Source: Raft section 5.2; xnnyygn/xraft#27; akka-raft (raft-45), PySyncObj and raftos count alike
+    If the network duplicates a reply, it counts as two votes, and two leaders can be elected in the same term.
+
+    Source: Raft section 5.2; xnnyygn/xraft#27; akka-raft (raft-45), PySyncObj, and raftos count the same way
     """
     edit(election, "on_vote_reply", ("raft.votes[message.src] = ", 'raft.votes[f"reply {len(raft.votes)}"] = '))
     edit(
@@ -30,8 +31,10 @@ def replies_counted() -> None:
 
 @mutant("B04", "grants of an earlier term counted", needs=("hold",), judge="election safety")
 def late_grants_counted() -> None:
-    """A candidate ignores the term of a reply. It can become leader with votes of an earlier term, although the same
-    voters elected another server in the present term.
+    """A candidate ignores the term in a vote reply.
+
+    It can become leader with votes from an earlier term, even though the same voters have elected another server in the
+    current term.
 
     Source: Raft sections 5.1 and 5.2; akka-raft#47
     """
@@ -40,8 +43,9 @@ def late_grants_counted() -> None:
 
 @mutant("B05", "vote forgotten when stepping down", needs=("crash", "hold"), judge="one vote per term")
 def vote_forgotten() -> None:
-    """A server clears its vote when it becomes a follower, even in the same term. If a delayed vote request of that
-    term arrives, the server votes a second time.
+    """A server clears its vote whenever it becomes a follower, even if the term hasn't changed.
+
+    If a delayed vote request for that term then arrives, the server votes a second time.
 
     Source: Raft section 5.2, Figure 2 (votedFor); CCF#8094; raftos
     """
@@ -58,8 +62,9 @@ def vote_forgotten() -> None:
 
 @mutant("B06", "a second request of the same candidate refused", needs=("duplicate", "hold"), judge="liveness")
 def repeated_request_refused() -> None:
-    """A server that has voted refuses every further vote request, also from the same candidate. If its reply was lost,
-    the candidate cannot get this vote in the whole term.
+    """Once a server has voted, it rejects all further vote requests, even from the candidate that it voted for.
+
+    If the first reply was lost, the candidate can't get that server's vote for the rest of the term.
 
     Source: Raft Figure 2 (votedFor is null or candidateId); akka-raft#29; willemt/raft#116; PySyncObj; raftos
     """
@@ -68,7 +73,9 @@ def repeated_request_refused() -> None:
 
 @mutant("B07", "votes given whatever the log of the candidate", needs=("crash", "partition"), judge="up-to-date votes")
 def any_log_gets_the_vote() -> None:
-    """A voter does not compare logs. A server that lacks committed entries is elected and rolls them back.
+    """A voter doesn't compare the candidate's log with its own.
+
+    A server that's missing committed entries can then be elected and overwrite them.
 
     Source: Raft section 5.4.1; NuRaft#185
     """
@@ -77,10 +84,12 @@ def any_log_gets_the_vote() -> None:
 
 @mutant("B07", "logs compared by their length alone", needs=("crash", "hold"), judge="up-to-date votes")
 def longer_log_gets_the_vote() -> None:
-    """A voter compares only the index of the last entry, not its term. A former leader with many uncommitted entries is
-    elected, and overwrites committed entries of its voters.
+    """A voter compares only the index of the last entry and ignores its term.
 
-    Source: Raft section 5.4.1 (the later term of the last entry decides, the length only if that is equal)
+    A former leader with many uncommitted entries can then be elected and overwrite committed entries on the servers
+    that voted for it.
+
+    Source: Raft section 5.4.1 (the last entry's term decides, and length only breaks ties)
     """
     edit(
         Log,
@@ -91,17 +100,18 @@ def longer_log_gets_the_vote() -> None:
 
 @mutant("B14", "a pre-vote takes the vote", needs=("crash",), judge="up-to-date votes")
 def pre_vote_binds() -> None:
-    """A server stores a granted pre-vote as its vote. Usually it has already voted in this term, for the present
-    leader, so this is a second vote.
+    """A server records a granted pre-vote as its vote.
 
-    Source: Raft dissertation section 9.6 (a pre-vote promises nothing); canonical/raft#196
+    It has usually already voted for the current leader in this term, so this amounts to a second vote.
+
+    Source: Raft dissertation section 9.6 (a pre-vote isn't binding); canonical/raft#196
     """
     refusal = election._refusal
 
     def bound(raft: Raft, message: Vote, now: float) -> str:
         refused = refusal(raft, message, now)
         if message.pre and not refused:
-            # Without the assertion that a vote is cast once.
+            # Bypass the assertion that a server votes only once per term.
             raft.vote, raft.hard = message.src, dataclasses.replace(raft.hard, vote=message.src)
         return refused
 
@@ -110,8 +120,9 @@ def pre_vote_binds() -> None:
 
 @mutant("B14", "pre-votes counted as votes", judge="voters only")
 def pre_votes_counted() -> None:
-    """A candidate starts its election with the votes of its pre-vote. It becomes leader without asking for a vote, and
-    so can the next server with a majority of pre-votes.
+    """A candidate carries its pre-votes over into the real election.
+
+    It becomes leader without requesting any votes, and so can the next server that collects a majority of pre-votes.
 
     Source: Raft dissertation section 9.6; raft-rs#83
     """
@@ -124,20 +135,22 @@ def pre_votes_counted() -> None:
 
 @mutant("B18", "a server without a vote stands for election", needs=("membership",), judge="voters only")
 def non_voter_stands() -> None:
-    """A server that hears no leader starts an election without checking that it is a voter. A non-voter, or a server
-    that knows of its own removal, can become leader.
+    """A server whose election timer expires starts an election without checking that it's a voter.
 
-    Source: Raft dissertation section 4.2.1 (only voters elect and are elected); consul#6979
+    A non-voter, or a server that knows it has been removed, can then become leader.
+
+    Source: Raft dissertation section 4.2.1 (only voters can vote or be elected); consul#6979
     """
     edit(election, "on_timeout", ("if not any(", "if False and any("))
 
 
 @mutant("B31", "half of the votes is enough", needs=("partition",), judge="voters only")
 def half_of_the_votes() -> None:
-    """A candidate wins with half of the votes, rounded up. This is correct for three or five servers. With four
-    servers, two of them can elect one leader and the other two another one.
+    """A candidate wins with half of the votes, rounded up.
 
-    Source: Raft section 5.2 (a majority); akka-raft (raft-42) and camunda#57387 counted wrong
+    That happens to be correct for three or five servers. With four servers, each pair can elect its own leader.
+
+    Source: Raft section 5.2 (a majority is required); akka-raft (raft-42) and camunda#57387 miscounted
     """
     edit(quorum, "_majority_vote", ("len(voters) // 2 + 1", "(len(voters) + 1) // 2"))
 
@@ -146,11 +159,12 @@ def half_of_the_votes() -> None:
     "B72", "votes asked for before the term and the log are durable", needs=("disk stall",), judge="durable before send"
 )
 def vote_asked_before_sync() -> None:
-    """A candidate requests votes while its disk is still writing its term, its vote and the end of its log. It can
-    crash and restart with a shorter log, start another election in the same term, and win it with votes for the longer
-    log.
+    """A candidate requests votes while its term, its vote, and the end of its log are still being written to disk.
 
-    Source: Raft Figure 2 (updated on stable storage before responding), for what a candidate claims
+    It can crash, restart with a shorter log, and campaign again in the same term. It then wins with votes that were
+    granted for the longer log.
+
+    Source: Raft Figure 2 (updated on stable storage before responding), applied to a candidate's vote requests
     """
     edit(election, "_request_votes", ("raft.send_after_sync(Vote(", "raft.send(Vote("))
 
@@ -158,9 +172,11 @@ def vote_asked_before_sync() -> None:
 @with_trap(one_voter_left)
 @mutant("B68", "a single voter elects itself at once during a lease", needs=("membership", "crash"), judge="read index")
 def single_voter_without_patience() -> None:
-    """A server that starts as the only voter becomes leader at once. The last leader, which has just removed itself,
-    may still hold a lease from it, and answers reads with old values.
+    """A server that starts up as the only voter becomes leader immediately.
 
-    Source: Raft dissertation section 6.4.1 (no other leader is elected until the lease ends)
+    The previous leader, which has just removed itself, may still hold a lease from that server and use it to serve
+    stale reads.
+
+    Source: Raft dissertation section 6.4.1 (no new leader is elected until the lease expires)
     """
     edit(election, "begin", ("raft.settings.election_timeout_min_s if raft.settings.lease_reads else 0", "0"))

@@ -1,4 +1,4 @@
-"""Planted bugs of liveness: the cluster elects no leader, or one that cannot commit."""
+"""Liveness mutants: the cluster either can't elect a leader or keeps a leader that can't commit."""
 
 from __future__ import annotations
 
@@ -16,8 +16,9 @@ from raftsim.raft.raft import Raft
 
 @mutant("B07", "a log must be newer in both term and length", needs=("crash", "hold"), judge="liveness")
 def newer_in_both_gets_the_vote() -> None:
-    """A voter requires that the last term and the last index of a candidate are both at least its own. If one log is
-    longer and the other one has a later term, neither server ever votes for the other.
+    """A voter requires both the candidate's last term and its last index to be at least as high as its own.
+
+    If one server has the longer log and the other has the later term, neither ever votes for the other.
 
     Source: Raft section 5.4.1; openraft before a48a3282
     """
@@ -34,8 +35,9 @@ def newer_in_both_gets_the_vote() -> None:
 @with_trap(ties)
 @mutant("B08", "the election timeout drawn once", judge="liveness")
 def timeout_drawn_once() -> None:
-    """A server draws its election timeout once, when it starts, in steps of 10 ms. Two servers with the same timeout
-    start every election at the same time and always split the votes.
+    """A server picks its election timeout only once, at startup, with a granularity of 10 ms.
+
+    Two servers that pick the same timeout start every election simultaneously and split the vote every time.
 
     Source: Raft section 5.2 (each candidate restarts its randomized timeout); openraft#1838; fluree/db#1845
     """
@@ -53,8 +55,9 @@ def timeout_drawn_once() -> None:
 @with_trap(slow_failovers)
 @mutant("B08", "fast failover retries in a fixed window", needs=("crash", "delay"), judge="convergence")
 def failover_window_fixed() -> None:
-    """After the leader's process has exited, candidates retry a split vote within a short window that never grows. If a
-    message takes longer than that window, they split the vote again and again.
+    """After the leader's process exits, candidates retry a split vote within a short window that never grows.
+
+    If messages take longer than that window to arrive, the vote splits over and over.
 
     Source: Raft section 5.6 (the range of election timeouts must be well above the broadcast time)
     """
@@ -64,9 +67,10 @@ def failover_window_fixed() -> None:
 
 @mutant("B09", "the election timer reset by any message", needs=("crash", "partition", "clock"), judge="liveness")
 def timer_reset_by_anything() -> None:
-    """A server restarts its election timer with every request, even if the request has an old term or the server
-    refuses its vote. A candidate that cannot be elected keeps sending requests, and so stops the only server that could
-    win.
+    """A server resets its election timer on every request, even one that has an old term or that it rejects.
+
+    A candidate that can't win keeps sending vote requests, which prevents the only server that could win from ever
+    campaigning.
 
     Source: Raft section 5.2, Figure 2 (rules for followers); miniraft-cpp#28; raft-rs#14; dotNext#89
     """
@@ -84,10 +88,12 @@ def timer_reset_by_anything() -> None:
 
 @mutant("B12", "requests of a lower term dropped without an answer", needs=("crash", "hold"), judge="liveness")
 def lower_terms_dropped() -> None:
-    """A server ignores requests of a lower term. With pre-vote, a candidate learns a higher term only from replies. A
-    candidate with the longest log but a lower term asks for ever, and refuses to vote for the other servers.
+    """A server silently drops requests from a lower term.
 
-    Source: Raft section 5.1 (a reply says which term it is); etcd#8243 and #8501; openraft#1796; canonical/raft#142
+    With pre-vote, a candidate learns about a higher term only from replies. A candidate that has the longest log but a
+    lower term therefore campaigns indefinitely, and it won't vote for any other server.
+
+    Source: Raft section 5.1 (replies carry the current term); etcd#8243 and #8501; openraft#1796; canonical/raft#142
     """
 
     def deaf(handler: Any) -> Any:
@@ -103,8 +109,10 @@ def lower_terms_dropped() -> None:
 
 @mutant("B13", "a pre-candidate does not forget its leader", needs=("crash",), judge="liveness")
 def leader_kept_by_pre_candidate() -> None:
-    """A server that asks for pre-votes still names its old leader, and a server with a leader grants no pre-votes. When
-    the leader is dead, all servers refuse each other.
+    """A server that's requesting pre-votes still has its old leader on record.
+
+    A server that has a leader doesn't grant pre-votes. So when the leader fails, the remaining servers all reject each
+    other's requests.
 
     Source: Raft dissertation sections 9.6 and 4.2.3; raft-rs#84; etcd#10355
     """
@@ -114,8 +122,10 @@ def leader_kept_by_pre_candidate() -> None:
 
 @mutant("B15", "a server that was removed deposes leaders", needs=("partition", "membership"), judge="expectation")
 def nobody_is_loyal() -> None:
-    """A server adopts the higher term of any vote request, even while it hears a leader. A server that was disconnected
-    during its own removal requests votes for ever, and each request forces a new election.
+    """A server adopts the higher term from any vote request, even while it's in contact with a leader.
+
+    A server that was disconnected during its own removal keeps requesting votes indefinitely, and each request forces a
+    new election.
 
     Source: Raft dissertation section 4.2.3; etcd#9241; hashicorp/raft#524, #525 and #526
     """
@@ -124,8 +134,10 @@ def nobody_is_loyal() -> None:
 
 @mutant("B16", "a leader without a quorum stays", needs=("crash", "partition"), judge="liveness")
 def leader_without_quorum_stays() -> None:
-    """A leader does not step down when no majority answers it. Servers that still hear its heartbeats vote for no other
-    candidate, so a majority whose servers reach each other cannot elect a new leader.
+    """A leader doesn't step down when it stops hearing from a majority.
+
+    Servers that still receive its heartbeats won't vote for any other candidate, so even a fully connected majority
+    can't elect a new leader.
 
     Source: Raft dissertation section 6.2 (check quorum); openraft#2079 and #2080; jgroups-raft#211
     """
@@ -134,8 +146,9 @@ def leader_without_quorum_stays() -> None:
 
 @mutant("B17", "a leader whose disk hangs stays", needs=("disk stall",), judge="liveness")
 def leader_with_stuck_disk_stays() -> None:
-    """Heartbeats need no disk. A leader whose disk hangs continues to send them, so the other servers elect no new
-    leader, and the cluster commits nothing.
+    """A leader whose disk hangs keeps sending heartbeats, because they don't require disk I/O.
+
+    The other servers never elect a new leader, and the cluster can't commit anything.
 
     Source: hashicorp/raft#503, #612 and #666; cockroach#23734; tarantool#9399; etcd#7617
     """

@@ -1,4 +1,4 @@
-"""Planted bugs of the state machine: it saves or restores snapshots wrongly, or forgets the results of sessions."""
+"""State machine mutants: snapshots are saved or restored incorrectly, or session results are lost."""
 
 from __future__ import annotations
 
@@ -16,8 +16,9 @@ from raftsim.machine.variables import Variables
 @with_trap(clients.a_variable_is_deleted)
 @mutant("B48", "the state of a snapshot merged into the old one", needs=("partition",), judge="equal snapshots")
 def state_merged() -> None:
-    """A follower adds the content of a received snapshot to its own state instead of replacing it. Deleted variables
-    exist again.
+    """A follower merges a received snapshot into its state instead of replacing the state.
+
+    Deleted variables reappear.
 
     Source: Raft section 7; jgroups-raft#301, cubefs#1521
     """
@@ -32,8 +33,10 @@ def state_merged() -> None:
 
 @mutant("B48", "a snapshot contains later changes", judge="equal snapshots")
 def snapshot_not_frozen() -> None:
-    """A server reads its state while it writes the snapshot, not at the moment of the snapshot. The file then contains
-    entries after its index. A server that restores it applies these entries a second time.
+    """A server reads its live state while it writes a snapshot, instead of using a point-in-time copy.
+
+    The file then includes changes from entries after the snapshot's index. A server that restores the snapshot applies
+    those entries a second time.
 
     Source: Raft section 7 (copy-on-write), dissertation 5.1.1
     """
@@ -42,8 +45,9 @@ def snapshot_not_frozen() -> None:
 
 @mutant("B48", "a part of the state not restored", needs=("partition",), judge="equal snapshots")
 def state_restored_in_part() -> None:
-    """A machine restores all variables of a snapshot except the last one. The server continues with a state that
-    differs from the log.
+    """The state machine restores every variable in a snapshot except the last one.
+
+    The server continues with a state that doesn't match the log.
 
     Source: Raft section 7
     """
@@ -60,8 +64,10 @@ def state_restored_in_part() -> None:
 @with_trap(clients.a_command_comes_again)
 @mutant("B69", "responses not remembered", needs=("lost answer",), judge="exactly once")
 def retry_applied_twice() -> None:
-    """A machine does not remember its responses. A client without a response sends its command again, and the machine
-    applies it a second time, over later writes of other clients.
+    """The state machine doesn't cache its responses.
+
+    When a client gets no response and resends its command, the command is applied a second time and overwrites later
+    writes from other clients.
 
     Source: dissertation 6.3, figure 6.2; summitdb#5, fluree/db#1839
     """
@@ -71,8 +77,9 @@ def retry_applied_twice() -> None:
 @with_trap(clients.a_session_outlives_a_snapshot)
 @mutant("B69", "the sessions left out of the snapshot", needs=("partition",), judge="equal snapshots")
 def sessions_not_in_snapshot() -> None:
-    """A snapshot contains the state but not the client sessions. A server that restores it knows no session, and
-    ignores commands that the other servers apply.
+    """A snapshot contains the state but not the client sessions.
+
+    A server that restores it doesn't recognize any session, so it ignores commands that the other servers apply.
 
     Source: dissertation 6.3; rabbitmq/ra#145
     """

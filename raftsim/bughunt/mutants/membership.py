@@ -1,4 +1,4 @@
-"""Planted bugs of membership changes."""
+"""Membership change mutants."""
 
 from __future__ import annotations
 
@@ -25,15 +25,16 @@ from raftsim.server.membership_requests import MembershipRequests
 
 
 def _queue_changes_only_if(condition: str) -> None:
-    """Weaken the server's check, which keeps a membership request from the protocol until a change may start."""
+    """Weaken the server's check that queues a membership request until the protocol can start a change."""
     edit(MembershipRequests, "change", ("not self._raft.open_to_change", f"self._raft.transfer_target or {condition}"))
 
 
 @with_trap(learners_alone_follow)
 @mutant("B31", "the copies of non-voters count", needs=("membership", "hold"), judge="commit quorum")
 def learners_count() -> None:
-    """A leader counts the copies of all members, not only those of voters. It commits an entry that only it and
-    non-voters have. The voters can then elect a leader without that entry.
+    """A leader counts the copies on all members instead of only those on voters.
+
+    It can commit an entry that no other voter has. The voters can then elect a leader that doesn't have the entry.
 
     Source: Dissertation section 4.2.1 (non-voting members); camunda#57387
     """
@@ -47,8 +48,10 @@ def learners_count() -> None:
     judge="configuration safety",
 )
 def early_change() -> None:
-    """A new leader starts a membership change at once. An unfinished change of an earlier leader may still be in the
-    logs of other servers. The majorities of the two changes need not have a server in common.
+    """A new leader starts a membership change before it has committed an entry in its own term.
+
+    An earlier leader's unfinished change may still be in other servers' logs, and the majorities of the two changes
+    don't necessarily overlap.
 
     Source: Ongaro, raft-dev 2015 (bug in single-server membership changes); copycat#23, braft#182, AxonIQ#120,
     openraft#2051
@@ -61,8 +64,10 @@ def early_change() -> None:
 @with_trap(two_at_once)
 @mutant("B55", "two membership changes in flight", needs=("membership",), judge="configuration safety")
 def two_changes() -> None:
-    """A leader starts a change before the previous one is committed. Each change alone moves one vote, both together
-    move two, so the old and the new majority may not have a server in common.
+    """A leader starts a membership change before the previous one is committed.
+
+    Each change adds or removes only one voter, but together they change two, so the old and new majorities may not
+    overlap.
 
     Source: Dissertation section 4.1; hashicorp/raft#84, etcd pendingConfIndex
     """
@@ -79,8 +84,10 @@ def two_changes() -> None:
     "B56", "a joint configuration commits by its new half alone", needs=("membership", "hold"), judge="commit quorum"
 )
 def joint_commit_by_one_half() -> None:
-    """In a joint configuration a leader needs only a majority of the new voters. The old voters may not know of the
-    change yet, and can elect another leader without the committed entries.
+    """In a joint configuration, a leader commits with a majority of only the new voters.
+
+    The old voters may not know about the change yet, and they can elect another leader that doesn't have the committed
+    entries.
 
     Source: Raft section 6; openraft 6c0ccaf3
     """
@@ -95,8 +102,9 @@ def joint_commit_by_one_half() -> None:
     judge="voters only",
 )
 def joint_election_by_one_half() -> None:
-    """In a joint configuration a candidate needs only a majority of the new voters. The old voters may elect another
-    leader at the same time.
+    """In a joint configuration, a candidate wins with a majority of only the new voters.
+
+    The old voters can elect a different leader at the same time.
 
     Source: Raft section 6; openraft 6c0ccaf3
     """
@@ -105,8 +113,9 @@ def joint_election_by_one_half() -> None:
 
 @mutant("B58", "a leader that is removed counts itself", needs=("membership", "clog"), judge="commit quorum")
 def removed_leader_counts_itself() -> None:
-    """A leader counts its own copy of the entry that removes it, although it is no voter in the new configuration. The
-    removal is committed when less than a majority of the remaining voters has it.
+    """A leader counts its own copy of the entry that removes it, even though it isn't a voter in the new configuration.
+
+    The removal is then committed before a majority of the remaining voters have it.
 
     Source: Dissertation section 4.2.2; hashicorp/raft#79, #81, camunda#15232, RedisLabs/raft#13, NuRaft#92
     """
@@ -119,10 +128,11 @@ def removed_leader_counts_itself() -> None:
     "B59", "a server that is about to be removed never stands", needs=("membership", "crash", "hold"), judge="liveness"
 )
 def leaving_server_never_stands() -> None:
-    """A server that finds its own removal in its log never starts an election, even if the removal is not committed. If
-    no other server has that entry, no other server can be elected either, because this log is the longest one.
+    """A server whose log contains its own removal never starts an election, even if the removal is uncommitted.
 
-    Source: Dissertation section 4.2.2 (the case of two servers); copycat#117, openraft 0023cff1, camunda#57390
+    If no other server has that entry, this server's log is the longest, so no other server can be elected either.
+
+    Source: Dissertation section 4.2.2 (the two-server case); copycat#117, openraft 0023cff1, camunda#57390
     """
     edit(election, "on_timeout", ("in raft.configs", "in raft.configs[-1:]"))
 
@@ -135,8 +145,10 @@ def leaving_server_never_stands() -> None:
     judge="configuration safety",
 )
 def config_not_rolled_back() -> None:
-    """A server uses a new configuration as soon as it is in its log, and keeps it when another leader replaces that
-    entry. It counts votes by a membership that was never committed.
+    """A server keeps using a configuration after another leader has replaced its log entry.
+
+    A configuration takes effect as soon as it's in the log, so it has to be rolled back along with the entry.
+    Otherwise, the server counts votes using a membership that was never committed.
 
     Source: Dissertation section 4.1; canonical/raft#250, #354, scylladb#31158, hashicorp/raft membership.md
     """
@@ -156,9 +168,10 @@ def config_not_rolled_back() -> None:
     judge="configuration safety",
 )
 def config_survives_snapshot() -> None:
-    """A server that installs a snapshot keeps its own configuration if that has a higher index, although the snapshot
-    has replaced this part of the log. Two servers with different configurations may find majorities without a common
-    server.
+    """A server that installs a snapshot keeps its own configuration if that configuration has a higher index.
+
+    But the snapshot has replaced that part of the log. Two servers with different configurations can then form
+    majorities that don't overlap.
 
     Source: Raft section 7; openraft#1808
     """
@@ -174,8 +187,9 @@ def config_survives_snapshot() -> None:
     judge="snapshots are committed",
 )
 def snapshot_of_config_in_force() -> None:
-    """A server saves a snapshot with its present configuration, whose entry may be behind the index of the snapshot. If
-    that entry is replaced or the server restarts, the snapshot restores a membership that was never committed.
+    """A server saves its current configuration in a snapshot, even if that entry comes after the snapshot's index.
+
+    If the entry is later replaced or the server restarts, the snapshot restores a membership that was never committed.
 
     Source: Raft section 7; canonical/raft#250, hashicorp/raft#617
     """
@@ -189,8 +203,9 @@ def snapshot_of_config_in_force() -> None:
 
 @mutant("B64", "a follower counts as lost until its first answer", needs=("delay",), judge="liveness")
 def unheard_is_lost() -> None:
-    """A new leader counts followers as lost before they had time to answer. If a round trip takes longer than the
-    interval of heartbeats, every new leader steps down at its first quorum check.
+    """A new leader treats its followers as lost before they've had time to reply.
+
+    If a round trip takes longer than the heartbeat interval, every new leader steps down at its first quorum check.
 
     Source: Dissertation section 6.2; etcd confchange (RecentActive), TestAddNodeCheckQuorum
     """
@@ -202,8 +217,10 @@ def unheard_is_lost() -> None:
     "B65", "no check of a removal without a quorum", needs=("membership", "crash", "partition"), judge="convergence"
 )
 def removal_unchecked_without_quorum() -> None:
-    """A leader rejects a removal that needs a silent server only while it has a quorum itself. A waiting removal gets
-    through as soon as the healthy follower is late. If the leader then restarts, the cluster needs the dead server.
+    """A leader rejects a removal that depends on an unresponsive server, but only while the leader has a quorum.
+
+    A queued removal therefore goes through as soon as the healthy follower is slow to respond. If the leader then
+    restarts, the cluster can't recover without the dead server.
 
     Source: Raft dissertation section 4.2.1 (availability during membership changes)
     """
@@ -216,8 +233,10 @@ def removal_unchecked_without_quorum() -> None:
     "B21", "a transfer before a change is committed", needs=("membership", "crash", "transfer"), judge="convergence"
 )
 def transfer_before_rollback() -> None:
-    """A leader hands over while its membership change is uncommitted. If the change needs a server that has just
-    failed, the target can't be elected, and no leader is left to roll the change back.
+    """A leader transfers leadership while its membership change is still uncommitted.
+
+    If the change depends on a server that has just failed, the target can't be elected, and there's no leader left to
+    roll the change back.
 
     Source: Raft dissertation sections 3.10 and 4.1
     """
@@ -232,8 +251,9 @@ def transfer_before_rollback() -> None:
     judge="convergence",
 )
 def stall_without_rollback() -> None:
-    """A leader resigns because its disk has stalled, and leaves its uncommitted membership change in the log. If the
-    change needs a server that has just failed, no server can be elected, even after the disk has recovered.
+    """A leader steps down because its disk has stalled, but leaves its uncommitted membership change in the log.
+
+    If the change depends on a server that has just failed, no server can be elected, even after the disk recovers.
 
     Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
     """
@@ -243,10 +263,11 @@ def stall_without_rollback() -> None:
 @with_trap(removal_repeated)
 @mutant("B60", '"not found" from an uncommitted configuration', needs=("membership", "crash"), judge="service")
 def not_found_before_commit() -> None:
-    """A leader reports a peer as not found while the peer's removal is still uncommitted. A script that retries takes
-    that for success, but the removal can still be rolled back.
+    """A leader reports a peer as not found while the peer's removal is still uncommitted.
 
-    Source: Raft dissertation section 4.1 (a configuration takes effect before it is committed, and may be replaced)
+    A script that's retrying the removal treats that as success, but the removal can still be rolled back.
+
+    Source: Raft dissertation section 4.1 (a configuration takes effect before it's committed, and may be replaced)
     """
     is_absent = "isinstance(request, RemovePeer) and isinstance(named(self._raft.config, request), Outcome)"
     edit(

@@ -1,4 +1,4 @@
-"""The class Mutant, and the function that replaces code of a server by a planted bug."""
+"""The `Mutant` class, and the functions that patch a bug into the server's code."""
 
 from __future__ import annotations
 import __future__
@@ -12,20 +12,21 @@ from textwrap import dedent
 from types import ModuleType
 from typing import Any, Final
 
-ROOMS: Final = ("raft", "server", "machine")  # mutants may replace functions of these packages
+ROOMS: Final = ("raft", "server", "machine")  # the packages that mutants may patch
 
 Trap = Callable[[int], object]  # called with a seed; raises InvariantViolated
 
-_replaced: Final[list[Callable[[], None]]] = []  # each restores one function
+_replaced: Final[list[Callable[[], None]]] = []  # each callback restores one patched function
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Mutant:
-    """A planted bug.
+    """A known bug that can be injected into the server's code.
 
-    `number`: its number among the known bugs ("B24"). `story`: the mistake and its consequences. `source`: the rule
-    that it breaks, and implementations that had it. `needs`: the faults without which it has no effect. `judge`: the
-    checker that reports it in its trap. `trap`: a function, or None for the scenario file traps/<id>.yaml.
+    `number` is its bug number, such as "B24". `story` describes the bug and its consequences. `source` cites the
+    requirement that it violates and the implementations that had it. `needs` lists the faults that are required to
+    trigger it. `judge` is the checker that reports it in its reproducer. `plant` injects it. `trap` is the reproducer
+    function, or None if the reproducer is the scenario file traps/<id>.yaml.
     """
 
     id: str
@@ -40,16 +41,17 @@ class Mutant:
 
 
 def flag(id: str) -> str:
-    """The flag that plants this mutant in a command. Empty for an empty id."""
+    """Return the command-line flag that injects the mutant, or "" if `id` is empty."""
     return f" -mutant={id}" if id else ""
 
 
 def mutant(
     number: str, title: str, *, judge: str, needs: tuple[str, ...] = (), source: str = ""
 ) -> Callable[[Callable[[], None]], Mutant]:
-    """Decorator that makes a mutant of a function that plants a bug. Its name is the id, its docstring the story.
+    """Return a decorator that turns a bug-injecting function into a `Mutant`.
 
-    The last paragraph of the docstring begins with "Source:", unless there is a `source`, which several mutants share.
+    The function's name becomes the mutant's ID, and its docstring becomes the description. The docstring's last
+    paragraph must start with "Source:", unless you pass `source`, which lets several mutants share a citation.
     """
 
     def made(plant: Callable[[], None]) -> Mutant:
@@ -69,14 +71,17 @@ def mutant(
 
 
 def with_trap(trap: Trap) -> Callable[[Mutant], Mutant]:
-    """Decorator above `mutant`, for a mutant whose trap is a function and no scenario file."""
+    """Return a decorator that gives a mutant a reproducer function instead of a scenario file.
+
+    Place it above `@mutant`.
+    """
     return lambda made: dataclasses.replace(made, trap=trap)
 
 
 def replace(owner: Any, name: str, by: Any) -> None:
-    """Replace `owner.name`, a function of a module or a method of a class, by `by` wherever a module refers to it.
+    """Replace the function or method `owner.name` with `by`, in every module that refers to it.
 
-    To be called in a copy of the package only. Raises AttributeError if the function does not exist any more.
+    Call this only in a copy of the package. Raises AttributeError if the function no longer exists.
     """
     module = owner.__name__ if isinstance(owner, ModuleType) else owner.__module__
     package, _, room = module.partition(".")
@@ -95,7 +100,10 @@ def replace(owner: Any, name: str, by: Any) -> None:
 
 
 def edit(owner: Any, name: str, *changes: tuple[str, str]) -> None:
-    """Change the source of `owner.name`: pairs of an old and a new piece. Each old one must be there exactly once."""
+    """Patch the source code of `owner.name`.
+
+    Each change is an (old, new) pair of strings. The old string must occur exactly once.
+    """
     function = getattr_static(owner, name)
     source = dedent(getsource(function))
     made: dict[str, Any] = {}
@@ -114,7 +122,7 @@ def restore() -> None:
 
 
 def references(package: str, old: Any) -> Iterator[tuple[dict[Any, Any], Any]]:
-    """All references to `old` in the modules of a package, and in their module-level dicts, as (dict, key)."""
+    """Yield a (dict, key) pair for every reference to `old` in a package's modules and module-level dicts."""
     names = [name for name in sys.modules if name.partition(".")[0] == package]
     for space in [vars(sys.modules[name]) for name in names]:
         tables = [value for value in list(space.values()) if isinstance(value, dict)]

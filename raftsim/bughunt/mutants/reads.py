@@ -1,4 +1,4 @@
-"""Planted bugs of linearizable reads, by read index and by lease."""
+"""Linearizable read mutants, covering both read index and leases."""
 
 from __future__ import annotations
 
@@ -14,8 +14,9 @@ from raftsim.raft.settings import Settings
 @with_trap(reads_after_handing_over)
 @mutant("B22", "lease kept during a leadership transfer", needs=("transfer", "hold"), judge="read index")
 def lease_kept_in_transfer() -> None:
-    """A leader that has told another server to start an election still answers reads by its lease. The voters elect the
-    new leader before the lease ends, so these reads miss later writes.
+    """A leader keeps serving reads from its lease after telling another server to start an election.
+
+    The voters elect the new leader before the lease expires, so those reads miss later writes.
 
     Source: Raft dissertation sections 6.4.1 and 3.10; etcd-io/raft#99
     """
@@ -24,8 +25,10 @@ def lease_kept_in_transfer() -> None:
 
 @mutant("B66", "read before anything of the term is committed", needs=("crash", "hold"), judge="read index")
 def read_before_own_commit() -> None:
-    """A new leader answers reads at its present commit index. It has all committed entries, but does not yet know that
-    the last of them are committed. So the reads miss writes that the earlier leader acknowledged.
+    """A new leader serves reads at its current commit index, before committing an entry in its own term.
+
+    It has every committed entry, but it doesn't know yet that the most recent ones are committed. The reads therefore
+    miss writes that the previous leader acknowledged.
 
     Source: Raft dissertation section 6.4 (step 1); etcd#7331; tikv#1634, #6340 and #9239; redisraft#22
     """
@@ -34,20 +37,23 @@ def read_before_own_commit() -> None:
 
 @mutant("B67", "any response confirms any read", needs=("partition", "hold"), judge="read index")
 def any_answer_confirms() -> None:
-    """A leader takes every response of a follower as a response to its latest heartbeat. A delayed response confirms
-    reads that arrived later, when a new leader may already be elected.
+    """A leader treats every response from a follower as a response to its latest heartbeat.
 
-    Source: Raft dissertation section 6.4 (a round of heartbeats after the read came in); etcd#20418; etcd-io/raft#397
+    A delayed response then confirms reads that arrived after it was sent, by which time a new leader may have been
+    elected.
+
+    Source: Raft dissertation section 6.4 (a heartbeat round after the read arrives); etcd#20418; etcd-io/raft#397
     """
     edit(reads, "record_round_reply", ("if round < 0:", "round = raft.round\n    if round < 0:"))
 
 
 @mutant("B67", "reads without a quorum", needs=("partition",), judge="read index")
 def reads_unconfirmed() -> None:
-    """A leader answers reads from its own state without asking a majority. If another leader was elected meanwhile, the
-    reads miss its writes.
+    """A leader serves reads from its own state without checking with a majority.
 
-    Source: Raft section 8 (a leader must check whether it has been deposed before it reads)
+    If another leader has been elected in the meantime, the reads miss that leader's writes.
+
+    Source: Raft section 8 (a leader must check whether it has been deposed before serving a read)
     """
 
     def confirm(raft: Raft) -> None:
@@ -64,8 +70,10 @@ def reads_unconfirmed() -> None:
     judge="read index",
 )
 def lease_from_the_answer() -> None:
-    """A leader counts its lease from the response to a heartbeat, not from sending it, and assumes that all clocks run
-    equally fast. The voters may elect another leader before the lease ends.
+    """A leader starts its lease when a heartbeat's response arrives, instead of when it sent the heartbeat.
+
+    It also assumes that all clocks run at the same rate. As a result, the voters can elect another leader before the
+    lease expires.
 
     Source: Raft dissertation section 6.4.1; tikv#964; sofa-jraft#34; consul#54; yugabyte#16
     """
@@ -82,9 +90,10 @@ def lease_from_the_answer() -> None:
 
 @mutant("B68", "a restart frees a voter from its lease", needs=("crash", "partition", "clock"), judge="read index")
 def lease_forgotten_at_restart() -> None:
-    """A server that restarts forgets that it has just heard a leader, and votes at once. The leader's lease, which
-    depends on this server, has not ended yet.
+    """A restarted server votes immediately, because it has no record of its recent contact with the leader.
 
-    Source: Raft dissertation section 6.4.1 (followers that heard a leader elect nobody for an election timeout)
+    The leader's lease depends on that server and hasn't expired yet.
+
+    Source: Raft dissertation section 6.4.1 (after hearing from a leader, followers don't vote for an election timeout)
     """
     edit(leases, "vote_is_leased", ("max(raft.leader_contact, raft.started)", "raft.leader_contact"))

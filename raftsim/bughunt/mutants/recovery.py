@@ -1,4 +1,4 @@
-"""Recovery mutants: a server misreads its disk when it starts, or has lost its disk and kept its name."""
+"""Recovery mutants: a server misreads its disk at startup, or comes back under the same name with an empty disk."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from raftsim.server import cluster_id
 from raftsim.server.storage import log_recovery
 from raftsim.server.storage.segment import Image
 
-# Shared by the mutants about lost disks
+# The citation shared by the wiped-server mutants.
 SOURCE = "Raft Figure 2 (persistent state); etcd#3504, braft#292, openraft#2002, nexus#3939"
 
 
@@ -21,8 +21,9 @@ SOURCE = "Raft Figure 2 (persistent state); etcd#3504, braft#292, openraft#2002,
     "B42", "damage in the middle of the log treated as a torn write", needs=("bit rot",), judge="restored as written"
 )
 def damage_taken_for_torn() -> None:
-    """A server treats every wrong checksum as a write that a crash interrupted, and cuts the log there. With one
-    damaged bit it loses all later entries, which it had acknowledged.
+    """A server treats every checksum mismatch as a write interrupted by a crash, and truncates the log there.
+
+    A single flipped bit makes it lose all later entries, which it had already acknowledged.
 
     Source: pebble#453, samyama#1335; Alagappan et al., FAST 2018
     """
@@ -33,8 +34,9 @@ def damage_taken_for_torn() -> None:
 @with_trap(a_write_is_torn)
 @mutant("B42", "a torn write treated as damage", needs=("power cut within a write",), judge="convergence")
 def torn_taken_for_damage() -> None:
-    """A server treats every wrong checksum as damage. After a power cut during a write it refuses to start, although it
-    had not acknowledged that write.
+    """A server treats every checksum mismatch as corruption.
+
+    If it loses power during a write, it refuses to start, even though it never acknowledged that write.
 
     Source: etcd#5230, etcd#14093, rabbitmq/ra#283
     """
@@ -49,8 +51,9 @@ def torn_taken_for_damage() -> None:
     judge="restored as written",
 )
 def page_cache_trusted() -> None:
-    """After a failed sync the server stops, and after its next start it treats the entries that it reads as durable.
-    But they may come from the page cache, and another sync does not write them to the disk.
+    """A server stops after a failed sync, then restarts and treats the entries that it reads as durable.
+
+    Those entries may have come from the page cache, and syncing again doesn't write them to disk.
 
     Source: Rebello et al., USENIX ATC 2020
     """
@@ -61,8 +64,9 @@ def page_cache_trusted() -> None:
     "B44", "the vote of a wiped server counts", source=SOURCE, needs=("wipe", "partition"), judge="leader completeness"
 )
 def wiped_server_votes() -> None:
-    """The other servers identify a voter by its name, not by its disk. A server that lost its disk has forgotten the
-    entries that it acknowledged, and helps to elect a leader without them.
+    """Servers identify a voter by its name alone, regardless of which disk it has.
+
+    A wiped server no longer has the entries that it acknowledged, so it can help elect a leader that's missing them.
     """
     replace(Config, "has_vote", lambda config, id, _: config.is_voter(id))
 
@@ -75,16 +79,18 @@ def wiped_server_votes() -> None:
     judge="leader completeness",
 )
 def wiped_server_founds() -> None:
-    """A server with an empty disk assumes that the cluster is new, without asking the other servers. It votes again in
-    terms in which it has already voted, for candidates that it would have refused.
+    """A server with an empty disk assumes that the cluster is new, without checking with the other servers.
+
+    It votes again in terms that it has already voted in, and for candidates that it would otherwise have rejected.
     """
     edit(Founding, "__init__", ("tuple(other for other in first_data.voters if other != id)", "()"))
 
 
 @mutant("B44", "the copies of a wiped server count", source=SOURCE, needs=("wipe", "partition"), judge="commit quorum")
 def wiped_server_counts() -> None:
-    """A leader still counts the acknowledgements of a voter that lost its disk, as if it had all earlier entries. If a
-    vote from before the loss is still on its way to a candidate, the same server counts for two majorities.
+    """A leader keeps counting acknowledgments from a wiped voter, as if the voter still had all earlier entries.
+
+    If a vote from before the wipe is still on its way to a candidate, the same server counts toward two majorities.
     """
     replace(membership, "_mark_lost_disk", lambda *_: None)
 
@@ -92,8 +98,10 @@ def wiped_server_counts() -> None:
 @with_trap(disk_lost)
 @mutant("B44", "a leader insists on a change that needs a lost disk", needs=("wipe", "membership"), judge="convergence")
 def change_never_taken_back() -> None:
-    """A leader keeps a new configuration that finds no majority, because a disk was lost just then. It resigns, and no
-    server can be elected that has this configuration, although a majority of the old one has all data.
+    """A leader doesn't roll back a new configuration that can't reach a majority because a disk was just lost.
+
+    The leader steps down, and no server with the new configuration can be elected, even though a majority of the old
+    configuration still has all the data.
 
     Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
     """
@@ -103,8 +111,10 @@ def change_never_taken_back() -> None:
 @with_trap(disk_lost_while_isolated)
 @mutant("B44", "an isolated leader keeps its change", needs=("wipe", "membership", "partition"), judge="convergence")
 def rollback_needs_quorum() -> None:
-    """A leader rolls a change back only if it can reach a quorum of the old configuration. An isolated leader resigns
-    with the new configuration instead. If that needs a lost disk, no server can be elected.
+    """A leader rolls back a membership change only if it can reach a quorum of the old configuration.
+
+    An isolated leader steps down with the new configuration still in place. If that configuration depends on a lost
+    disk, no server can be elected.
 
     Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
     """
@@ -115,10 +125,12 @@ def rollback_needs_quorum() -> None:
 @with_trap(majority_lost)
 @mutant("B44", "a refused demotion stops the leader", needs=("wipe",), judge="no exception")
 def refused_demotion_raises() -> None:
-    """A leader takes the vote of a server away that lost its disk. If a majority did, this change is refused, and the
-    leader does not handle that: the last server with data stops.
+    """A leader doesn't handle the error when its demotion of a wiped voter is rejected.
 
-    Source: Raft dissertation section 6.2 (check-quorum): without it a leader stays in office when most disks are lost
+    The demotion is rejected if a majority of the servers have lost their disks. The unhandled error then stops the last
+    server that has the data.
+
+    Source: Raft dissertation section 6.2 (without check quorum, a leader stays in office when most disks are lost)
     """
     edit(membership, "replace_wiped_voters", ("continue  # too many", "raise  # too many"))
 
@@ -126,8 +138,10 @@ def refused_demotion_raises() -> None:
 @with_trap(stale_data_returns)
 @mutant("B44", "the cluster ID depends only on addresses", needs=("stale data",), judge="service")
 def cluster_id_from_addresses() -> None:
-    """A cluster that is rebuilt on the same addresses gets the same ID as the earlier one. A server that still has the
-    earlier cluster's data is accepted. Its log has the same indexes and terms, so it votes and serves the old values.
+    """A cluster that's rebuilt on the same addresses gets the same ID as its predecessor.
+
+    It therefore accepts a server that still has the old cluster's data. That server's log has the same indexes and
+    terms, so it votes and serves the old values.
 
     Source: Raft section 5.3 (Log Matching holds only within one cluster); raftsim before 0.3.0
     """

@@ -20,13 +20,15 @@ from raftsim.raft.state import RaftState
 from raftsim.server.node import Node
 from raftsim.server.rolling_upgrades import UpgradeGate
 
-FEW: Final = 4  # the number of entries that the bounded search checks
+FEW: Final = 4  # how many entries the truncated search in `probe_stops` goes back
 
 
 @mutant("B25", "a delayed Append cuts newer entries", needs=("hold", "duplicate"), judge="committed is immutable")
 def any_append_cuts() -> None:
-    """A follower cuts its log at the beginning of every Append, not at the first different entry. A delayed Append
-    deletes entries that it acknowledged since, perhaps ones that a majority needs.
+    """A follower truncates its log at the start of every Append instead of at the first conflicting entry.
+
+    A delayed Append then deletes entries that the follower has since acknowledged, possibly including copies that a
+    majority depends on.
 
     Source: Raft section 5.3, Figure 2; hashicorp/raft#113, akka-raft#66, old-raft-rs#113, openraft 9540c904
     """
@@ -37,8 +39,10 @@ def any_append_cuts() -> None:
     "B26", "a follower commits beyond the verified entries", needs=("partition", "hold"), judge="state machine safety"
 )
 def commit_beyond_verified() -> None:
-    """A follower commits up to the leader's commit index or the end of its own log. Entries after the last one that the
-    Append verified may come from an earlier leader, and the follower applies them.
+    """A follower commits up to the leader's commit index or the end of its own log, whichever comes first.
+
+    Entries after the last one that the Append verified may be from an earlier leader, but the follower applies them
+    anyway.
 
     Source: Raft Figure 2, AppendEntries rule 5; etcd#1203, copycat#265, scylladb#9965, rabbitmq/ra#508, CCF#8172
     """
@@ -54,8 +58,9 @@ def commit_beyond_verified() -> None:
     "B27", "an acknowledgement names the last index of the log", needs=("partition", "hold"), judge="message sanity"
 )
 def ack_last_index() -> None:
-    """A follower acknowledges its whole log instead of the entries that the Append verified. The leader counts entries
-    of an earlier leader as copies of its own, and commits entries that hardly any server has.
+    """A follower acknowledges its whole log instead of only the entries that the Append verified.
+
+    The leader counts an earlier leader's entries as copies of its own, and commits entries that hardly any server has.
 
     Source: Raft Figure 2, matchIndex; RavenDB#9330, CCF#6016, raftos
     """
@@ -64,10 +69,11 @@ def ack_last_index() -> None:
 
 @mutant("B28", "the commit index of a heartbeat applied to any log", needs=("partition",), judge="state machine safety")
 def heartbeat_commits() -> None:
-    """A follower adopts the commit index of a heartbeat without comparing logs. If it has entries that no other server
-    has, it applies them before the leader finds the difference.
+    """A follower adopts a heartbeat's commit index without checking that its log matches the leader's.
 
-    Source: etcd#1737, and the comment of its bcastHeartbeat; etcd#16220, #13509, #10166
+    If it has entries that no other server has, it applies them before the leader discovers the conflict.
+
+    Source: etcd#1737, and the comment on etcd's bcastHeartbeat; etcd#16220, #13509, #10166
     """
     on_append = replication.on_append
 
@@ -81,10 +87,11 @@ def heartbeat_commits() -> None:
 
 @mutant("B32", "the search for the last common entry stops too early", needs=("partition", "crash"), judge="liveness")
 def probe_stops() -> None:
-    """A leader searches only a few entries back for the last common one. If the follower has more different entries,
-    the search starts again at the same place, for ever.
+    """A leader searches back only a few entries for the last entry that it shares with a follower.
 
-    Source: Raft section 5.3 (nextIndex is lowered until the logs agree); openraft 6d53aa12, etcd-io/raft#149
+    If the follower's log diverges further back than that, the search restarts from the same point indefinitely.
+
+    Source: Raft section 5.3 (nextIndex is decremented until the logs match); openraft 6d53aa12, etcd-io/raft#149
     """
     hint = Log.agreement_hint
 
@@ -99,8 +106,9 @@ def probe_stops() -> None:
 
 @mutant("B33", "a full window is never given up", needs=("drop",), judge="liveness")
 def full_window_stays_full() -> None:
-    """While a follower's window is full, the leader sends it heartbeats without the index of the entries in flight. If
-    all these entries were lost, neither side notices, and the follower gets no more entries.
+    """While a follower's window is full, the leader's heartbeats don't include the index of the in-flight entries.
+
+    If all of those entries were lost, neither side notices, and the follower never receives another entry.
 
     Source: Dissertation section 10.2.1 (pipelining); etcd#14633
     """
@@ -119,10 +127,11 @@ def full_window_stays_full() -> None:
 
 @mutant("B34", "an entry of a deposed leader gets the new term", needs=("disk", "partition"), judge="log matching")
 def late_stamp() -> None:
-    """A leader with a busy disk appends a request later, and reads the term only then. If another server leads by now,
-    two servers create different entries with the same term and index.
+    """A leader with a busy disk defers appending a request, and doesn't read the term until it appends.
 
-    Source: Raft section 5.4 (one leader makes the entries of a term); camunda#5360
+    If another server has become leader by then, two servers create different entries with the same term and index.
+
+    Source: Raft section 5.4 (only one leader creates entries in each term); camunda#5360
     """
     late: WeakKeyDictionary[Raft, list[tuple[bytes, int]]] = WeakKeyDictionary()
     propose, persisted = Raft.propose, Raft.persisted
@@ -148,8 +157,10 @@ def late_stamp() -> None:
     "B35", "the end of an old write confirms a new entry", needs=("disk", "crash", "hold"), judge="durable before send"
 )
 def stale_write_completion() -> None:
-    """A follower treats its log as durable up to an index when a write up to that index ends. But the entry was
-    replaced during the write, so the follower acknowledges a new entry that is not on its disk yet.
+    """When a write completes, a follower treats its log as durable up to the write's last index.
+
+    If the entry at that index was replaced during the write, the follower acknowledges a new entry that isn't on its
+    disk yet.
 
     Source: etcd, async storage writes (ABA); openraft#1964, canonical/raft#352
     """
@@ -173,18 +184,21 @@ def stale_write_completion() -> None:
 @with_trap(a_follower_of_release_0_1_0_loses_entries)
 @mutant("B74", "a follower told of its loss after every refusal", needs=("disk", "power cut"), judge="liveness")
 def loss_told_without_end() -> None:
-    """A follower has lost entries that it acknowledged, and the leader tells it so after each refusal. A follower of an
-    earlier release does not understand this and refuses again at once. Every heartbeat adds another endless exchange.
+    """When a follower has lost acknowledged entries, the leader notifies it after every rejected Append.
 
-    Source: Raft section 5.3 (a retry must change something); a follower of release 0.1.0 under a leader of 0.2.0
+    A follower running an earlier release doesn't understand the notification and immediately rejects it too. Every
+    heartbeat starts another endless exchange.
+
+    Source: Raft section 5.3 (a retry must change something); a 0.1.0 follower with a 0.2.0 leader
     """
     edit(Progress, "has_lost_entries", ("= self.match, next_round", "= self.match, round if proven else next_round"))
 
 
 @mutant("B24", "an entry of an older term committed by counting", needs=("crash", "hold"), judge="commit quorum")
 def commit_prior_term() -> None:
-    """A leader treats an entry of an earlier term as committed because it is on a majority of the servers. A server
-    without the entry can still be elected and overwrite it.
+    """A leader treats an entry from an earlier term as committed because a majority of the servers have it.
+
+    A server that doesn't have the entry can still be elected and overwrite it.
 
     Source: Raft section 5.4.2, Figure 8; nebula#685
     """
@@ -198,8 +212,9 @@ def commit_prior_term() -> None:
     judge="ordering",
 )
 def match_goes_back() -> None:
-    """A leader stores the index of the latest acknowledgement, even if it is lower than an earlier one. A delayed
-    acknowledgement lowers the match index of its sender, and with it the leader's commit index.
+    """A leader stores the index from the latest acknowledgment, even if it's lower than an earlier one.
+
+    A delayed acknowledgment moves the sender's match index backward, and the leader's commit index along with it.
 
     Source: Raft section 5.3 (matchIndex increases monotonically); CCF#5326, #5991, etcd#1207, raft.tla#18
     """
@@ -224,18 +239,21 @@ def match_goes_back() -> None:
 
 @mutant("B30", "followers assumed to have the log of a new leader", needs=("hold",), judge="commit quorum")
 def match_seeded() -> None:
-    """A new leader assumes that every follower has its whole log until a follower reports otherwise. It commits the
-    first entry of its term as soon as that entry is on its own disk.
+    """A new leader assumes that every follower has its whole log until the follower reports otherwise.
 
-    Source: Raft Figure 2 (matchIndex is 0 at first); Truxify#10682
+    It commits the first entry of its term as soon as that entry is on its own disk.
+
+    Source: Raft Figure 2 (matchIndex is initialized to 0); Truxify#10682
     """
     edit(RaftState, "lead", ("Progress(next_index, now)", "Progress(next_index, now, match=next_index)"))
 
 
 @mutant("B31", "half of the voters count as a majority", needs=("partition",), judge="commit quorum")
 def half_is_enough() -> None:
-    """A leader commits an entry when half of the voters have it. With an odd number of voters the half is rounded up
-    and the bug has no effect. With an even number, the two halves of a partition can commit different entries.
+    """A leader commits an entry once half of the voters have it.
+
+    With an odd number of voters, half is rounded up and the bug has no effect. With an even number, the two sides of a
+    partition can commit different entries.
 
     Source: Raft section 5.2; akka-raft, found by fuzzing as raft-42
     """
@@ -245,8 +263,10 @@ def half_is_enough() -> None:
 
 @mutant("B31", "the middle acknowledgement without sorting them", needs=("partition",), judge="commit quorum")
 def unsorted_quorum() -> None:
-    """The index that a majority has is the middle one of the sorted match indexes. Without sorting, it is the index of
-    an arbitrary voter, so a leader commits entries that a single server has.
+    """A leader picks the middle match index without sorting the list first.
+
+    The highest index that a majority has is the median of the match indexes. The middle of an unsorted list is just an
+    arbitrary voter's index, so the leader can commit entries that only one server has.
 
     Source: openraft#1802, found by simulation
     """
@@ -256,18 +276,20 @@ def unsorted_quorum() -> None:
 
 @mutant("B36", "a write of an earlier term counts as the own vote", needs=("disk",), judge="voters only")
 def stale_self_vote() -> None:
-    """A candidate counts its own vote when its disk finishes any write, even one of an earlier term. A single voter
-    then leads before its vote is durable. After a crash it could vote again in the same term.
+    """A candidate counts its own vote as soon as any disk write completes, even a write from an earlier term.
 
-    Source: Raft Figure 2 (votedFor is durable before the answer); etcd TestCandidateSelfVoteAfterLostElection
+    A single voter then becomes leader before its vote is durable. After a crash, it could vote again in the same term.
+
+    Source: Raft Figure 2 (votedFor is durable before responding); etcd TestCandidateSelfVoteAfterLostElection
     """
     edit(Raft, "persisted", (" and self.durable.hard == self.hard", ""))
 
 
 @mutant("B37", "no entry opens a leader's term", needs=("crash", "hold"), judge="liveness")
 def no_opening_entry() -> None:
-    """A new leader appends no entry of its own. Entries of earlier leaders stay uncommitted until a client writes
-    again, and reads wait for that.
+    """A new leader doesn't append an entry at the start of its term.
+
+    Entries from earlier leaders stay uncommitted, and reads are blocked, until a client writes again.
 
     Source: Raft section 8; redisraft#22, adjoint-io/raft#41
     """
@@ -276,8 +298,10 @@ def no_opening_entry() -> None:
 
 @mutant("B73", "a new kind of entry before all servers know it", needs=("crash",), judge="expectation")
 def newest_is_enough() -> None:
-    """An upgraded server writes entries to the log that older servers do not know. These replicate the entry, cannot
-    apply it, and stop. So one client request during an upgrade stops the cluster.
+    """An upgraded server appends log entries that older servers don't understand.
+
+    The older servers replicate the entry, fail to apply it, and stop. A single client request during an upgrade can
+    therefore take down the cluster.
 
     Source: etcd's cluster version; Nomad's ServersMeetMinimumVersion; Raft section 5.3
     """

@@ -1,7 +1,7 @@
-"""Runs scenarios and traps in a copy of the package in which a mutant is planted.
+"""Run scenarios and reproducers in a copy of the package that has a mutant injected.
 
-The modules of the copy have names of their own ("raftsim_1.raft.raft") and their own classes, and import only each
-other. So a bug in the copy has no effect on the real package, whose code needs no switches for it.
+The copy's modules have distinct names (such as "raftsim_1.raft.raft"), define their own classes, and import only each
+other. A bug in the copy therefore can't affect the real package, and the real code doesn't need any switches for bugs.
 """
 
 from __future__ import annotations
@@ -34,18 +34,21 @@ _numbers = count(1)
 
 
 class Copy(MetaPathFinder):
-    """A new copy. Call `close` when it is no longer needed."""
+    """A separately imported copy of the package. Call `close` when you're done with it."""
 
     def __init__(self) -> None:
         self.name = f"{PACKAGE}_{next(_numbers)}"
         sys.meta_path.insert(0, self)
 
     def module(self, name: str) -> Any:
-        """The copy of a module, named as in "raft.raft"."""
+        """Return the copy's version of a module, given a name such as "raft.raft"."""
         return importlib.import_module(f"{self.name}.{name}")
 
     def close(self) -> None:
-        """Unload the modules of the copy. Objects in use stay usable, but can import nothing more."""
+        """Unload the copy's modules.
+
+        Existing objects keep working, but they can't import anything else.
+        """
         sys.meta_path.remove(self)
         for name in [name for name in sys.modules if name.partition(".")[0] == self.name]:
             del sys.modules[name]
@@ -66,28 +69,30 @@ class Copy(MetaPathFinder):
 
 
 class _Loader(Loader):
-    """Runs the compiled code of the module `real`, with its imports changed to the modules of the copy."""
+    """A loader that executes the bytecode of module `real`, with its imports redirected to the copy."""
 
     def __init__(self, real: ModuleSpec) -> None:
         self._real = real
 
     def exec_module(self, module: ModuleType) -> None:
-        loader: Any = self._real.loader  # of a file or of a ZIP archive
+        loader: Any = self._real.loader  # a file loader or a ZIP importer
         exec(_renamed(loader.get_code(self._real.name), module.__name__.partition(".")[0]), module.__dict__)
 
 
 def _renamed(code: CodeType, root: str) -> CodeType:
-    """Replace the package name in the imports of `code`. They are among its names, and no other name begins so."""
+    """Return `code` with its imports pointing to the package `root`.
+
+    Imported module names are stored in `co_names`, and no other name there starts with the package name.
+    """
     names = (root + name.removeprefix(PACKAGE) if name.partition(".")[0] == PACKAGE else name for name in code.co_names)
     constants = (_renamed(value, root) if isinstance(value, CodeType) else value for value in code.co_consts)
     return code.replace(co_names=tuple(names), co_consts=tuple(constants))
 
 
 class Planted:
-    """A copy of the package with this mutant; for an empty id, the real package.
+    """A copy of the package with the given mutant injected, or the real package if `id` is empty.
 
-    Loading a copy takes longer than most runs in it. So `close` removes the mutant, and the next one uses the copy
-    again.
+    Loading a copy takes longer than most runs do, so `close` just removes the mutant and keeps the copy for reuse.
     """
 
     _healthy: ClassVar[list[Copy]] = []
@@ -99,7 +104,7 @@ class Planted:
             self.module("bughunt.mutants.catalogue").CATALOGUE[id].plant()
 
     def module(self, name: str) -> Any:
-        """The module with this name, such as "raft.raft"."""
+        """Return a module by name, such as "raft.raft"."""
         return self._copy.module(name) if self._copy else importlib.import_module(f"{PACKAGE}.{name}")
 
     def close(self) -> None:
@@ -110,18 +115,24 @@ class Planted:
 
 @lru_cache(maxsize=4)
 def package(mutant: str) -> Planted:
-    """The package with this mutant, or the real one for an empty id. The latest ones are cached."""
+    """Return the package with `mutant` injected, or the real package if `mutant` is empty.
+
+    The most recently used packages are cached.
+    """
     return Planted(mutant)
 
 
 @lru_cache(maxsize=4)
 def player(mutant: str) -> Play:
-    """A function that plays scenarios in the package with this mutant."""
+    """Return a function that runs scenarios with `mutant` injected."""
     return player_in(package(mutant)) if mutant else play_simulated
 
 
 def player_in(copy: Planted) -> Play:
-    """A function that plays scenarios in `copy`. Its arguments and its report are objects of the real package."""
+    """Return a function that runs scenarios in `copy`.
+
+    The function accepts and returns objects from the real package.
+    """
     parse = lru_cache(maxsize=4)(copy.module("scenario.language.load").parse)
 
     def play(scenario: Scenario, seed: int, tell: Tell, *more: Any, **named: Any) -> Report:
@@ -134,7 +145,10 @@ def player_in(copy: Planted) -> Play:
 
 
 def _own(copied: Any) -> Any:
-    """Convert objects of the copy's classes to the real ones, with their fields: other processes have no copy."""
+    """Recursively convert instances of the copy's classes to the real classes.
+
+    This is necessary because the copy doesn't exist in other processes.
+    """
     if isinstance(copied, list | tuple):
         return type(copied)(map(_own, copied))
     if isinstance(copied, dict):
@@ -147,9 +161,9 @@ def _own(copied: Any) -> Any:
 
 
 def spring(id: str, seed: int) -> tuple[str, str]:
-    """Run the trap of a mutant in this package. Returns the checker that fails and its report, or NOTHING.
+    """Run a mutant's reproducer in this package, and return the failing checker and its message, or NOTHING.
 
-    The mutant itself is only there if this is called in a copy (`sprung`).
+    This doesn't inject the mutant. To run with the mutant, call it in a copy, as `sprung` does.
     """
     mutant = CATALOGUE[id]
     if mutant.trap is None:
@@ -163,14 +177,17 @@ def spring(id: str, seed: int) -> tuple[str, str]:
 
 
 def sprung(id: str, seeds: Iterable[int]) -> list[tuple[str, str]]:
-    """Run the trap with each seed in a copy of the package that has the mutant."""
+    """Run a mutant's reproducer once per seed, in a copy of the package that has the mutant injected."""
     with closing(Planted(id)) as copy:
         there = copy.module("bughunt.mutants.run_with_mutant").spring
         return [there(id, seed) for seed in seeds]
 
 
 def trap_fault(id: str, seeds: Sequence[int]) -> str:
-    """Check that the expected checker fails with the mutant and none without it. Returns the problem, or ""."""
+    """Check that the expected checker fails with the mutant, and that nothing fails without it.
+
+    Returns a description of the problem, or "" if there is none.
+    """
     wanted = CATALOGUE[id].judge
     for seed, (judge, _) in zip(seeds, sprung(id, seeds), strict=True):
         if judge != wanted:
@@ -180,7 +197,7 @@ def trap_fault(id: str, seeds: Sequence[int]) -> str:
     return ""
 
 
-@lru_cache(maxsize=1)  # to read a trap takes as long as to play it
+@lru_cache(maxsize=1)  # loading a reproducer takes as long as running it
 def _trap(id: str) -> Scenario:
     return load(str(trap_file(CATALOGUE[id])))
 

@@ -1,4 +1,4 @@
-"""Planted bugs of snapshots and compaction: how logs are cut, and how snapshots are sent and installed."""
+"""Snapshot and compaction mutants: how logs are compacted, and how snapshots are sent and installed."""
 
 from __future__ import annotations
 
@@ -25,8 +25,10 @@ from raftsim.server.storage.snapshots import Snapshots
 
 @mutant("B46", "an old snapshot installed over a newer state", needs=("duplicate", "hold"), judge="ordering")
 def old_snapshot_installed() -> None:
-    """A follower installs every snapshot that it receives. A delayed or duplicate one resets it to a state before
-    entries that it has committed and acknowledged since.
+    """A follower installs every snapshot that it receives.
+
+    A delayed or duplicated snapshot rolls the follower back, discarding entries that it has since committed and
+    acknowledged.
 
     Source: Raft section 7; openraft#543, etcd#1763, camunda#6092
     """
@@ -47,8 +49,9 @@ def old_snapshot_installed() -> None:
 
 @mutant("B47", "entries that contradict a snapshot survive its installation", needs=("partition",), judge="liveness")
 def conflict_survives_install() -> None:
-    """A follower that installs a snapshot keeps its own log if it is long enough, without comparing the term at the
-    index of the snapshot. If the terms differ, the follower refuses every later Append.
+    """A follower that installs a snapshot keeps its own log as long as the log reaches the snapshot's index.
+
+    It doesn't compare the terms at that index. If they differ, the follower rejects every later Append.
 
     Source: Raft section 7 (Figure 13, step 6); hashicorp/raft#697, openraft#753
     """
@@ -62,8 +65,9 @@ def conflict_survives_install() -> None:
     judge="restored as written",
 )
 def conflict_survives_restart() -> None:
-    """A server that starts loads its newest snapshot and all log entries after it. Entries from before the snapshot was
-    received come back, although they were never committed.
+    """At startup, a server loads its newest snapshot and all log entries after it, without checking for a conflict.
+
+    Entries that were written before the snapshot arrived reappear, even though they were never committed.
 
     Source: Raft section 7 (Figure 13, steps 6 and 7); openraft#323
     """
@@ -72,8 +76,9 @@ def conflict_survives_restart() -> None:
 
 @mutant("B49", "the log cut beyond the snapshot", needs=("partition", "slow disk"), judge="liveness")
 def log_cut_beyond_snapshot() -> None:
-    """When a server has saved a snapshot, it cuts the log up to its last applied entry, not up to the index of the
-    snapshot. The entries between the two are missing, so a follower that receives the snapshot cannot continue.
+    """After saving a snapshot, a server compacts its log up to the last applied entry instead of the snapshot's index.
+
+    The entries in between are gone, so a follower that receives the snapshot can't catch up from there.
 
     Source: Raft section 7; openraft#437, redisraft#43
     """
@@ -95,8 +100,9 @@ def log_cut_beyond_snapshot() -> None:
 @with_trap(a_snapshot_rots)
 @mutant("B49", "the log cut without regard to the older snapshot", needs=("bit rot",), judge="convergence")
 def log_cut_for_one_snapshot() -> None:
-    """A server keeps two snapshots in case one is damaged, but cuts the log up to the newer one. If the newer one is
-    damaged, the entries after the older one are missing.
+    """A server keeps two snapshots in case one is corrupt, but compacts the log up to the newer one.
+
+    If the newer snapshot is corrupt, the entries that follow the older one are already gone.
 
     Source: Raft section 7
     """
@@ -107,8 +113,10 @@ def log_cut_for_one_snapshot() -> None:
     "B50", "an Append from before the cut log treated as a conflict", needs=("hold",), judge="committed is immutable"
 )
 def compacted_taken_for_conflict() -> None:
-    """A delayed Append begins before the first entry that the follower still has. The follower cannot compare that
-    entry and treats this as a conflict: it replaces its whole log by the few entries of the Append.
+    """A follower treats a delayed Append as a conflict if it starts before the follower's first remaining entry.
+
+    The follower can't compare an entry that it has already compacted, so it replaces its whole log with the few entries
+    in the Append.
 
     Source: Raft section 7; openraft 71a290cd, neo4j#6871, RedisLabs/raft#49
     """
@@ -130,8 +138,10 @@ def compacted_taken_for_conflict() -> None:
 @with_trap(chunks_of_two_leaders)
 @mutant("B51", "chunks of two snapshots mixed", needs=("crash", "hold"), judge="equal snapshots")
 def chunks_mixed() -> None:
-    """A follower checks only the offset of a chunk. When the leader changes, it appends the end of the new leader's
-    snapshot to the beginning of the old leader's, and restores a state that never existed.
+    """A follower checks only a snapshot chunk's offset, not which snapshot it belongs to.
+
+    When the leader changes, the follower appends the end of the new leader's snapshot to the beginning of the old
+    leader's, and restores a state that never existed.
 
     Source: Raft Figure 13; camunda#4346, camunda#10180, RedisLabs/raft#162
     """
@@ -150,8 +160,9 @@ def chunks_mixed() -> None:
 
 @mutant("B52", "a transfer restarts with every new snapshot", needs=("slow link",), judge="liveness")
 def transfer_never_finished() -> None:
-    """When a leader has saved a newer snapshot, it stops sending the old one and starts with the first byte of the new
-    one. If sending takes longer than the time between two snapshots, the follower never gets a complete one.
+    """Whenever a leader saves a newer snapshot, it stops sending the old one and starts over with the new one.
+
+    If a transfer takes longer than the interval between snapshots, the follower never receives a complete snapshot.
 
     Source: Raft section 7; hashicorp/raft#212, camunda#4451
     """
@@ -161,8 +172,9 @@ def transfer_never_finished() -> None:
 
 @mutant("B53", "a lost chunk never sent again", needs=("partition",), judge="liveness")
 def chunk_never_sent_again() -> None:
-    """A leader that has sent a chunk of a snapshot waits for the response for ever. If the chunk was lost, the follower
-    gets heartbeats but no more entries.
+    """After sending a snapshot chunk, a leader waits indefinitely for the response.
+
+    If the chunk was lost, the follower keeps receiving heartbeats but never gets another entry.
 
     Source: etcd, testdata/snapshot_succeed_via_app_resp.txt and slow_follower_after_compaction.txt
     """
@@ -172,8 +184,9 @@ def chunk_never_sent_again() -> None:
 @with_trap(a_received_snapshot_at_a_power_cut)
 @mutant("B38", "a received snapshot acknowledged before it is synced", needs=("power cut",), judge="convergence")
 def snapshot_without_sync() -> None:
-    """A follower renames a received snapshot to its final name without a sync. After a power cut the file is empty, and
-    the log entries that it replaced were never there.
+    """A follower renames a received snapshot to its final name without syncing it.
+
+    After a power loss, the file is empty, and the follower never had the log entries that the snapshot replaced.
 
     Source: Raft section 7; Pillai et al., OSDI 2014
     """
@@ -187,8 +200,9 @@ def snapshot_without_sync() -> None:
     judge="snapshots are committed",
 )
 def later_configuration_saved() -> None:
-    """A server that has not applied everything yet takes a snapshot, and saves the last committed configuration with
-    it. A server that starts from this snapshot asks members for votes that have no vote yet.
+    """A server takes a snapshot before it has applied every entry, but saves the latest committed configuration in it.
+
+    A server that starts from this snapshot requests votes from members that aren't voters yet.
 
     Source: Raft section 7 (the latest configuration as of the last included index)
     """
@@ -199,10 +213,11 @@ def later_configuration_saved() -> None:
 @with_trap(no_space_for_a_snapshot)
 @mutant("B40", "a server stopped by a snapshot without space", needs=("disk failure",), judge="no exception")
 def snapshot_without_space_stops() -> None:
-    """A server stops if there is no space for a snapshot, although its log has room. Servers with equal disks take a
-    snapshot at the same entry, so the whole cluster stops.
+    """A server stops if there's no disk space for a snapshot, even though its log still has space.
 
-    Source: hashicorp/raft (runSnapshots logs the error and goes on)
+    Servers with identical disks take a snapshot at the same entry, so the whole cluster goes down.
+
+    Source: hashicorp/raft (runSnapshots logs the error and continues)
     """
     save = Snapshots.save
 

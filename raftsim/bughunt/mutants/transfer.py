@@ -1,4 +1,4 @@
-"""Planted bugs of leadership transfer."""
+"""Leadership transfer mutants."""
 
 from __future__ import annotations
 
@@ -18,8 +18,9 @@ from raftsim.server.membership_requests import MembershipRequests
 @with_trap(to_a_learner)
 @mutant("B18", "leadership transferred to a server without a vote", needs=("membership",), judge="leadership transfer")
 def transfer_to_non_voter() -> None:
-    """A leader transfers the leadership to any member that an operator names. It tells a non-voter to start an
-    election.
+    """A leader transfers leadership to any member that an operator specifies.
+
+    It can end up telling a non-voter to start an election.
 
     Source: Raft dissertation sections 3.10 and 4.2.1; hashicorp/raft#398
     """
@@ -29,10 +30,12 @@ def transfer_to_non_voter() -> None:
 @with_trap(writes_meanwhile)
 @mutant("B20", "writes accepted during a leadership transfer", needs=("transfer", "hold"), judge="leadership transfer")
 def writes_during_transfer() -> None:
-    """A leader accepts commands during a transfer, after it told the target that its log is complete. The target then
-    lacks entries, so either it loses the election or the clients lose these writes.
+    """A leader keeps accepting commands during a transfer, after telling the target that its log is up to date.
 
-    Source: Raft dissertation section 3.10 (no requests are accepted meanwhile); hashicorp/raft#487, #570 and #581
+    The target is then missing entries, so either it loses the election or the clients lose those writes.
+
+    Source: Raft dissertation section 3.10 (no requests are accepted during a transfer); hashicorp/raft#487, #570 and
+    #581
     """
     edit(Raft, "propose", ("if self.transfer_target is not None:", "if False:"))
 
@@ -40,8 +43,10 @@ def writes_during_transfer() -> None:
 @with_trap(to_one_that_lags)
 @mutant("B20", "a transfer without a look at the target's log", needs=("transfer", "hold"), judge="leadership transfer")
 def told_to_stand_too_early() -> None:
-    """A leader tells the target of a transfer to start an election at once. A target whose log is behind cannot win,
-    but its higher term deposes the leader, and the cluster waits for an election timeout.
+    """A leader tells the transfer target to start an election immediately, without checking the target's log.
+
+    A target whose log is behind can't win, but its higher term still deposes the leader. The cluster then has to wait
+    for an election timeout.
 
     Source: Raft dissertation section 3.10 (the target's log is brought up to date first); hashicorp/raft#487
     """
@@ -54,10 +59,12 @@ def told_to_stand_too_early() -> None:
 
 @mutant("B15", "every candidate claims a leadership transfer", needs=("clock",), judge="leadership transfer")
 def force_without_a_word() -> None:
-    """Every vote request says that the leader asked for it. Voters grant such requests even while they hear a leader.
-    So a server whose election timer fires too early deposes the leader, and leases give no guarantee.
+    """Every vote request is marked as part of a leadership transfer.
 
-    Source: Raft dissertation sections 4.2.3 and 3.10 (only who was told to stand may disrupt a leader)
+    Voters grant such requests even while they're in contact with a leader. As a result, a server whose election timer
+    fires too early deposes the leader, and leases no longer guarantee anything.
+
+    Source: Raft dissertation sections 4.2.3 and 3.10 (only a transfer target may disrupt a leader)
     """
     edit(election, "_request_votes", ("pre, force))", "pre, force or not pre))"))
 
@@ -65,10 +72,11 @@ def force_without_a_word() -> None:
 @with_trap(to_one_that_died)
 @mutant("B21", "a transfer is never given up", needs=("transfer", "crash"), judge="liveness")
 def transfer_never_given_up() -> None:
-    """A leader waits for ever for the target of a transfer to take over, and accepts no commands meanwhile. If the
-    target is dead, the cluster has a leader but serves no client.
+    """A leader waits indefinitely for the transfer target to take over, and rejects commands in the meantime.
 
-    Source: Raft dissertation section 3.10 (ends in an election timeout); etcd#4916; raft-rs#144; hashicorp/raft#413
+    If the target is down, the cluster has a leader but can't serve any clients.
+
+    Source: Raft dissertation section 3.10 (abort after an election timeout); etcd#4916; raft-rs#144; hashicorp/raft#413
     """
     replace(leadership_transfer, "expire_transfer", lambda *_: None)
 
@@ -78,8 +86,10 @@ def transfer_never_given_up() -> None:
     "B21", "a transfer reported as refused that still happens", needs=("transfer", "hold"), judge="leadership transfer"
 )
 def refused_transfer_happens() -> None:
-    """A leader gives up a transfer after an election timeout and reports that nothing was done. The target may get its
-    TimeoutNow later, win the election, and depose the leader on which the operator relies.
+    """A leader aborts a transfer after an election timeout and reports that it had no effect.
+
+    The target may still receive the TimeoutNow later, win the election, and depose the leader that the operator is
+    relying on.
 
     Source: Raft dissertation section 3.10 (the leader gives up, but the TimeoutNow may still arrive)
     """
@@ -94,9 +104,11 @@ def refused_transfer_happens() -> None:
     judge="configuration safety",
 )
 def joint_left_after_failed_transfer() -> None:
-    """A new leader leaves a joint configuration as soon as its transfer of leadership has failed, although it has
-    committed no entry of its own term. A later configuration may be committed that it does not know.
+    """A new leader leaves a joint configuration as soon as its leadership transfer fails.
 
-    Source: Ongaro, raft-dev 2015 (a leader first commits an entry of its own term)
+    It hasn't committed an entry in its own term yet, so a later configuration that it doesn't know about may already be
+    committed.
+
+    Source: Ongaro, raft-dev 2015 (a leader must first commit an entry in its own term)
     """
     edit(leadership_transfer, "expire_transfer", ("if raft.ready:", "if True:"))

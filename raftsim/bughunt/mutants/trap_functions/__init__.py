@@ -1,4 +1,5 @@
-"""Traps that a scenario file can't express. Each is a function that runs a simulation with a seed.
+"""Reproducers that can't be written as scenario files.
 
-A trap raises InvariantViolated if its mutant is injected, and passes otherwise. The other traps are in `../traps/`.
+Each is a function that takes a seed and runs a simulation. It raises InvariantViolated if its mutant is injected, and
+passes otherwise. The other reproducers are in `../traps/`.
 """

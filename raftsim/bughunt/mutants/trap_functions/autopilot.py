@@ -1,4 +1,4 @@
-"""Traps for autopilot bugs."""
+"""Reproducers for the autopilot mutants."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command
 from raftsim.sim.world import World
 
-QUORUM_MARGIN: Final = "quorum margin"  # invariant: the autopilot keeps min_quorum voters
+QUORUM_MARGIN: Final = "quorum margin"  # invariant: autopilot keeps at least min_quorum voters
 
 _ACTS: Final = NodeSettings(autopilot=True, dead_after_s=5.0)
-_SEEN_S: Final = _ACTS.dead_after_s + 3 * EVERY_S  # the autopilot removes a dead server within this time
+_SEEN_S: Final = _ACTS.dead_after_s + 3 * EVERY_S  # long enough for autopilot to remove a dead server
 
 
 def one_of_two_dead_comes_back(seed: int) -> None:
-    """Two of three servers crash and stay down, while the third goes on leading. Then it restarts with one of them."""
+    """Kill two of three servers while the third stays leader, then restart the leader and one of the two."""
     world = World(3, seed=seed, settings=Settings(check_quorum=False), node_settings=_ACTS)
     leader = elected(world)
     world.run(1)
@@ -39,7 +39,7 @@ def one_of_two_dead_comes_back(seed: int) -> None:
 
 
 def servers_die_one_by_one(seed: int) -> None:
-    """Two of five servers crash, one after the other. The operator has set min_quorum to four."""
+    """Kill two of five servers one at a time, with min_quorum set to four."""
     world = World(5, seed=seed, node_settings=_ACTS)
     least = AutopilotConfig(min_quorum=4)
     assert world.ask(elected(world), Command(set_command(least, None))).value["applied"]

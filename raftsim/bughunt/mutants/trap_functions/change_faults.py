@@ -1,4 +1,4 @@
-"""Traps that inject the swarm's faults during membership changes (swarm/change_faults.py)."""
+"""Reproducers that inject the swarm's membership change faults (see swarm/change_faults.py)."""
 
 from __future__ import annotations
 
@@ -12,31 +12,31 @@ from raftsim.sim.world import World
 
 
 def one_voter_left(seed: int) -> None:
-    """The leader has a lease from the last voter, which restarts."""
+    """Restart the last remaining voter while the leader holds a lease from it."""
     faults, leader = _faults(seed, 2, Settings(lease_reads=True, fast_failover=False))
     faults.leave_one_voter(leader)
 
 
 def disk_lost(seed: int) -> None:
-    """A follower loses its disk while the leader takes the vote of the other one away."""
+    """Wipe one follower while the leader is demoting or removing the other."""
     faults, leader = _faults(seed, 3, Settings())
     faults.change_after_loss(leader, isolated=False)
 
 
 def disk_lost_while_isolated(seed: int) -> None:
-    """The same, but the leader is isolated, so it sees neither the lost disk nor the healthy follower."""
+    """Run `disk_lost` with the leader isolated, so it can reach neither the wiped follower nor the healthy one."""
     faults, leader = _faults(seed, 3, Settings())
     faults.change_after_loss(leader, isolated=True)
 
 
 def majority_lost(seed: int) -> None:
-    """Both followers lose their disks. The leader does not need them to stay in office."""
+    """Wipe both followers, with check-quorum off so that the leader doesn't step down."""
     faults, _ = _faults(seed, 3, Settings(check_quorum=False))
     faults.lose_majority()
 
 
 def handed_over_twice(seed: int) -> None:
-    """Two leaders in a row fail to hand over while the configuration is joint."""
+    """Make two consecutive leaders fail to transfer leadership during a joint configuration."""
     faults, leader = _faults(seed, 5, Settings(check_quorum=False))
     faults.hand_over_twice(leader)
 

@@ -1,4 +1,4 @@
-"""Traps for bugs in deletions and client sessions."""
+"""Reproducers for mutants that affect deletions and client sessions."""
 
 from __future__ import annotations
 
@@ -24,30 +24,30 @@ OFTEN = NodeSettings(snapshot_threshold_entries=10, trailing_entries=0)
 
 
 def a_variable_is_deleted(seed: int) -> None:
-    """A follower is isolated while a variable is deleted. Then it receives a snapshot without the variable."""
+    """Delete a variable while a follower is isolated, so that the follower catches up from a snapshot without it."""
     world = World(3, seed=seed, node_settings=OFTEN)
     _ask(world, put("doomed", "here"))
     _cut_off_one(world)
     _ask(world, Command(delete_command("default", "doomed", None)))
     _bring_back_with_a_snapshot(world)
-    write(world, 20)  # and now all of them take one
+    write(world, 20)  # make every server take a snapshot
     settle(world)
 
 
 def a_session_outlives_a_snapshot(seed: int) -> None:
-    """A client goes on with a session that one follower only knows from a snapshot."""
+    """Keep using a session that one follower has only learned about from a snapshot."""
     world = World(3, seed=seed, node_settings=OFTEN)
     _cut_off_one(world)
     session = _ask(world, Command(register_command(0)))["value"]
     _bring_back_with_a_snapshot(world)
     command = put_command("default", "key/session", {"value": "in a session"}, None, 0)
     _ask(world, Command(session_command(session, 1, command)))
-    write(world, 20)  # and now all of them take one
+    write(world, 20)  # make every server take a snapshot
     settle(world)
 
 
 def a_command_comes_again(seed: int) -> None:
-    """The response to alice's write is lost. Bob reads the value and overwrites it, then alice repeats her write."""
+    """Lose the response to Alice's write, let Bob read and overwrite the value, and then retry Alice's write."""
     world = World(3, seed=seed)
     alice, bob = (Script(name, Mix(), Random(seed)) for name in ("alice", "bob"))
     session = _ask(world, Command(register_command(0)))["value"]
@@ -73,7 +73,7 @@ def _cut_off_one(world: World) -> None:
 
 def _bring_back_with_a_snapshot(world: World) -> None:
     write(world, 20)
-    world.run(0.1)  # until the snapshot is saved
+    world.run(0.1)  # wait for the snapshot to be saved
     world.heal()
     assert world.run_until(lambda: converged(world), 10)
 

@@ -1,4 +1,4 @@
-"""Steps that several traps share: start a cluster with byte-level disks, write to it, and restart its servers."""
+"""Shared reproducer steps: start a cluster with byte-level disks, write to it, and restart its servers."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ def real_log(
     judges: bool = True,
     observers: Iterable[Observer] = (),
 ) -> tuple[World, str, str]:
-    """Three servers with the real log over simulated files. Returns the world, the leader and one of the followers."""
+    """Start three servers that run the real log on simulated files.
+
+    Returns the simulation, the leader, and one of the followers.
+    """
     disk = DiskModel(form=BYTES)
     world = World(3, seed=seed, disk=disk, node_settings=node_settings, judges=judges, observers=observers)
     leader = elected(world)
@@ -29,21 +32,21 @@ def real_log(
 
 
 def write(world: World, count: int = 1) -> None:
-    """Write `count` values, one after another. Each write must be acknowledged."""
+    """Write `count` values sequentially, and require each write to be acknowledged."""
     for number in range(count):
         outcome = world.ask(elected(world), put(f"key/{number % 5}", f"at {world.now}"))
         demand(world, outcome.kind == OK, SERVICE, f"a write was not acknowledged: {outcome.reason}")
 
 
 def starts(world: World, name: str) -> None:
-    """Restart a server, which must be able to start from its disk."""
+    """Restart a server, and require it to start successfully from its disk."""
     world.restart(name)
     halted = world.hosts[name].halted
     demand(world, not halted, CONVERGENCE, f"{name} does not start: {halted}")
 
 
 def restart_after_power_cut(world: World, name: str) -> None:
-    """Crash a server and discard all its unsynced data. It must start again."""
+    """Kill a server, discard all of its unsynced data, and require it to start again."""
     store = store_of(world, name)
     store.fate = "worst"
     world.crash(name)

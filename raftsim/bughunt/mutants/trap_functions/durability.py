@@ -1,4 +1,7 @@
-"""Traps for durability bugs. They choose which writes survive a crash, which a scenario leaves to chance."""
+"""Reproducers for the durability mutants.
+
+They control exactly which writes survive a crash, which is random in a scenario file.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +21,13 @@ from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.sim.world import World
 from raftsim.trace.events import DELIVER, Event
 
-QUIET: Final = 200  # messages in a second; ten heartbeats and their replies are 40
+QUIET: Final = 200  # messages per second; ten heartbeat rounds and their replies add up to 40
 
 
 def power_cut_at_its_worst(seed: int) -> None:
-    """A follower loses power and all unsynced data. When it starts again it must find everything that it had called
-    durable.
+    """Cut a follower's power and discard all of its unsynced data.
+
+    After restarting, the follower must still have everything that it reported as durable.
     """
     world, _, follower = real_log(seed)
     _write_to_all(world)
@@ -32,7 +36,7 @@ def power_cut_at_its_worst(seed: int) -> None:
 
 
 def power_cut_after_a_new_file(seed: int) -> None:
-    """The same when the log already has a second file."""
+    """Cut a follower's power and discard its unsynced data, after its log has rolled over to a second file."""
     world, _, follower = real_log(seed)
     _write_to_all(world, 30)
     assert len(store_of(world, follower).files.directory(f"{follower}/raft/wal").names()) > 1
@@ -41,8 +45,10 @@ def power_cut_after_a_new_file(seed: int) -> None:
 
 
 def a_sync_fails(seed: int) -> None:
-    """One sync of a follower fails. The follower must stop, since it cannot know whether the data is on the disk. It
-    starts again and finds the data in the page cache, which the disk may not have. Then it loses power.
+    """Fail one sync on a follower, restart the follower, and then cut its power.
+
+    The follower must stop after the failed sync, because it can't know whether the data reached the disk. When it
+    restarts, it reads that data from the page cache, even though the disk may not have it.
     """
     world, _, follower = real_log(seed)
     _write_to_all(world)
@@ -57,8 +63,9 @@ def a_sync_fails(seed: int) -> None:
 
 
 def a_write_is_torn(seed: int) -> None:
-    """A follower loses power during a write, and a part of the write reaches the disk. The follower has not
-    acknowledged it, so it removes that part and goes on.
+    """Cut a follower's power during a write, so that only part of the write reaches the disk.
+
+    The follower hasn't acknowledged the write, so it must truncate the partial data and continue.
     """
     world, _, follower = real_log(seed)
     _write_to_all(world)
@@ -73,8 +80,9 @@ def a_write_is_torn(seed: int) -> None:
 
 
 def a_follower_of_release_0_1_0_loses_entries(seed: int) -> None:
-    """A disk loses the last entries of a follower that ignores the message which tells it so. It refuses every Append
-    from then on, but the leader must not answer each refusal with another Append.
+    """Lose the last entries on the disk of a follower that ignores the leader's notification about the loss.
+
+    From then on, the follower rejects every Append. The leader must not respond to each rejection with another Append.
     """
     world, _, follower = real_log(seed, judges=False, observers=[_forget_new_field])
     world.disk(follower).lie()
@@ -89,7 +97,7 @@ def a_follower_of_release_0_1_0_loses_entries(seed: int) -> None:
 
 def _write_to_all(world: World, count: int = 1) -> None:
     write(world, count)
-    world.run(0.2)  # until the slower follower has the writes, too
+    world.run(0.2)  # wait for the slower follower to get the writes
 
 
 def _forget_new_field(event: Event) -> None:

@@ -1,4 +1,4 @@
-"""Traps for election bugs."""
+"""Reproducers for the election mutants."""
 
 from __future__ import annotations
 
@@ -18,8 +18,9 @@ PATIENCE_S: Final = 60.0
 
 
 def ties(seed: int) -> None:
-    """Clusters of two servers, whose timeouts often differ by less than the delay of a message. Each must elect a
-    leader: after a tie, the next elections have new timeouts.
+    """Run two-server clusters whose election timeouts often differ by less than the message delay.
+
+    Every cluster must elect a leader, because the servers pick new timeouts after a tie.
     """
     settings = Settings(election_timeout_max_s=0.51, pre_vote=False)
     for cluster in range(CLUSTERS):
@@ -29,7 +30,7 @@ def ties(seed: int) -> None:
 
 
 def slow_failovers(seed: int) -> None:
-    """Kill the leader of five servers repeatedly, on slow networks."""
+    """Repeatedly kill the leader of a five-server cluster on a slow network."""
     world, rng = World(5, seed=seed), Random(seed)
     converge(world)
     for _ in range(40):

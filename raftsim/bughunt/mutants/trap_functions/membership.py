@@ -1,4 +1,4 @@
-"""Traps for bugs in membership changes."""
+"""Reproducers for the membership change mutants."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SOON_S: Final = 20.0
 
 
 def learners_alone_follow(seed: int) -> None:
-    """The non-voters n4 and n5 hold an entry that no voter except the leader holds. It is not committed."""
+    """Replicate an entry to only the non-voters n4 and n5, which must not be enough to commit it."""
     world, leader, old = with_two_learners(seed)
     unsent = appends(world, leader, old)
     pending = world.submit(leader, put("key", "value"))
@@ -34,7 +34,7 @@ def learners_alone_follow(seed: int) -> None:
 
 
 def two_at_once(seed: int) -> None:
-    """An operator requests two removals at the same time. The second waits until the first is committed."""
+    """Request two removals simultaneously. The second must wait until the first is committed."""
     world = World(5, seed=seed)
     leader = elected(world)
     converge(world)
@@ -46,7 +46,7 @@ def two_at_once(seed: int) -> None:
 
 
 def the_new_half_alone_follows(seed: int) -> None:
-    """A change replaces the followers of a leader by n4 and n5, and the old followers do not receive its entry."""
+    """Replace the leader's followers with n4 and n5, and withhold that entry from the old followers."""
     world, leader, old = with_two_learners(seed)
     unsent = appends(world, leader, old)
     exchange(world, leader, old)
@@ -59,7 +59,10 @@ def the_new_half_alone_follows(seed: int) -> None:
 
 
 def the_new_half_alone_elects(seed: int) -> None:
-    """The same; then the leader crashes. n4 and n5 are a majority of the new half and have no vote in the old one."""
+    """Replace the leader's followers with n4 and n5 while the old followers are isolated, then kill the leader.
+
+    n4 and n5 are a majority of the new configuration, but they aren't voters in the old one.
+    """
     world, leader, old = with_two_learners(seed)
     world.partition([[leader, "n4", "n5"], *([name] for name in old)])
     exchange(world, leader, old)
@@ -74,8 +77,11 @@ def the_new_half_alone_elects(seed: int) -> None:
 
 
 def one_of_two_removes_itself(seed: int) -> None:
-    """The leader of two servers is removed, and crashes before the other server has the entry. Only the removed server
-    can be elected, since its log is longer. It sends the entry to the other one and leaves."""
+    """Remove the leader of a two-server cluster, and kill it before the other server gets the entry.
+
+    Only the removed server can be elected, because its log is longer. It must replicate the entry to the other server
+    and then leave.
+    """
     world = World(2, seed=seed)
     leader = elected(world)
     converge(world)
@@ -92,7 +98,7 @@ def one_of_two_removes_itself(seed: int) -> None:
 
 
 def a_change_is_cut_off_again(seed: int) -> None:
-    """An isolated leader begins a change. When it is reachable again, another leader replaces that entry."""
+    """Start a change on an isolated leader, then heal the network so that the new leader overwrites the entry."""
     world, old = change_in_vain(World(3, seed=seed))
     world.heal()
     world.run(1)
@@ -101,7 +107,10 @@ def a_change_is_cut_off_again(seed: int) -> None:
 
 
 def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
-    """The same, but the entries that it lacks are compacted, so a snapshot replaces its log."""
+    """Start a change on an isolated leader, then heal the network so that a snapshot replaces its log.
+
+    The snapshot is needed because the new leader has compacted the entries that the old leader is missing.
+    """
     few = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
     world, old = change_in_vain(World(3, seed=seed, node_settings=few))
     for number in range(20):
@@ -115,7 +124,7 @@ def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
 
 
 def a_snapshot_before_a_change(seed: int) -> None:
-    """A snapshot is due at entry 4. The leader's log has a membership change after it, which no other server has."""
+    """Trigger a snapshot at entry 4, while the leader has a later membership change that no other server has."""
     few = NodeSettings(snapshot_threshold_entries=4)
     world = World(3, seed=seed, settings=Settings(max_append_entries=1), node_settings=few)
     leader = elected(world)
@@ -131,7 +140,10 @@ def a_snapshot_before_a_change(seed: int) -> None:
 
 
 def removal_waits_through_a_partition(seed: int) -> None:
-    """A removal waits for a dead follower. The leader is isolated, and crashes if it has started the change."""
+    """Queue a removal that depends on a dead follower, then isolate the leader and restart it.
+
+    If the leader starts the change while it's isolated, it's killed as soon as the entry is durable.
+    """
     world = World(3, seed=seed, settings=Settings(check_quorum=False))
     leader = elected(world)
     dead, healthy = others(world, leader)
@@ -142,7 +154,7 @@ def removal_waits_through_a_partition(seed: int) -> None:
     world.submit(leader, RemovePeer(id=world.ids[healthy]))
     world.isolate(leader)
     if world.run_until(lambda: leading(world).config_index > config_index, 3):
-        world.run(0.02)  # the entry becomes durable
+        world.run(0.02)  # wait for the entry to become durable
     world.crash(leader)
     world.heal()
     world.restart(leader)
@@ -151,7 +163,7 @@ def removal_waits_through_a_partition(seed: int) -> None:
 
 
 def transfer_during_a_removal(seed: int) -> None:
-    """A follower has just crashed. The leader starts its own removal and is asked to hand over."""
+    """Kill a follower, then immediately ask the leader to remove itself and transfer leadership."""
     world = World(3, seed=seed)
     leader = elected(world)
     dead, healthy = others(world, leader)
@@ -164,7 +176,7 @@ def transfer_during_a_removal(seed: int) -> None:
 
 
 def stall_during_a_removal(seed: int) -> None:
-    """The leader's disk stalls for a while. A follower crashes, and the leader starts to remove the other one."""
+    """Stall the leader's disk briefly, kill one follower, and ask the leader to remove the other."""
     world = World(3, seed=seed)
     leader = elected(world)
     dead, healthy = others(world, leader)
@@ -179,7 +191,7 @@ def stall_during_a_removal(seed: int) -> None:
 
 
 def removal_repeated(seed: int) -> None:
-    """A follower has just crashed. The removal of the other one is repeated before it is rolled back."""
+    """Kill one follower, then request the other's removal twice before the first attempt is rolled back."""
     world = World(3, seed=seed)
     leader = elected(world)
     dead, healthy = others(world, leader)
@@ -192,7 +204,10 @@ def removal_repeated(seed: int) -> None:
 
 
 def with_two_learners(seed: int) -> tuple[World, str, list[str]]:
-    """Three voters and the non-voters n4 and n5. Returns the world, the leader and its voting followers."""
+    """Start a cluster with three voters and the non-voters n4 and n5.
+
+    Returns the simulation, the leader, and the leader's voting followers.
+    """
     world = World(3, seed=seed)
     leader = elected(world)
     old = others(world, leader)
@@ -200,13 +215,16 @@ def with_two_learners(seed: int) -> tuple[World, str, list[str]]:
         world.add(name)
         pending = submit(world, leader, **{name: LEARNER})
         assert world.run_until(lambda pending=pending: pending.outcome is not None, 5)  # type: ignore[misc]
-    world.run(2)  # they catch up
+    world.run(2)  # let the non-voters catch up
     converge(world)
     return world, leader, old
 
 
 def change_in_vain(world: World) -> tuple[World, str]:
-    """An isolated leader begins to remove a server, and another one is elected. Returns the first one too."""
+    """Isolate the leader, ask it to remove a server, and wait for a new leader to be elected.
+
+    Returns the simulation and the old leader.
+    """
     old = elected(world)
     converge(world)
     world.isolate(old)
@@ -216,18 +234,18 @@ def change_in_vain(world: World) -> tuple[World, str]:
 
 
 def exchange(world: World, leader: str, old: list[str]) -> None:
-    """Replace the followers `old` by n4 and n5, which takes joint consensus."""
+    """Replace the followers in `old` with n4 and n5, which requires joint consensus."""
     submit(world, leader, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER)
 
 
 def submit(world: World, leader: str, **ops: str) -> PendingOutcome:
-    """Request these changes together, by name of the server."""
+    """Request a single membership change, where `ops` maps server names to operations."""
     changes = [(op, world.ids[name], world.hosts[name].info.address) for name, op in ops.items()]
     return world.submit(leader, ChangeMembership(tuple(changes)))
 
 
 def appends(world: World, leader: str, followers: list[str]) -> Hold:
-    """Hold all Appends with entries from the leader to these followers."""
+    """Hold every Append that carries entries from the leader to these followers."""
     ids = {world.ids[name] for name in followers}
     return world.hold(Match(kinds={"append"}, src={world.ids[leader]}, dst=ids))
 

@@ -1,4 +1,4 @@
-"""A trap for bugs in the handling of data from an earlier cluster."""
+"""A reproducer for bugs in handling data from an earlier cluster."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from raftsim.sim.world import World
 
 
 def stale_data_returns(seed: int) -> None:
-    """A server restarts with the data of an earlier cluster on the same addresses, and a client reads from it."""
+    """Restart a server with data from an earlier cluster that used the same addresses, then read from it."""
     world = World(3, seed=seed, judges=False)  # the checkers would stop the run before the read
     world.ask("n1", put("x", "new"))
     world.restart_with_stale_data("n3", [put("x", "old")])

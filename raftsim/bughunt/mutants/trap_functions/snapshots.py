@@ -1,4 +1,4 @@
-"""Traps for snapshot bugs."""
+"""Reproducers for the snapshot mutants."""
 
 from __future__ import annotations
 
@@ -19,8 +19,10 @@ from raftsim.sim.world import World
 
 
 def a_snapshot_rots(seed: int) -> None:
-    """The newer of two snapshots is damaged while the follower is down. It must start from the older one and the log
-    after it. No checkers run here: they would miss the newer snapshot.
+    """Corrupt the newer of a follower's two snapshots while the follower is down.
+
+    The follower must start from the older snapshot and the log after it. The checkers are disabled because they would
+    report the newer snapshot as lost.
     """
     world, _, follower = real_log(seed, _often(40), judges=False)
     write(world, 100)
@@ -37,7 +39,7 @@ def a_snapshot_rots(seed: int) -> None:
 
 
 def no_space_for_a_snapshot(seed: int) -> None:
-    """The disk of a follower is full when it takes a snapshot. The log has room in the file that it made in advance."""
+    """Fill a follower's disk before it takes a snapshot. The log still has space in its preallocated file."""
     world, _, follower = real_log(seed, _often(5))
     world.disk(follower).fill()
     write(world, 5)
@@ -45,7 +47,7 @@ def no_space_for_a_snapshot(seed: int) -> None:
 
 
 def chunks_of_two_leaders(seed: int) -> None:
-    """A follower has the first chunk of a snapshot when the leader crashes. The next leader sends a newer snapshot."""
+    """Kill the leader after a follower gets a snapshot's first chunk, so the next leader sends a newer snapshot."""
     world, old, follower = real_log(seed, _often(10))
     world.isolate(follower)
     write(world, 20)
@@ -64,7 +66,7 @@ def chunks_of_two_leaders(seed: int) -> None:
 
 
 def a_received_snapshot_at_a_power_cut(seed: int) -> None:
-    """A follower receives and acknowledges a snapshot, and then loses power. It must still have the snapshot."""
+    """Cut a follower's power after it acknowledges a received snapshot. It must still have the snapshot."""
     world, _, follower = real_log(seed, _often(10))
     world.isolate(follower)
     write(world, 30)
@@ -76,7 +78,7 @@ def a_received_snapshot_at_a_power_cut(seed: int) -> None:
 
 
 def _often(entries: int) -> NodeSettings:
-    """Settings for a snapshot after this number of entries, sent in small chunks."""
+    """Return settings that take a snapshot every `entries` entries and send it in small chunks."""
     return NodeSettings(snapshot_threshold_entries=entries, trailing_entries=0, snapshot_chunk_bytes=100)
 
 

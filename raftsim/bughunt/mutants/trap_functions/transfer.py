@@ -1,4 +1,4 @@
-"""Traps for bugs in leadership transfer."""
+"""Reproducers for the leadership transfer mutants."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from raftsim.sim.world import World
 
 
 def to_a_learner(seed: int) -> None:
-    """The leader must refuse a transfer to a fourth server, which is a non-voter."""
+    """Request a transfer to a fourth server that's a non-voter. The leader must reject it."""
     world, leader, *_ = _three(seed)
     world.add("n4")
     learner = world.ids["n4"]
@@ -24,7 +24,7 @@ def to_a_learner(seed: int) -> None:
 
 
 def writes_meanwhile(seed: int) -> None:
-    """A client writes while the TimeoutNow is on its way. The write must wait for the end of the transfer."""
+    """Submit a write while the TimeoutNow is in flight. The write must wait until the transfer ends."""
     world, leader, target, _ = _three(seed)
     world.hold(Match({"timeout-now"}))
     world.submit(leader, TransferLeadership(id=world.ids[target]))
@@ -34,7 +34,10 @@ def writes_meanwhile(seed: int) -> None:
 
 
 def to_one_that_lags(seed: int) -> None:
-    """The target lacks an entry. The leader sends the TimeoutNow only when the target has it."""
+    """Request a transfer to a target that's missing an entry.
+
+    The leader must not send the TimeoutNow until the target has the entry.
+    """
     world, leader, target, _ = _three(seed)
     late = world.hold(Match({"append"}, dst={world.ids[target]}))
     assert world.ask(leader, put("key", "new")).kind == OK
@@ -45,7 +48,7 @@ def to_one_that_lags(seed: int) -> None:
 
 
 def to_one_that_died(seed: int) -> None:
-    """The target is down. The leader gives up the transfer and accepts writes again."""
+    """Request a transfer to a target that's down. The leader must abort it and accept writes again."""
     world, leader, target, _ = _three(seed)
     world.crash(target)
     world.submit(leader, TransferLeadership(id=world.ids[target]))
@@ -55,7 +58,10 @@ def to_one_that_died(seed: int) -> None:
 
 
 def reads_after_handing_over(seed: int) -> None:
-    """A leader with a lease transfers leadership and receives nothing any more. The new leader accepts a write."""
+    """Read from a lease-holding leader after it has transferred leadership and the new leader has accepted a write.
+
+    The old leader receives no messages once the transfer starts.
+    """
     world, old, new, _ = _three(seed, Settings(lease_reads=True, fast_failover=False))
     world.hold(Match(dst={world.ids[old]}))
     world.submit(old, TransferLeadership(id=world.ids[new]))
@@ -67,7 +73,10 @@ def reads_after_handing_over(seed: int) -> None:
 
 
 def _three(seed: int, settings: Settings | None = None) -> tuple[World, str, str, str]:
-    """Three servers after an election and a write. Returns the world, the leader and the two others."""
+    """Start three servers, elect a leader, and commit one write.
+
+    Returns the simulation, the leader, and the two followers.
+    """
     world = World(3, seed=seed, settings=settings)
     leader = elected(world)
     assert world.ask(leader, put("key", "before")).kind == OK
