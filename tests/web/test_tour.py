@@ -76,7 +76,7 @@ def test_the_stops_of_each_lesson_are_in_order(told: dict[str, Any]) -> None:
 
 @pytest.mark.slow
 def test_the_answer_follows_its_question(told: dict[str, Any]) -> None:
-    assert ("The cable is mended. Whose entry stays?", "That of the newer term") in [
+    assert ("The network heals. Whose entry survives?", "The one from the newer term") in [
         (question, answer.partition(".")[0]) for question, answer in pairwise(texts(told, "conflict"))
     ]
 

@@ -9,7 +9,7 @@ from raftsim.server import autopilot
 
 
 @with_trap(one_of_two_dead_comes_back)
-@mutant("B65", "more servers removed than the quorum can bear", needs=("crash",), judge="convergence")
+@mutant("B65", "autopilot removes a server when most servers are dead", needs=("crash",), judge="convergence")
 def dead_majority_removed() -> None:
     """Autopilot removes a dead server even though most of the other servers are also dead.
 
@@ -25,7 +25,7 @@ def dead_majority_removed() -> None:
 
 
 @with_trap(servers_die_one_by_one)
-@mutant("B65", "servers removed below the least number", needs=("crash",), judge="quorum margin")
+@mutant("B65", "autopilot shrinks the cluster below its minimum size", needs=("crash",), judge="quorum margin")
 def min_quorum_ignored() -> None:
     """Autopilot ignores the minimum cluster size that the operator configured.
 

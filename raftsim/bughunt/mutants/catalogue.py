@@ -37,5 +37,5 @@ PARTS: Final = (
 )
 
 CATALOGUE: Final[Mapping[str, Mutant]] = {
-    found.id: found for part in PARTS for found in vars(part).values() if isinstance(found, Mutant)
+    value.id: value for module in PARTS for value in vars(module).values() if isinstance(value, Mutant)
 }

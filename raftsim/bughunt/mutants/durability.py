@@ -26,7 +26,7 @@ from raftsim.server.storage.wal import Wal
 
 @mutant(
     "B01",
-    "votes and acknowledgements sent before they are durable",
+    "votes and acknowledgments are sent before they're durable",
     needs=("crash", "disk stall"),
     judge="durable before send",
 )
@@ -47,7 +47,10 @@ def promise_before_sync() -> None:
 
 
 @mutant(
-    "B02", "term and vote written one after the other", needs=("power cut within a write",), judge="restored as written"
+    "B02",
+    "the term and the vote aren't written atomically",
+    needs=("power cut within a write",),
+    judge="restored as written",
 )
 def term_and_vote_apart() -> None:
     """A server writes a new term first and its vote afterward.
@@ -71,7 +74,7 @@ def term_and_vote_apart() -> None:
 
 @mutant(
     "B38",
-    "a leader counts its own copy before it is on its disk",
+    "a leader counts its own copy before it's durable",
     needs=("disk stall", "partition"),
     judge="commit quorum",
 )
@@ -86,7 +89,7 @@ def count_own_unsynced() -> None:
 
 
 @with_trap(power_cut_at_its_worst)
-@mutant("B38", "the log written without a sync", needs=("power cut",), judge="restored as written")
+@mutant("B38", "log writes are never synced", needs=("power cut",), judge="restored as written")
 def append_without_sync() -> None:
     """A server treats entries as durable after writing them, without syncing the file.
 
@@ -98,7 +101,7 @@ def append_without_sync() -> None:
     edit(Segment, "append", ("self._file.sync()", ""))
 
 
-@mutant("B39", "a single voter applies entries before they are durable", needs=("disk stall",), judge="commit quorum")
+@mutant("B39", "a single voter applies entries before they're durable", needs=("disk stall",), judge="commit quorum")
 def apply_before_durable() -> None:
     """A single voter commits and applies an entry, and responds to the client, before the disk write completes.
 
@@ -120,7 +123,7 @@ def apply_before_durable() -> None:
 
 
 @with_trap(a_sync_fails)
-@mutant("B40", "a failed sync ignored", needs=("disk failure", "power cut"), judge="restored as written")
+@mutant("B40", "a failed sync is ignored", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_error_swallowed() -> None:
     """A write or sync fails, and the server continues as if it had succeeded.
 
@@ -138,7 +141,7 @@ def sync_error_swallowed() -> None:
 
 
 @with_trap(a_sync_fails)
-@mutant("B40", "a failed sync tried again", needs=("disk failure", "power cut"), judge="restored as written")
+@mutant("B40", "a failed sync is retried", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_tried_again() -> None:
     """A server retries a failed sync and trusts the result.
 
@@ -159,7 +162,9 @@ def sync_tried_again() -> None:
     replace(Segment, "append", stubborn)
 
 
-@mutant("B41", "entries written before their term", needs=("power cut within a write",), judge="restored as written")
+@mutant(
+    "B41", "entries are written before their term", needs=("power cut within a write",), judge="restored as written"
+)
 def entries_before_term() -> None:
     """A server writes a new term's entries before it writes the term itself.
 
@@ -183,7 +188,7 @@ def entries_before_term() -> None:
 
 @mutant(
     "B45",
-    "cutting and appending are two writes",
+    "truncating and appending aren't atomic",
     needs=("duplicate", "power cut within a write"),
     judge="restored as written",
 )
@@ -215,7 +220,7 @@ def rewrite_in_parts() -> None:
 
 
 @with_trap(power_cut_after_a_new_file)
-@mutant("B38", "the name of a new file not synced", needs=("power cut",), judge="convergence")
+@mutant("B38", "a new log file's directory isn't synced", needs=("power cut",), judge="convergence")
 def new_name_not_synced() -> None:
     """When a log file fills up, the server creates a new one and syncs the file but not its directory.
 

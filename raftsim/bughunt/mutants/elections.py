@@ -13,7 +13,7 @@ from raftsim.raft.raft import Raft
 from raftsim.raft.state import RaftState
 
 
-@mutant("B03", "replies counted, not voters", needs=("duplicate", "hold"), judge="election safety")
+@mutant("B03", "a candidate counts replies instead of voters", needs=("duplicate", "hold"), judge="election safety")
 def replies_counted() -> None:
     """A candidate counts every granted vote that arrives, without checking who sent it.
 
@@ -29,7 +29,7 @@ def replies_counted() -> None:
     )
 
 
-@mutant("B04", "grants of an earlier term counted", needs=("hold",), judge="election safety")
+@mutant("B04", "votes from an earlier term are counted", needs=("hold",), judge="election safety")
 def late_grants_counted() -> None:
     """A candidate ignores the term in a vote reply.
 
@@ -41,7 +41,7 @@ def late_grants_counted() -> None:
     edit(election, "on_vote_reply", ("raft.is_current(message) and ", ""))
 
 
-@mutant("B05", "vote forgotten when stepping down", needs=("crash", "hold"), judge="one vote per term")
+@mutant("B05", "a server clears its vote when it steps down", needs=("crash", "hold"), judge="one vote per term")
 def vote_forgotten() -> None:
     """A server clears its vote whenever it becomes a follower, even if the term hasn't changed.
 
@@ -60,7 +60,7 @@ def vote_forgotten() -> None:
     )
 
 
-@mutant("B06", "a second request of the same candidate refused", needs=("duplicate", "hold"), judge="liveness")
+@mutant("B06", "a repeated request from the same candidate is rejected", needs=("duplicate", "hold"), judge="liveness")
 def repeated_request_refused() -> None:
     """Once a server has voted, it rejects all further vote requests, even from the candidate that it voted for.
 
@@ -71,7 +71,9 @@ def repeated_request_refused() -> None:
     edit(election, "_refusal", ("raft.vote == message.src or ", ""))
 
 
-@mutant("B07", "votes given whatever the log of the candidate", needs=("crash", "partition"), judge="up-to-date votes")
+@mutant(
+    "B07", "votes are granted regardless of the candidate's log", needs=("crash", "partition"), judge="up-to-date votes"
+)
 def any_log_gets_the_vote() -> None:
     """A voter doesn't compare the candidate's log with its own.
 
@@ -82,7 +84,7 @@ def any_log_gets_the_vote() -> None:
     replace(Log, "is_up_to_date", lambda *_: True)
 
 
-@mutant("B07", "logs compared by their length alone", needs=("crash", "hold"), judge="up-to-date votes")
+@mutant("B07", "logs are compared by length alone", needs=("crash", "hold"), judge="up-to-date votes")
 def longer_log_gets_the_vote() -> None:
     """A voter compares only the index of the last entry and ignores its term.
 
@@ -98,7 +100,7 @@ def longer_log_gets_the_vote() -> None:
     )
 
 
-@mutant("B14", "a pre-vote takes the vote", needs=("crash",), judge="up-to-date votes")
+@mutant("B14", "a pre-vote is stored as a real vote", needs=("crash",), judge="up-to-date votes")
 def pre_vote_binds() -> None:
     """A server records a granted pre-vote as its vote.
 
@@ -118,7 +120,7 @@ def pre_vote_binds() -> None:
     replace(election, "_refusal", bound)
 
 
-@mutant("B14", "pre-votes counted as votes", judge="voters only")
+@mutant("B14", "pre-votes are counted as votes", judge="voters only")
 def pre_votes_counted() -> None:
     """A candidate carries its pre-votes over into the real election.
 
@@ -133,7 +135,7 @@ def pre_votes_counted() -> None:
     )
 
 
-@mutant("B18", "a server without a vote stands for election", needs=("membership",), judge="voters only")
+@mutant("B18", "a non-voter starts an election", needs=("membership",), judge="voters only")
 def non_voter_stands() -> None:
     """A server whose election timer expires starts an election without checking that it's a voter.
 
@@ -144,7 +146,7 @@ def non_voter_stands() -> None:
     edit(election, "on_timeout", ("if not any(", "if False and any("))
 
 
-@mutant("B31", "half of the votes is enough", needs=("partition",), judge="voters only")
+@mutant("B31", "half of the votes is enough to win", needs=("partition",), judge="voters only")
 def half_of_the_votes() -> None:
     """A candidate wins with half of the votes, rounded up.
 
@@ -156,7 +158,7 @@ def half_of_the_votes() -> None:
 
 
 @mutant(
-    "B72", "votes asked for before the term and the log are durable", needs=("disk stall",), judge="durable before send"
+    "B72", "votes are requested before the term and log are durable", needs=("disk stall",), judge="durable before send"
 )
 def vote_asked_before_sync() -> None:
     """A candidate requests votes while its term, its vote, and the end of its log are still being written to disk.
@@ -170,7 +172,9 @@ def vote_asked_before_sync() -> None:
 
 
 @with_trap(one_voter_left)
-@mutant("B68", "a single voter elects itself at once during a lease", needs=("membership", "crash"), judge="read index")
+@mutant(
+    "B68", "a single voter elects itself while a lease is active", needs=("membership", "crash"), judge="read index"
+)
 def single_voter_without_patience() -> None:
     """A server that starts up as the only voter becomes leader immediately.
 

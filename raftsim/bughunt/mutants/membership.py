@@ -30,7 +30,7 @@ def _queue_changes_only_if(condition: str) -> None:
 
 
 @with_trap(learners_alone_follow)
-@mutant("B31", "the copies of non-voters count", needs=("membership", "hold"), judge="commit quorum")
+@mutant("B31", "non-voters count toward the commit quorum", needs=("membership", "hold"), judge="commit quorum")
 def learners_count() -> None:
     """A leader counts the copies on all members instead of only those on voters.
 
@@ -43,7 +43,7 @@ def learners_count() -> None:
 
 @mutant(
     "B54",
-    "a membership change before the first commit of the term",
+    "membership changes before the term's first commit",
     needs=("membership",),
     judge="configuration safety",
 )
@@ -62,7 +62,7 @@ def early_change() -> None:
 
 
 @with_trap(two_at_once)
-@mutant("B55", "two membership changes in flight", needs=("membership",), judge="configuration safety")
+@mutant("B55", "two membership changes are in flight at once", needs=("membership",), judge="configuration safety")
 def two_changes() -> None:
     """A leader starts a membership change before the previous one is committed.
 
@@ -81,7 +81,7 @@ def two_changes() -> None:
 
 @with_trap(the_new_half_alone_follows)
 @mutant(
-    "B56", "a joint configuration commits by its new half alone", needs=("membership", "hold"), judge="commit quorum"
+    "B56", "a joint configuration commits with only the new voters", needs=("membership", "hold"), judge="commit quorum"
 )
 def joint_commit_by_one_half() -> None:
     """In a joint configuration, a leader commits with a majority of only the new voters.
@@ -97,7 +97,7 @@ def joint_commit_by_one_half() -> None:
 @with_trap(the_new_half_alone_elects)
 @mutant(
     "B56",
-    "a joint configuration elects by its new half alone",
+    "a joint configuration elects with only the new voters",
     needs=("membership", "partition", "crash"),
     judge="voters only",
 )
@@ -111,7 +111,9 @@ def joint_election_by_one_half() -> None:
     edit(quorum, "vote_result", ("_majority_vote(outgoing or (), votes)", ""))
 
 
-@mutant("B58", "a leader that is removed counts itself", needs=("membership", "clog"), judge="commit quorum")
+@mutant(
+    "B58", "a leader counts itself when committing its own removal", needs=("membership", "clog"), judge="commit quorum"
+)
 def removed_leader_counts_itself() -> None:
     """A leader counts its own copy of the entry that removes it, even though it isn't a voter in the new configuration.
 
@@ -124,9 +126,7 @@ def removed_leader_counts_itself() -> None:
 
 
 @with_trap(one_of_two_removes_itself)
-@mutant(
-    "B59", "a server that is about to be removed never stands", needs=("membership", "crash", "hold"), judge="liveness"
-)
+@mutant("B59", "a server that's being removed never campaigns", needs=("membership", "crash", "hold"), judge="liveness")
 def leaving_server_never_stands() -> None:
     """A server whose log contains its own removal never starts an election, even if the removal is uncommitted.
 
@@ -140,7 +140,7 @@ def leaving_server_never_stands() -> None:
 @with_trap(a_change_is_cut_off_again)
 @mutant(
     "B60",
-    "a configuration stays when its entry is cut off",
+    "a configuration stays active after its entry is truncated",
     needs=("membership", "partition"),
     judge="configuration safety",
 )
@@ -163,7 +163,7 @@ def config_not_rolled_back() -> None:
 @with_trap(a_change_is_replaced_by_a_snapshot)
 @mutant(
     "B61",
-    "a configuration stays when a snapshot replaces its entry",
+    "a configuration stays active after a snapshot replaces it",
     needs=("membership", "partition", "snapshot"),
     judge="configuration safety",
 )
@@ -182,7 +182,7 @@ def config_survives_snapshot() -> None:
 @with_trap(a_snapshot_before_a_change)
 @mutant(
     "B62",
-    "a snapshot with a configuration that is not committed",
+    "a snapshot stores an uncommitted configuration",
     needs=("membership", "hold", "snapshot"),
     judge="snapshots are committed",
 )
@@ -201,7 +201,7 @@ def snapshot_of_config_in_force() -> None:
     )
 
 
-@mutant("B64", "a follower counts as lost until its first answer", needs=("delay",), judge="liveness")
+@mutant("B64", "a follower is considered lost until its first reply", needs=("delay",), judge="liveness")
 def unheard_is_lost() -> None:
     """A new leader treats its followers as lost before they've had time to reply.
 
@@ -214,7 +214,10 @@ def unheard_is_lost() -> None:
 
 @with_trap(removal_waits_through_a_partition)
 @mutant(
-    "B65", "no check of a removal without a quorum", needs=("membership", "crash", "partition"), judge="convergence"
+    "B65",
+    "a leader without a quorum skips the removal check",
+    needs=("membership", "crash", "partition"),
+    judge="convergence",
 )
 def removal_unchecked_without_quorum() -> None:
     """A leader rejects a removal that depends on an unresponsive server, but only while the leader has a quorum.
@@ -230,7 +233,10 @@ def removal_unchecked_without_quorum() -> None:
 
 @with_trap(transfer_during_a_removal)
 @mutant(
-    "B21", "a transfer before a change is committed", needs=("membership", "crash", "transfer"), judge="convergence"
+    "B21",
+    "leadership is transferred during an uncommitted change",
+    needs=("membership", "crash", "transfer"),
+    judge="convergence",
 )
 def transfer_before_rollback() -> None:
     """A leader transfers leadership while its membership change is still uncommitted.
@@ -246,7 +252,7 @@ def transfer_before_rollback() -> None:
 @with_trap(stall_during_a_removal)
 @mutant(
     "B17",
-    "a leader with a stalled disk keeps its change",
+    "a leader with a stalled disk doesn't roll back its change",
     needs=("membership", "crash", "disk stall"),
     judge="convergence",
 )
@@ -261,7 +267,7 @@ def stall_without_rollback() -> None:
 
 
 @with_trap(removal_repeated)
-@mutant("B60", '"not found" from an uncommitted configuration', needs=("membership", "crash"), judge="service")
+@mutant("B60", '"not found" is based on an uncommitted configuration', needs=("membership", "crash"), judge="service")
 def not_found_before_commit() -> None:
     """A leader reports a peer as not found while the peer's removal is still uncommitted.
 

@@ -85,7 +85,7 @@ def replace(owner: Any, name: str, by: Any) -> None:
     """
     module = owner.__name__ if isinstance(owner, ModuleType) else owner.__module__
     package, _, room = module.partition(".")
-    assert room.partition(".")[0] in ROOMS, f"{room} is not to be changed"
+    assert room.partition(".")[0] in ROOMS, f"mutants can't patch {room}"
     old = getattr_static(owner, name)
     assert name in vars(owner), f"{name} is inherited"
     places = list(references(package, old)) if isinstance(owner, ModuleType) else []
@@ -108,9 +108,9 @@ def edit(owner: Any, name: str, *changes: tuple[str, str]) -> None:
     source = dedent(getsource(function))
     made: dict[str, Any] = {}
     for old, new in changes:
-        assert source.count(old) == 1, f"{name} has {source.count(old)} times {old!r}"
+        assert source.count(old) == 1, f"expected {old!r} once in {name}, found it {source.count(old)} times"
         source = source.replace(old, new)
-    code = compile(source, f"<{name} with a planted bug>", "exec", __future__.annotations.compiler_flag)
+    code = compile(source, f"<{name} with a mutant>", "exec", __future__.annotations.compiler_flag)
     exec(code, function.__globals__, made)
     replace(owner, name, made[name])
 

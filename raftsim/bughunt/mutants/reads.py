@@ -12,7 +12,7 @@ from raftsim.raft.settings import Settings
 
 
 @with_trap(reads_after_handing_over)
-@mutant("B22", "lease kept during a leadership transfer", needs=("transfer", "hold"), judge="read index")
+@mutant("B22", "a leader keeps its lease during a leadership transfer", needs=("transfer", "hold"), judge="read index")
 def lease_kept_in_transfer() -> None:
     """A leader keeps serving reads from its lease after telling another server to start an election.
 
@@ -23,7 +23,7 @@ def lease_kept_in_transfer() -> None:
     edit(leases, "holds_lease", (" or raft.sent_timeout_now", ""))
 
 
-@mutant("B66", "read before anything of the term is committed", needs=("crash", "hold"), judge="read index")
+@mutant("B66", "reads are served before the term's first commit", needs=("crash", "hold"), judge="read index")
 def read_before_own_commit() -> None:
     """A new leader serves reads at its current commit index, before committing an entry in its own term.
 
@@ -47,7 +47,7 @@ def any_answer_confirms() -> None:
     edit(reads, "record_round_reply", ("if round < 0:", "round = raft.round\n    if round < 0:"))
 
 
-@mutant("B67", "reads without a quorum", needs=("partition",), judge="read index")
+@mutant("B67", "reads aren't confirmed by a quorum", needs=("partition",), judge="read index")
 def reads_unconfirmed() -> None:
     """A leader serves reads from its own state without checking with a majority.
 
@@ -65,7 +65,7 @@ def reads_unconfirmed() -> None:
 
 @mutant(
     "B68",
-    "lease counted from the response, without a bound for clock drift",
+    "a lease starts at the response and ignores clock drift",
     needs=("partition", "clock"),
     judge="read index",
 )
@@ -88,7 +88,9 @@ def lease_from_the_answer() -> None:
     replace(Settings, "lease_s", property(lambda settings: settings.election_timeout_min_s))
 
 
-@mutant("B68", "a restart frees a voter from its lease", needs=("crash", "partition", "clock"), judge="read index")
+@mutant(
+    "B68", "a restarted voter ignores the lease it granted", needs=("crash", "partition", "clock"), judge="read index"
+)
 def lease_forgotten_at_restart() -> None:
     """A restarted server votes immediately, because it has no record of its recent contact with the leader.
 

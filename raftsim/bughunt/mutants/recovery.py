@@ -17,9 +17,7 @@ from raftsim.server.storage.segment import Image
 SOURCE = "Raft Figure 2 (persistent state); etcd#3504, braft#292, openraft#2002, nexus#3939"
 
 
-@mutant(
-    "B42", "damage in the middle of the log treated as a torn write", needs=("bit rot",), judge="restored as written"
-)
+@mutant("B42", "mid-log corruption is treated as a torn write", needs=("bit rot",), judge="restored as written")
 def damage_taken_for_torn() -> None:
     """A server treats every checksum mismatch as a write interrupted by a crash, and truncates the log there.
 
@@ -32,7 +30,7 @@ def damage_taken_for_torn() -> None:
 
 
 @with_trap(a_write_is_torn)
-@mutant("B42", "a torn write treated as damage", needs=("power cut within a write",), judge="convergence")
+@mutant("B42", "a torn write is treated as corruption", needs=("power cut within a write",), judge="convergence")
 def torn_taken_for_damage() -> None:
     """A server treats every checksum mismatch as corruption.
 
@@ -46,7 +44,7 @@ def torn_taken_for_damage() -> None:
 @with_trap(a_sync_fails)
 @mutant(
     "B40",
-    "entries read at the start treated as durable",
+    "entries read at startup are assumed to be durable",
     needs=("disk failure", "power cut"),
     judge="restored as written",
 )
@@ -60,9 +58,7 @@ def page_cache_trusted() -> None:
     edit(log_recovery, "settle", ("file.pwrite(image.data[image.last : image.offset], image.last)", ""))
 
 
-@mutant(
-    "B44", "the vote of a wiped server counts", source=SOURCE, needs=("wipe", "partition"), judge="leader completeness"
-)
+@mutant("B44", "a wiped server's vote counts", source=SOURCE, needs=("wipe", "partition"), judge="leader completeness")
 def wiped_server_votes() -> None:
     """Servers identify a voter by its name alone, regardless of which disk it has.
 
@@ -73,7 +69,7 @@ def wiped_server_votes() -> None:
 
 @mutant(
     "B44",
-    "a wiped server begins as if it were new",
+    "a wiped server bootstraps as if the cluster were new",
     source=SOURCE,
     needs=("wipe", "partition"),
     judge="leader completeness",
@@ -86,7 +82,9 @@ def wiped_server_founds() -> None:
     edit(Founding, "__init__", ("tuple(other for other in first_data.voters if other != id)", "()"))
 
 
-@mutant("B44", "the copies of a wiped server count", source=SOURCE, needs=("wipe", "partition"), judge="commit quorum")
+@mutant(
+    "B44", "a wiped server's acknowledgments count", source=SOURCE, needs=("wipe", "partition"), judge="commit quorum"
+)
 def wiped_server_counts() -> None:
     """A leader keeps counting acknowledgments from a wiped voter, as if the voter still had all earlier entries.
 
@@ -96,7 +94,7 @@ def wiped_server_counts() -> None:
 
 
 @with_trap(disk_lost)
-@mutant("B44", "a leader insists on a change that needs a lost disk", needs=("wipe", "membership"), judge="convergence")
+@mutant("B44", "a leader keeps a change that depends on a lost disk", needs=("wipe", "membership"), judge="convergence")
 def change_never_taken_back() -> None:
     """A leader doesn't roll back a new configuration that can't reach a majority because a disk was just lost.
 
@@ -109,7 +107,12 @@ def change_never_taken_back() -> None:
 
 
 @with_trap(disk_lost_while_isolated)
-@mutant("B44", "an isolated leader keeps its change", needs=("wipe", "membership", "partition"), judge="convergence")
+@mutant(
+    "B44",
+    "an isolated leader doesn't roll back its change",
+    needs=("wipe", "membership", "partition"),
+    judge="convergence",
+)
 def rollback_needs_quorum() -> None:
     """A leader rolls back a membership change only if it can reach a quorum of the old configuration.
 
@@ -123,7 +126,7 @@ def rollback_needs_quorum() -> None:
 
 
 @with_trap(majority_lost)
-@mutant("B44", "a refused demotion stops the leader", needs=("wipe",), judge="no exception")
+@mutant("B44", "a rejected demotion crashes the leader", needs=("wipe",), judge="no exception")
 def refused_demotion_raises() -> None:
     """A leader doesn't handle the error when its demotion of a wiped voter is rejected.
 

@@ -23,7 +23,7 @@ from raftsim.server.rolling_upgrades import UpgradeGate
 FEW: Final = 4  # how many entries the truncated search in `probe_stops` goes back
 
 
-@mutant("B25", "a delayed Append cuts newer entries", needs=("hold", "duplicate"), judge="committed is immutable")
+@mutant("B25", "a delayed Append truncates newer entries", needs=("hold", "duplicate"), judge="committed is immutable")
 def any_append_cuts() -> None:
     """A follower truncates its log at the start of every Append instead of at the first conflicting entry.
 
@@ -54,9 +54,7 @@ def commit_beyond_verified() -> None:
     )
 
 
-@mutant(
-    "B27", "an acknowledgement names the last index of the log", needs=("partition", "hold"), judge="message sanity"
-)
+@mutant("B27", "a follower acknowledges its whole log", needs=("partition", "hold"), judge="message sanity")
 def ack_last_index() -> None:
     """A follower acknowledges its whole log instead of only the entries that the Append verified.
 
@@ -67,7 +65,7 @@ def ack_last_index() -> None:
     edit(replication, "_append_entries", ("index=verified", "index=raft.log.last_index"))
 
 
-@mutant("B28", "the commit index of a heartbeat applied to any log", needs=("partition",), judge="state machine safety")
+@mutant("B28", "a heartbeat's commit index is applied to any log", needs=("partition",), judge="state machine safety")
 def heartbeat_commits() -> None:
     """A follower adopts a heartbeat's commit index without checking that its log matches the leader's.
 
@@ -104,7 +102,7 @@ def probe_stops() -> None:
     edit(Progress, "refused", ("min(prev_index, hint + 1)", "hint + 1"))
 
 
-@mutant("B33", "a full window is never given up", needs=("drop",), judge="liveness")
+@mutant("B33", "a full in-flight window is never reset", needs=("drop",), judge="liveness")
 def full_window_stays_full() -> None:
     """While a follower's window is full, the leader's heartbeats don't include the index of the in-flight entries.
 
@@ -125,7 +123,7 @@ def full_window_stays_full() -> None:
     replace(replication, "_send_append", silent)
 
 
-@mutant("B34", "an entry of a deposed leader gets the new term", needs=("disk", "partition"), judge="log matching")
+@mutant("B34", "a deposed leader's entry gets the new term", needs=("disk", "partition"), judge="log matching")
 def late_stamp() -> None:
     """A leader with a busy disk defers appending a request, and doesn't read the term until it appends.
 
@@ -154,7 +152,7 @@ def late_stamp() -> None:
 
 
 @mutant(
-    "B35", "the end of an old write confirms a new entry", needs=("disk", "crash", "hold"), judge="durable before send"
+    "B35", "completing an old write confirms a new entry", needs=("disk", "crash", "hold"), judge="durable before send"
 )
 def stale_write_completion() -> None:
     """When a write completes, a follower treats its log as durable up to the write's last index.
@@ -182,7 +180,7 @@ def stale_write_completion() -> None:
 
 
 @with_trap(a_follower_of_release_0_1_0_loses_entries)
-@mutant("B74", "a follower told of its loss after every refusal", needs=("disk", "power cut"), judge="liveness")
+@mutant("B74", "a leader reports lost entries after every rejection", needs=("disk", "power cut"), judge="liveness")
 def loss_told_without_end() -> None:
     """When a follower has lost acknowledged entries, the leader notifies it after every rejected Append.
 
@@ -194,7 +192,12 @@ def loss_told_without_end() -> None:
     edit(Progress, "has_lost_entries", ("= self.match, next_round", "= self.match, round if proven else next_round"))
 
 
-@mutant("B24", "an entry of an older term committed by counting", needs=("crash", "hold"), judge="commit quorum")
+@mutant(
+    "B24",
+    "an entry from an older term is committed by counting replicas",
+    needs=("crash", "hold"),
+    judge="commit quorum",
+)
 def commit_prior_term() -> None:
     """A leader treats an entry from an earlier term as committed because a majority of the servers have it.
 
@@ -207,7 +210,7 @@ def commit_prior_term() -> None:
 
 @mutant(
     "B29",
-    "the last acknowledgement counts, not the highest",
+    "the latest acknowledgment wins instead of the highest",
     needs=("partition", "duplicate", "hold"),
     judge="ordering",
 )
@@ -237,7 +240,7 @@ def match_goes_back() -> None:
     replace(commitment, "advance_commit", advance)
 
 
-@mutant("B30", "followers assumed to have the log of a new leader", needs=("hold",), judge="commit quorum")
+@mutant("B30", "a new leader assumes that followers have its log", needs=("hold",), judge="commit quorum")
 def match_seeded() -> None:
     """A new leader assumes that every follower has its whole log until the follower reports otherwise.
 
@@ -261,7 +264,7 @@ def half_is_enough() -> None:
     replace(quorum, "can_be_majority", lambda *_: True)
 
 
-@mutant("B31", "the middle acknowledgement without sorting them", needs=("partition",), judge="commit quorum")
+@mutant("B31", "the median match index is taken without sorting", needs=("partition",), judge="commit quorum")
 def unsorted_quorum() -> None:
     """A leader picks the middle match index without sorting the list first.
 
@@ -274,7 +277,7 @@ def unsorted_quorum() -> None:
     replace(quorum, "can_be_majority", lambda *_: True)
 
 
-@mutant("B36", "a write of an earlier term counts as the own vote", needs=("disk",), judge="voters only")
+@mutant("B36", "a write from an earlier term confirms a candidate's own vote", needs=("disk",), judge="voters only")
 def stale_self_vote() -> None:
     """A candidate counts its own vote as soon as any disk write completes, even a write from an earlier term.
 
@@ -285,7 +288,7 @@ def stale_self_vote() -> None:
     edit(Raft, "persisted", (" and self.durable.hard == self.hard", ""))
 
 
-@mutant("B37", "no entry opens a leader's term", needs=("crash", "hold"), judge="liveness")
+@mutant("B37", "a new leader doesn't append a no-op entry", needs=("crash", "hold"), judge="liveness")
 def no_opening_entry() -> None:
     """A new leader doesn't append an entry at the start of its term.
 
@@ -296,7 +299,7 @@ def no_opening_entry() -> None:
     edit(RaftState, "lead", ("self.append_own(Entry(self.term, NOOP))", "self.log.last_index"))
 
 
-@mutant("B73", "a new kind of entry before all servers know it", needs=("crash",), judge="expectation")
+@mutant("B73", "a new entry type is used before all servers support it", needs=("crash",), judge="expectation")
 def newest_is_enough() -> None:
     """An upgraded server appends log entries that older servers don't understand.
 

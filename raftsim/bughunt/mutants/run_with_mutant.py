@@ -135,10 +135,10 @@ def player_in(copy: Planted) -> Play:
     """
     parse = lru_cache(maxsize=4)(copy.module("scenario.language.load").parse)
 
-    def play(scenario: Scenario, seed: int, tell: Tell, *more: Any, **named: Any) -> Report:
+    def play(scenario: Scenario, seed: int, tell: Tell, *args: Any, **kwargs: Any) -> Report:
         copied = parse(scenario.text, scenario.file)
-        there = copy.module("scenario.runner").play_simulated
-        report: Report = _own(there(copied, seed, lambda line: tell(_own(line)), *more, **named))
+        run_in_copy = copy.module("scenario.runner").play_simulated
+        report: Report = _own(run_in_copy(copied, seed, lambda line: tell(_own(line)), *args, **kwargs))
         return report
 
     return play
@@ -191,9 +191,9 @@ def trap_fault(id: str, seeds: Sequence[int]) -> str:
     wanted = CATALOGUE[id].judge
     for seed, (judge, _) in zip(seeds, sprung(id, seeds), strict=True):
         if judge != wanted:
-            return f"seed {seed}: calls {judge or 'nobody'}"
+            return f"seed {seed}: expected {wanted}, got {judge or 'no failure'}"
         if (called := spring(id, seed)) != NOTHING:
-            return f"seed {seed}: calls {called[0]} without the bug"
+            return f"seed {seed}: fails without the mutant ({called[0]})"
     return ""
 
 

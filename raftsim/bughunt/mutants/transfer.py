@@ -16,7 +16,7 @@ from raftsim.server.membership_requests import MembershipRequests
 
 
 @with_trap(to_a_learner)
-@mutant("B18", "leadership transferred to a server without a vote", needs=("membership",), judge="leadership transfer")
+@mutant("B18", "leadership is transferred to a non-voter", needs=("membership",), judge="leadership transfer")
 def transfer_to_non_voter() -> None:
     """A leader transfers leadership to any member that an operator specifies.
 
@@ -28,7 +28,9 @@ def transfer_to_non_voter() -> None:
 
 
 @with_trap(writes_meanwhile)
-@mutant("B20", "writes accepted during a leadership transfer", needs=("transfer", "hold"), judge="leadership transfer")
+@mutant(
+    "B20", "writes are accepted during a leadership transfer", needs=("transfer", "hold"), judge="leadership transfer"
+)
 def writes_during_transfer() -> None:
     """A leader keeps accepting commands during a transfer, after telling the target that its log is up to date.
 
@@ -41,7 +43,9 @@ def writes_during_transfer() -> None:
 
 
 @with_trap(to_one_that_lags)
-@mutant("B20", "a transfer without a look at the target's log", needs=("transfer", "hold"), judge="leadership transfer")
+@mutant(
+    "B20", "a transfer doesn't wait for the target to catch up", needs=("transfer", "hold"), judge="leadership transfer"
+)
 def told_to_stand_too_early() -> None:
     """A leader tells the transfer target to start an election immediately, without checking the target's log.
 
@@ -57,7 +61,7 @@ def told_to_stand_too_early() -> None:
     )
 
 
-@mutant("B15", "every candidate claims a leadership transfer", needs=("clock",), judge="leadership transfer")
+@mutant("B15", "every vote request claims to be a leadership transfer", needs=("clock",), judge="leadership transfer")
 def force_without_a_word() -> None:
     """Every vote request is marked as part of a leadership transfer.
 
@@ -70,7 +74,7 @@ def force_without_a_word() -> None:
 
 
 @with_trap(to_one_that_died)
-@mutant("B21", "a transfer is never given up", needs=("transfer", "crash"), judge="liveness")
+@mutant("B21", "a leadership transfer never times out", needs=("transfer", "crash"), judge="liveness")
 def transfer_never_given_up() -> None:
     """A leader waits indefinitely for the transfer target to take over, and rejects commands in the meantime.
 
@@ -82,9 +86,7 @@ def transfer_never_given_up() -> None:
 
 
 @with_trap(to_one_that_died)
-@mutant(
-    "B21", "a transfer reported as refused that still happens", needs=("transfer", "hold"), judge="leadership transfer"
-)
+@mutant("B21", "a transfer reported as refused still happens", needs=("transfer", "hold"), judge="leadership transfer")
 def refused_transfer_happens() -> None:
     """A leader aborts a transfer after an election timeout and reports that it had no effect.
 

@@ -57,7 +57,7 @@ def test_a_mutant_is_felt_by_all_of_its_copy_and_by_nobody_else() -> None:
     with closing(Planted("commit-prior-term")) as copy:
         there = copy.module("raft.commitment")
         planted = there.advance_commit
-        assert "planted" in planted.__code__.co_filename
+        assert "with a mutant" in planted.__code__.co_filename
         assert commitment.advance_commit is before
     assert there.advance_commit is not planted
     assert there.advance_commit.__code__.co_filename == there.__file__
@@ -107,6 +107,6 @@ def test_a_mutant_that_has_gone_stale_is_known(copy: Copy) -> None:
 
 def test_judges_and_world_are_out_of_reach(copy: Copy) -> None:
     replace = copy.module("bughunt.mutants.mutant").replace
-    with pytest.raises(AssertionError, match=r"check\.violation is not to be changed"):
+    with pytest.raises(AssertionError, match=r"mutants can't patch check\.violation"):
         replace(copy.module("check.violation").Violation, "__str__", lambda _: "")
     copy.close()

@@ -24,7 +24,7 @@ def test_all_are_listed_without_being_run() -> None:
 def test_mutant_is_described_and_its_reproducer_runs() -> None:
     done = run("mutants", ID)
     assert done.code == 0
-    assert done.out.startswith(f"{ID} (B24): an entry of an older term committed by counting\n")
+    assert done.out.startswith(f"{ID} (B24): an entry from an older term is committed by counting replicas\n")
     assert "Source: Raft section 5.4.2" in done.out
     assert done.out.endswith("PASS  1 of 1\n")
 

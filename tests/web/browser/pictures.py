@@ -56,12 +56,12 @@ def leader_isolated(page: Page) -> None:
 
 SCENES = {  # a stop of each lecture, by its text
     "election": "Which server will ask",
-    "split-vote": "Each has two votes of four",
-    "replication": "only now the answer goes to the client",
+    "split-vote": "Each has two of the four votes",
+    "replication": "and the client gets its response",
     "conflict": "now differ at the same index",
-    "figure-8": "n5 overwrites the entry on the majority",
-    "membership": "All new members have the entry",
-    "reads": "It asks a majority whether it still leads",
+    "figure-8": "n5 overwrites the entry that the majority had",
+    "membership": "All the new members have the entry",
+    "reads": "It asks a majority whether it's still the leader",
 }
 
 

@@ -103,8 +103,8 @@ async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> Non
     await expect(told).to_contain_text("A client wants to store a value.")
     await expect(page.locator("#logs")).to_be_hidden()  # until a text names the log
     await page.get_by_role("button", name="Conflict and repair").click()
-    await expect(told).to_contain_text("leads five servers")
-    while not (before := await told.inner_text()).startswith("That of the newer term"):
+    await expect(told).to_contain_text("is the leader of five servers")
+    while not (before := await told.inner_text()).startswith("The one from the newer term"):
         await page.keyboard.press("PageDown")
         await expect(told).not_to_have_text(before)
     await expect(page.locator("#rows del .write")).to_have_text("x=6")
@@ -144,7 +144,7 @@ async def test_a_lecture_works_with_presenter_keys(visit: Visit, address: str) -
     page = await visit(address.replace("#", "?lecture=conflict#"))
     await visit.reduce_motion(page)
     told = page.locator("#tour-text")
-    await expect(told).to_contain_text("leads five servers")
+    await expect(told).to_contain_text("is the leader of five servers")
     for key in ("PageDown", "ArrowRight", "Space", "ArrowDown") * 2:
         for width, height in ((1280, 720), (1024, 576)):
             await page.set_viewport_size({"width": width, "height": height})

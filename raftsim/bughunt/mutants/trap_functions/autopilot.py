@@ -35,7 +35,12 @@ def one_of_two_dead_comes_back(seed: int) -> None:
     world.restart(dead[0])
     world.run(5)
     written = world.ask(elected(world), put("key", "later"))
-    demand(world, written.kind == OK, LIVENESS, f"two of three take no write: {written.kind}, {written.reason}")
+    demand(
+        world,
+        written.kind == OK,
+        LIVENESS,
+        f"a write failed with two of three servers up ({written.kind}): {written.reason}",
+    )
 
 
 def servers_die_one_by_one(seed: int) -> None:
@@ -48,4 +53,9 @@ def servers_die_one_by_one(seed: int) -> None:
         world.crash(next(name for name in world.alive if name != leader))
         world.run(_SEEN_S)
     kept = len(leading(world).config.voters)
-    demand(world, kept >= least.min_quorum, QUORUM_MARGIN, f"{kept} voters are left of {least.min_quorum} to be kept")
+    demand(
+        world,
+        kept >= least.min_quorum,
+        QUORUM_MARGIN,
+        f"only {kept} voters remain, but min_quorum is {least.min_quorum}",
+    )

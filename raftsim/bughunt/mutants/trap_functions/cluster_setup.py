@@ -35,14 +35,14 @@ def write(world: World, count: int = 1) -> None:
     """Write `count` values sequentially, and require each write to be acknowledged."""
     for number in range(count):
         outcome = world.ask(elected(world), put(f"key/{number % 5}", f"at {world.now}"))
-        demand(world, outcome.kind == OK, SERVICE, f"a write was not acknowledged: {outcome.reason}")
+        demand(world, outcome.kind == OK, SERVICE, f"a write wasn't acknowledged: {outcome.reason}")
 
 
 def starts(world: World, name: str) -> None:
     """Restart a server, and require it to start successfully from its disk."""
     world.restart(name)
     halted = world.hosts[name].halted
-    demand(world, not halted, CONVERGENCE, f"{name} does not start: {halted}")
+    demand(world, not halted, CONVERGENCE, f"{name} failed to start: {halted}")
 
 
 def restart_after_power_cut(world: World, name: str) -> None:

@@ -92,7 +92,7 @@ def a_follower_of_release_0_1_0_loses_entries(seed: int) -> None:
     before = world.network.delivered
     world.run(1)
     messages = world.network.delivered - before
-    demand(world, messages < QUIET, LIVENESS, f"without a request the servers sent {messages} messages in a second")
+    demand(world, messages < QUIET, LIVENESS, f"the idle cluster sent {messages} messages in one second")
 
 
 def _write_to_all(world: World, count: int = 1) -> None:

@@ -26,7 +26,7 @@ def ties(seed: int) -> None:
     for cluster in range(CLUSTERS):
         world = World(2, seed=seed * CLUSTERS + cluster, settings=settings, network=NetworkModel(Uniform(0.004, 0.004)))
         elected = world.run_until(lambda world=world: world.leader() is not None, PATIENCE_S)  # type: ignore[misc]
-        demand(world, elected, LIVENESS, f"two servers have elected nobody in {PATIENCE_S:.0f} s")
+        demand(world, elected, LIVENESS, f"a two-server cluster didn't elect a leader within {PATIENCE_S:.0f} s")
 
 
 def slow_failovers(seed: int) -> None:

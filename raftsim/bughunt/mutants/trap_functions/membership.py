@@ -94,7 +94,7 @@ def one_of_two_removes_itself(seed: int) -> None:
     unsent.drop()
     world.restart(leader)
     left = world.run_until(lambda: world.leader() == other, SOON_S)
-    demand(world, left, LIVENESS, f"{other} is not elected within {SOON_S:.0f} s")
+    demand(world, left, LIVENESS, f"{other} wasn't elected within {SOON_S:.0f} s")
 
 
 def a_change_is_cut_off_again(seed: int) -> None:
@@ -159,7 +159,7 @@ def removal_waits_through_a_partition(seed: int) -> None:
     world.heal()
     world.restart(leader)
     has_leader = world.run_until(lambda: world.leader() is not None, SOON_S)
-    demand(world, has_leader, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+    demand(world, has_leader, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}")
 
 
 def transfer_during_a_removal(seed: int) -> None:
@@ -172,7 +172,9 @@ def transfer_during_a_removal(seed: int) -> None:
     submit(world, leader, **{leader: REMOVE})
     world.submit(leader, TransferLeadership(id=world.ids[healthy]))
     world.run(SOON_S)
-    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+    demand(
+        world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}"
+    )
 
 
 def stall_during_a_removal(seed: int) -> None:
@@ -187,7 +189,9 @@ def stall_during_a_removal(seed: int) -> None:
     world.crash(dead)
     submit(world, leader, **{healthy: REMOVE})
     world.run(SOON_S)
-    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+    demand(
+        world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}"
+    )
 
 
 def removal_repeated(seed: int) -> None:

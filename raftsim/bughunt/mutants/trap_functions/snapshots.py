@@ -35,7 +35,7 @@ def a_snapshot_rots(seed: int) -> None:
     restored = world.hosts[follower].disk.restored().snapshot
     assert restored is not None
     assert older.endswith(f"{restored.index:016d}.snap")
-    demand(world, world.run_until(lambda: converged(world), 10), CONVERGENCE, "the cluster does not converge")
+    demand(world, world.run_until(lambda: converged(world), 10), CONVERGENCE, "the cluster didn't converge")
 
 
 def no_space_for_a_snapshot(seed: int) -> None:

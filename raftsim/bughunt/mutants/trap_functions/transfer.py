@@ -44,7 +44,7 @@ def to_one_that_lags(seed: int) -> None:
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.2)
     late.deliver()
-    demand(world, world.run_until(lambda: world.leader() == target, 5), LIVENESS, f"{target} does not take over")
+    demand(world, world.run_until(lambda: world.leader() == target, 5), LIVENESS, f"{target} didn't become leader")
 
 
 def to_one_that_died(seed: int) -> None:
@@ -54,7 +54,7 @@ def to_one_that_died(seed: int) -> None:
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.05)
     written = world.ask(leader, put("key", "later"))
-    demand(world, written.kind == OK, LIVENESS, f"a write was not taken: {written.kind}, {written.reason}")
+    demand(world, written.kind == OK, LIVENESS, f"a write failed ({written.kind}): {written.reason}")
 
 
 def reads_after_handing_over(seed: int) -> None:
