@@ -78,24 +78,24 @@ def with_trap(trap: Trap) -> Callable[[Mutant], Mutant]:
     return lambda made: dataclasses.replace(made, trap=trap)
 
 
-def replace(owner: Any, name: str, by: Any) -> None:
+def replace(owner: Any, name: str, replacement: Any) -> None:
     """Replace the function or method `owner.name` with `by`, in every module that refers to it.
 
     Call this only in a copy of the package. Raises AttributeError if the function no longer exists.
     """
     module = owner.__name__ if isinstance(owner, ModuleType) else owner.__module__
-    package, _, room = module.partition(".")
-    assert room.partition(".")[0] in ROOMS, f"mutants can't patch {room}"
+    package, _, submodule = module.partition(".")
+    assert submodule.partition(".")[0] in ROOMS, f"mutants can't patch {submodule}"
     old = getattr_static(owner, name)
     assert name in vars(owner), f"{name} is inherited"
-    places = list(references(package, old)) if isinstance(owner, ModuleType) else []
+    locations = list(references(package, old)) if isinstance(owner, ModuleType) else []
 
     def put(function: Any) -> None:
         setattr(owner, name, function)
-        for place, key in places:
-            place[key] = function
+        for namespace, key in locations:
+            namespace[key] = function
 
-    put(by)
+    put(replacement)
     _replaced.append(partial(put, old))
 
 
@@ -106,13 +106,13 @@ def edit(owner: Any, name: str, *changes: tuple[str, str]) -> None:
     """
     function = getattr_static(owner, name)
     source = dedent(getsource(function))
-    made: dict[str, Any] = {}
+    namespace: dict[str, Any] = {}
     for old, new in changes:
         assert source.count(old) == 1, f"expected {old!r} once in {name}, found it {source.count(old)} times"
         source = source.replace(old, new)
     code = compile(source, f"<{name} with a mutant>", "exec", __future__.annotations.compiler_flag)
-    exec(code, function.__globals__, made)
-    replace(owner, name, made[name])
+    exec(code, function.__globals__, namespace)
+    replace(owner, name, namespace[name])
 
 
 def restore() -> None:
@@ -124,7 +124,7 @@ def restore() -> None:
 def references(package: str, old: Any) -> Iterator[tuple[dict[Any, Any], Any]]:
     """Yield a (dict, key) pair for every reference to `old` in a package's modules and module-level dicts."""
     names = [name for name in sys.modules if name.partition(".")[0] == package]
-    for space in [vars(sys.modules[name]) for name in names]:
-        tables = [value for value in list(space.values()) if isinstance(value, dict)]
-        for place in [space, *tables]:
-            yield from [(place, key) for key, value in place.items() if value is old]
+    for namespace in [vars(sys.modules[name]) for name in names]:
+        tables = [value for value in list(namespace.values()) if isinstance(value, dict)]
+        for mapping in [namespace, *tables]:
+            yield from [(mapping, key) for key, value in mapping.items() if value is old]

@@ -59,8 +59,8 @@ class Copy(MetaPathFinder):
         root, _, rest = fullname.partition(".")
         if root != self.name:
             return None
-        where = [str(Path(__file__).parents[3])] if path is None else path
-        real = PathFinder.find_spec(f"{PACKAGE}.{rest}" if rest else PACKAGE, where)
+        search_path = [str(Path(__file__).parents[3])] if path is None else path
+        real = PathFinder.find_spec(f"{PACKAGE}.{rest}" if rest else PACKAGE, search_path)
         if real is None or real.origin is None:
             return None
         return spec_from_file_location(
@@ -179,8 +179,8 @@ def spring(id: str, seed: int) -> tuple[str, str]:
 def sprung(id: str, seeds: Iterable[int]) -> list[tuple[str, str]]:
     """Run a mutant's reproducer once per seed, in a copy of the package that has the mutant injected."""
     with closing(Planted(id)) as copy:
-        there = copy.module("bughunt.mutants.run_with_mutant").spring
-        return [there(id, seed) for seed in seeds]
+        run_in_copy = copy.module("bughunt.mutants.run_with_mutant").spring
+        return [run_in_copy(id, seed) for seed in seeds]
 
 
 def trap_fault(id: str, seeds: Sequence[int]) -> str:
@@ -188,12 +188,12 @@ def trap_fault(id: str, seeds: Sequence[int]) -> str:
 
     Returns a description of the problem, or "" if there is none.
     """
-    wanted = CATALOGUE[id].judge
-    for seed, (judge, _) in zip(seeds, sprung(id, seeds), strict=True):
-        if judge != wanted:
-            return f"seed {seed}: expected {wanted}, got {judge or 'no failure'}"
-        if (called := spring(id, seed)) != NOTHING:
-            return f"seed {seed}: fails without the mutant ({called[0]})"
+    expected = CATALOGUE[id].judge
+    for seed, (checker, _) in zip(seeds, sprung(id, seeds), strict=True):
+        if checker != expected:
+            return f"seed {seed}: expected {expected}, got {checker or 'no failure'}"
+        if (failure := spring(id, seed)) != NOTHING:
+            return f"seed {seed}: fails without the mutant ({failure[0]})"
     return ""
 
 

@@ -34,28 +34,28 @@ def one_of_two_dead_comes_back(seed: int) -> None:
     world.restart(leader)
     world.restart(dead[0])
     world.run(5)
-    written = world.ask(elected(world), put("key", "later"))
+    outcome = world.ask(elected(world), put("key", "later"))
     demand(
         world,
-        written.kind == OK,
+        outcome.kind == OK,
         LIVENESS,
-        f"a write failed with two of three servers up ({written.kind}): {written.reason}",
+        f"a write failed with two of three servers up ({outcome.kind}): {outcome.reason}",
     )
 
 
 def servers_die_one_by_one(seed: int) -> None:
     """Kill two of five servers one at a time, with min_quorum set to four."""
     world = World(5, seed=seed, node_settings=_ACTS)
-    least = AutopilotConfig(min_quorum=4)
-    assert world.ask(elected(world), Command(set_command(least, None))).value["applied"]
+    config = AutopilotConfig(min_quorum=4)
+    assert world.ask(elected(world), Command(set_command(config, None))).value["applied"]
     for _ in range(2):
         leader = elected(world)
         world.crash(next(name for name in world.alive if name != leader))
         world.run(_SEEN_S)
-    kept = len(leading(world).config.voters)
+    voter_count = len(leading(world).config.voters)
     demand(
         world,
-        kept >= least.min_quorum,
+        voter_count >= config.min_quorum,
         QUORUM_MARGIN,
-        f"only {kept} voters remain, but min_quorum is {least.min_quorum}",
+        f"only {voter_count} voters remain, but min_quorum is {config.min_quorum}",
     )

@@ -51,16 +51,16 @@ def a_command_comes_again(seed: int) -> None:
     world = World(3, seed=seed)
     alice, bob = (Script(name, Mix(), Random(seed)) for name in ("alice", "bob"))
     session = _ask(world, Command(register_command(0)))["value"]
-    written, alone = alice.put("key", world.now)
-    command = Command(session_command(session, 1, alone.data))
+    alice_write, plain_request = alice.put("key", world.now)
+    command = Command(session_command(session, 1, plain_request.data))
     _ask(world, command)
     history = []
     for step in (bob.get, bob.put):
         operation, request = step("key", world.now)
         bob.answered(operation, _ask(world, request), world.now)
         history.append(operation)
-    alice.answered(written, _ask(world, command)["value"], world.now)
-    for violation in exactly_once([*history, written], Map()):
+    alice.answered(alice_write, _ask(world, command)["value"], world.now)
+    for violation in exactly_once([*history, alice_write], Map()):
         raise InvariantViolated(violation)
     settle(world)
 

@@ -38,10 +38,10 @@ def two_at_once(seed: int) -> None:
     world = World(5, seed=seed)
     leader = elected(world)
     converge(world)
-    gone = others(world, leader)[:2]
-    asked = [submit(world, leader, **{name: REMOVE}) for name in gone]
+    removed = others(world, leader)[:2]
+    requests = [submit(world, leader, **{name: REMOVE}) for name in removed]
     world.run(2)
-    assert [pending.outcome and pending.outcome.kind for pending in asked] == [OK, OK]
+    assert [pending.outcome and pending.outcome.kind for pending in requests] == [OK, OK]
     converge(world)
 
 
@@ -93,8 +93,8 @@ def one_of_two_removes_itself(seed: int) -> None:
     world.crash(leader)
     unsent.drop()
     world.restart(leader)
-    left = world.run_until(lambda: world.leader() == other, SOON_S)
-    demand(world, left, LIVENESS, f"{other} wasn't elected within {SOON_S:.0f} s")
+    took_over = world.run_until(lambda: world.leader() == other, SOON_S)
+    demand(world, took_over, LIVENESS, f"{other} wasn't elected within {SOON_S:.0f} s")
 
 
 def a_change_is_cut_off_again(seed: int) -> None:
@@ -111,8 +111,8 @@ def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
 
     The snapshot is needed because the new leader has compacted the entries that the old leader is missing.
     """
-    few = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
-    world, old = change_in_vain(World(3, seed=seed, node_settings=few))
+    node_settings = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
+    world, old = change_in_vain(World(3, seed=seed, node_settings=node_settings))
     for number in range(20):
         assert world.ask(elected(world), put("key", str(number))).kind == OK
     world.run(0.2)
@@ -125,8 +125,8 @@ def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
 
 def a_snapshot_before_a_change(seed: int) -> None:
     """Trigger a snapshot at entry 4, while the leader has a later membership change that no other server has."""
-    few = NodeSettings(snapshot_threshold_entries=4)
-    world = World(3, seed=seed, settings=Settings(max_append_entries=1), node_settings=few)
+    node_settings = NodeSettings(snapshot_threshold_entries=4)
+    world = World(3, seed=seed, settings=Settings(max_append_entries=1), node_settings=node_settings)
     leader = elected(world)
     assert world.ask(leader, put("key", "third")).kind == OK
     change = world.hold(Match(kinds={"append"}, src={world.ids[leader]}, index=lambda index: index > 4))

@@ -28,9 +28,9 @@ def a_snapshot_rots(seed: int) -> None:
     write(world, 100)
     world.run(0.5)
     world.crash(follower)
-    place = f"{follower}/raft/snapshots"
-    older, newer = store_of(world, follower).files.directory(place).names()
-    world.disk(follower).rot(f"{place}/{newer}", 100)
+    directory = f"{follower}/raft/snapshots"
+    older, newer = store_of(world, follower).files.directory(directory).names()
+    world.disk(follower).rot(f"{directory}/{newer}", 100)
     starts(world, follower)
     restored = world.hosts[follower].disk.restored().snapshot
     assert restored is not None

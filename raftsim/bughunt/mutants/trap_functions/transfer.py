@@ -39,11 +39,11 @@ def to_one_that_lags(seed: int) -> None:
     The leader must not send the TimeoutNow until the target has the entry.
     """
     world, leader, target, _ = _three(seed)
-    late = world.hold(Match({"append"}, dst={world.ids[target]}))
+    held_appends = world.hold(Match({"append"}, dst={world.ids[target]}))
     assert world.ask(leader, put("key", "new")).kind == OK
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.2)
-    late.deliver()
+    held_appends.deliver()
     demand(world, world.run_until(lambda: world.leader() == target, 5), LIVENESS, f"{target} didn't become leader")
 
 
@@ -53,8 +53,8 @@ def to_one_that_died(seed: int) -> None:
     world.crash(target)
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.05)
-    written = world.ask(leader, put("key", "later"))
-    demand(world, written.kind == OK, LIVENESS, f"a write failed ({written.kind}): {written.reason}")
+    outcome = world.ask(leader, put("key", "later"))
+    demand(world, outcome.kind == OK, LIVENESS, f"a write failed ({outcome.kind}): {outcome.reason}")
 
 
 def reads_after_handing_over(seed: int) -> None:
@@ -66,8 +66,8 @@ def reads_after_handing_over(seed: int) -> None:
     world.hold(Match(dst={world.ids[old]}))
     world.submit(old, TransferLeadership(id=world.ids[new]))
     assert world.run_until(lambda: world.leader() == new, 0.1)
-    written = world.submit(new, put("key", "after"))
-    assert world.run_until(lambda: written.outcome is not None, 0.1)
+    pending_write = world.submit(new, put("key", "after"))
+    assert world.run_until(lambda: pending_write.outcome is not None, 0.1)
     world.submit(old, get("key"))
     world.run(0.1)
 
