@@ -1,7 +1,7 @@
-# n1 comes back with entries that no other server has, and receives a heartbeat that verifies entry 2. If it
-# acknowledges the end of its log, the new leader n2 counts two copies of its own entries 3 and 4, which only n2 has.
+# n1 rejoins with entries that no other server has, and receives a heartbeat that verifies entry 2. If n1 acknowledges
+# its whole log, the new leader n2 counts two copies of its own entries 3 and 4, even though only n2 has them.
 name: ack-last-index
-about: A follower acknowledges what its leader has verified, not all it has.
+about: A follower acknowledges only the entries that the leader has verified, not its whole log.
 paper: "Raft section 5.3, Figure 2: matchIndex"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# A client waits for entry 3 of n1, which is replaced by an entry of another leader. When n1 learns of that, it must not
-# tell the client that its write is done.
+# A client is waiting for n1's entry 3, which another leader overwrites. When n1 finds out, it must not tell the client
+# that the write succeeded.
 name: answer-by-index
-about: The entry that a client waits for is replaced by that of a later leader.
+about: A later leader overwrites the entry that a client is waiting for.
 paper: "Raft section 8 (client interaction)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

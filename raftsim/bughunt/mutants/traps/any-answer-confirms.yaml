@@ -1,8 +1,8 @@
-# A reply of n2 to a heartbeat of n1 is delayed. Meanwhile n2 is elected and accepts a write. Then a client reads from
-# n1, and the old reply arrives.
+# n2's reply to one of n1's heartbeats is delayed. In the meantime, n2 is elected and accepts a write. A client then
+# reads from n1, and the old reply arrives.
 name: any-answer-confirms
-about: A deposed leader is asked to read. An answer that n2 gave before the question proves nothing about now.
-paper: "Raft dissertation section 6.4 (read index): a round of heartbeats after the read came in"
+about: A deposed leader receives a read. A reply that n2 sent before the read arrived can't confirm it.
+paper: "Raft dissertation section 6.4 (read index): a heartbeat round after the read arrives"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {stickiness: false, fast_failover: false}

@@ -1,7 +1,7 @@
-# n2 receives two entries in two Appends, and then the first Append again. n1 has counted n2's copy of the second entry;
-# n3 is isolated, so there is no other copy.
+# n2 receives two entries in two Appends, and then receives the first Append again. n1 has already counted n2's copy of
+# the second entry. n3 is isolated, so no other follower has a copy.
 name: any-append-cuts
-about: An Append that comes again ends before the last entry of its follower, and takes nothing back.
+about: A duplicate Append that ends before the follower's last entry doesn't remove any entries.
 paper: "Raft section 5.3; Figure 2: delete an existing entry only if it conflicts with a new one"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
@@ -26,7 +26,7 @@ steps:
     count: 1
     which: newest
 
-  # n2 has entry 4, but does not know yet that it is committed.
+  # n2 has entry 4, but doesn't know yet that it's committed.
   - hold: {kind: heartbeat, from: n1, to: n2}
     as: news
   - until: {node: n1, committed: 4}

@@ -1,6 +1,6 @@
-# n3 lacks a committed entry. It must not be elected, even if no other server could be.
+# n3 is missing a committed entry. It must not be elected, even if no other server could be.
 name: any-log-gets-the-vote
-about: A server without a committed entry stands for election, and is not elected.
+about: A server that's missing a committed entry campaigns and loses.
 paper: "Raft section 5.4.1 (election restriction)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,8 +1,8 @@
-# The disk of a single server hangs. The server needs no other votes, but it must not commit the write before it is on
-# its disk.
+# The disk hangs in a single-server cluster. The server doesn't need any acknowledgments, but it must not commit the
+# write until the write is on disk.
 name: apply-before-durable
-about: A server that is alone answers a client when the write is on its disk, and not before.
-paper: "Raft section 5.3 (an entry is committed once a majority has it, here: the one disk)"
+about: A single server doesn't respond to a client until the write is on disk.
+paper: "Raft section 5.3 (an entry is committed once a majority has it, which here means the only disk)"
 
 cluster: {nodes: 1}
 

@@ -1,7 +1,7 @@
-# n3 needs a snapshot. The message with a chunk is lost while n3 is isolated, so the leader must send it again.
+# n3 needs a snapshot. A chunk is lost while n3 is isolated, so the leader must resend it.
 name: chunk-never-sent-again
-about: A part of a snapshot is lost on its way.
-paper: "Raft section 7, Figure 13; section 5.5 (requests are sent again until they are answered)"
+about: A snapshot chunk is lost in transit.
+paper: "Raft section 7, Figure 13; section 5.5 (requests are retried until they get a response)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {snapshot_threshold_entries: 10, trailing_entries: 0}

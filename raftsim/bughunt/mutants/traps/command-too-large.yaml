@@ -1,6 +1,7 @@
-# The command has more than 120 bytes, so no server accepts it. A leader that did would never replicate it over TCP.
+# The command is larger than 120 bytes, so every server rejects it. A leader that accepted it could never replicate it
+# over TCP.
 name: command-too-large
-about: A command that is larger than a message may be is refused.
+about: A command that exceeds the message size limit is rejected.
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {max_command_bytes: 120}

@@ -1,7 +1,7 @@
-# n1 comes back with entries that no other server has. A heartbeat of the new leader says that the logs agree up to
-# entry 2 and that entry 5 is committed. The entries 3 to 5 of n1 are different ones.
+# n1 rejoins with entries that no other server has. The new leader's heartbeat says that the logs match up to entry 2
+# and that entry 5 is committed. But n1's entries 3 to 5 differ from the leader's.
 name: commit-beyond-verified
-about: A follower commits nothing behind the last entry that its leader has verified.
+about: A follower doesn't commit past the last entry that the leader has verified.
 paper: "Raft Figure 2, AppendEntries, receiver's rule 5: min(leaderCommit, index of last new entry)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,25 +1,25 @@
-# The schedule of the paper's Figure 8, message by message. If a leader commits an entry of an older term because a
-# majority holds it, a server without the entry can still be elected and overwrite it. Raft only counts copies of
-# entries of the leader's own term.
+# This replays Figure 8 of the Raft paper, message by message. If a leader commits an entry from an older term because a
+# majority has it, a server without the entry can still be elected and overwrite it. That's why a Raft leader counts
+# replicas only for entries from its own term.
 name: commit-prior-term
 about: >
-  An entry of an old term reaches a majority by way of a later leader, and is overwritten by a third one all the same.
-  So it must not count as committed before an entry of the leader's own term does. Clocks that jump choose who stands
-  for election, and appends are held back by hand, so that each server gets exactly what the figure shows.
+  An entry from an old term reaches a majority under a later leader, and a third leader still overwrites it. It must not
+  be treated as committed until an entry from the leader's own term is. Clock jumps choose the candidates, and Appends
+  are held back so that each server gets exactly what the figure shows.
 paper: "Raft section 5.4.2 (committing entries from previous terms), Figure 8; dissertation section 3.6.2"
 
 cluster: {nodes: 5, election: [500ms, 1s]}
 settings: {max_append_entries: 1, stickiness: false, fast_failover: false}
 
 steps:
-  # Entry 1 is the configuration, entry 2 the first of n1's term. The servers need a moment to connect.
+  # Entry 1 is the configuration, and entry 2 starts n1's term. Give the servers a moment to connect.
   - run: 50ms
   - clock: {node: n1, jump: 2s}
   - until: {leader: n1, committed: 2}
     within: 400ms
   - until: {converged: true}
 
-  # (a) Entry 3 only reaches n2.
+  # (a) Entry 3 reaches only n2.
   - hold: {kind: append, from: n1, to: [n3, n4, n5]}
     as: unsent
   - put: 1
@@ -30,7 +30,7 @@ steps:
   - crash: n1
   - drop: unsent
 
-  # (b) n5 is elected by n3 and n4, and has a different entry 3, which reaches no other server.
+  # (b) n3 and n4 elect n5, which appends a different entry 3. That entry doesn't reach any other server.
   - hold: {kind: append, from: n5}
     as: alone
   - clock: {node: n5, jump: 2s}
@@ -40,10 +40,10 @@ steps:
   - crash: n5
   - drop: alone
 
-  # (c) n1 is back, leads again and sends its old entry 3 to a majority. Its new entries reach no other server.
+  # (c) n1 restarts, is reelected, and replicates its old entry 3 to a majority. Its newer entries are held back.
   - hold: {kind: append, from: n1, index: "> 3"}
     as: newer
-  # It needs two elections, since the replies to the first only tell it the present term.
+  # n1 has to campaign twice, because the first replies only tell it the current term.
   - restart: n1
   - run: 50ms
   - clock: {node: n1, jump: 2s}
@@ -56,7 +56,7 @@ steps:
   - run: 200ms
     throughout: {node: n1, committed: "<= 2"}
 
-  # (d) The entry 3 of n5 is of a newer term: n2, n3 and n4 vote for it, and it overwrites the entry of the majority.
+  # (d) n5's entry 3 has a newer term, so n2, n3, and n4 vote for n5, which overwrites the majority's entry.
   - crash: n1
   - run: 50ms
   - drop: newer

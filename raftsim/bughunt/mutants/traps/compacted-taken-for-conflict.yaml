@@ -1,8 +1,8 @@
-# n3 receives an Append with the entries 3 to 8, and much later a copy of it. By then n3 has a snapshot and has removed
-# the entries up to 6. It cannot compare them, and must treat committed entries as equal.
+# n3 receives an Append with entries 3 to 8, and a duplicate of it much later. By then, n3 has taken a snapshot and
+# compacted its log up to entry 6. It can't compare those entries, so it must assume that committed entries match.
 name: compacted-taken-for-conflict
-about: An Append comes late, when the follower has cut its log behind the place where it begins.
-paper: "Raft section 7 (log compaction), section 5.3 (what is committed agrees)"
+about: A delayed Append arrives after the follower has compacted the entries that it starts with.
+paper: "Raft section 7 (log compaction), section 5.3 (committed entries always match)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {snapshot_threshold_entries: 10, trailing_entries: 4}

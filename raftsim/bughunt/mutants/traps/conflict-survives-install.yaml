@@ -1,7 +1,7 @@
-# n3 was leader and has 20 entries that no other server has. Meanwhile n1 leads and compacts its log. The snapshot that
-# it sends to n3 contradicts the entry of n3 at its index, so n3 must discard its whole log.
+# n3 is a former leader with 20 entries that no other server has. n1 takes over and compacts its log. The snapshot that
+# it sends conflicts with n3's entry at the snapshot's index, so n3 must discard its whole log.
 name: conflict-survives-install
-about: A deposed leader with a long log of its own is sent a snapshot, and then what lies behind it.
+about: A deposed leader with a long, divergent log receives a snapshot and then the entries that follow it.
 paper: "Raft section 7 and Figure 13 (InstallSnapshot, steps 6 and 7)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

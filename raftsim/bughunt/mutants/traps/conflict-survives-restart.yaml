@@ -1,7 +1,7 @@
-# n3 was leader and has 20 entries that no other server has. It receives a snapshot that contradicts them, and crashes
-# before it has newer entries. These 20 entries must not come back when it restarts.
+# n3 is a former leader with 20 entries that no other server has. It receives a snapshot that conflicts with them, and
+# crashes before it stores any newer entries. The 20 entries must not reappear when it restarts.
 name: conflict-survives-restart
-about: A deposed leader with a long log of its own is sent a snapshot, and is started again from what its disk holds.
+about: A deposed leader with a long, divergent log receives a snapshot and then restarts from its disk.
 paper: "Raft section 7 and Figure 13 (InstallSnapshot, steps 6 and 7)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
@@ -18,7 +18,7 @@ steps:
     wait: false
   - clock: {node: n1, jump: 2s}
   - until: {leader: one, not: [n3]}
-  # With these the log of n1 ends at 10, and so does its snapshot.
+  # After these writes, n1's log and its snapshot both end at index 10.
   - put: 7
     via: n1
   - run: 50ms

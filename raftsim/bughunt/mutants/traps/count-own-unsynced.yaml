@@ -1,6 +1,6 @@
-# The disk of the leader hangs and n3 is isolated, so only the disk of n2 holds the new entry. That is no majority.
+# The leader's disk hangs and n3 is isolated, so the new entry is only on n2's disk. That isn't a majority.
 name: count-own-unsynced
-about: A leader whose disk hangs commits nothing with the help of one follower of two.
+about: A leader whose disk hangs can't commit with only one of its two followers.
 paper: "Raft section 5.3 (an entry is committed once a majority has it); dissertation section 10.2.1"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# A bit rots in the middle of n3's log while it is down. The entries after it were acknowledged, so n3 must not cut them
-# off and go on.
+# A bit flips in the middle of n3's log while n3 is down. The entries after it were acknowledged, so n3 must not
+# truncate them and continue.
 name: damage-taken-for-torn
-about: A server in whose log a bit has rotted does not start.
+about: A server with a flipped bit in its log refuses to start.
 paper: "Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018; Raft Figure 2 (persistent state)"
 
 cluster: {nodes: 3}

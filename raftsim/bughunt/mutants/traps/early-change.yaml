@@ -1,7 +1,7 @@
-# n2 is elected, and an operator asks it at once to remove n1. n2 has not committed an entry of its own term, since a
-# message takes 50 ms. It may not know all unfinished changes, so it must wait.
+# n2 is elected, and an operator immediately asks it to remove n1. Messages take 50 ms, so n2 hasn't committed an entry
+# in its own term yet. There may be unfinished changes that it doesn't know about, so it must wait.
 name: early-change
-about: A new leader begins no membership change before it has committed an entry of its own term.
+about: A new leader doesn't start a membership change until it has committed an entry in its own term.
 paper: "Dissertation chapter 4, corrected in 2015: Ongaro, bug in single-server membership changes"
 
 cluster: {nodes: 4, election: [500ms, 1s], prevote: false}

@@ -1,7 +1,7 @@
-# n3 learns of term 2 by an entry of that term. It loses power while it writes. Term and entry are one record, so it
-# must find both or neither when it restarts.
+# n3 learns about term 2 from an entry in that term, and loses power while writing it. The term and the entry are a
+# single record, so n3 must have both or neither when it restarts.
 name: entries-before-term
-about: The power of a follower is cut while it writes the first entry of a term that it did not know of.
+about: A follower loses power while writing the first entry of a term that it hasn't seen before.
 paper: "Raft Figure 2 (persistent state, updated on stable storage before responding)"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}
@@ -14,7 +14,7 @@ steps:
   - until: {converged: true}
   - hold: {kind: [vote, heartbeat], from: n2, to: n3}
     as: before
-  # The power fails after one record and a part of the next.
+  # The power fails after one full record and part of the next.
   - disk: {node: n3, cut_power: 36}
   - clock: {node: n2, jump: 2s}
   - until: {leader: n2, term: 2}

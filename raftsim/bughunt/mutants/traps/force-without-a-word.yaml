@@ -1,7 +1,7 @@
-# The clock of n3 jumps, so it assumes that its leader is down. The others hear the leader, and no leader sent n3 a
-# TimeoutNow.
+# n3's clock jumps, so n3 assumes that the leader is down. The other servers are still in contact with the leader, and
+# n3 never received a TimeoutNow.
 name: force-without-a-word
-about: A server whose timer runs out too early is refused by all who hear the leader.
+about: A server whose election timer fires too early is rejected by every server that's in contact with the leader.
 paper: "Raft dissertation sections 4.2.3 (disruptive servers) and 3.10 (leadership transfer is the exception)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,6 +1,6 @@
-# n2 gets one Append at a time, and that one is lost. The next heartbeat must show it.
+# n2's window allows only one Append in flight, and that Append is lost. The next heartbeat must detect the loss.
 name: full-window-stays-full
-about: A follower whose window is full of lost messages gets what it lacks.
+about: A follower catches up even though every message in its window was lost.
 paper: "Dissertation section 10.2.1 (pipelining)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

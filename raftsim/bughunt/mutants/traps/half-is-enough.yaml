@@ -1,6 +1,6 @@
-# Two of four servers hold the entry, which is no majority.
+# Two of the four servers have the entry, which isn't a majority.
 name: half-is-enough
-about: With half of its voters cut off, a leader commits nothing.
+about: A leader can't commit while half of the voters are unreachable.
 paper: "Raft section 5.2: a majority of the servers"
 
 cluster: {nodes: 4, election: [500ms, 1s]}

@@ -1,6 +1,6 @@
-# A cluster of four is split in two halves. Two votes of four must elect no leader on either side.
+# A four-server cluster is split in half. Two votes out of four must not elect a leader on either side.
 name: half-of-the-votes
-about: A cluster of four is cut into two halves, and neither has a leader until they are one again.
+about: A four-server cluster is split in half, and neither side has a leader until the partition heals.
 paper: "Raft section 5.2 (a candidate needs the votes of a majority)"
 
 cluster: {nodes: 4, election: [500ms, 1s], prevote: false}

@@ -1,7 +1,7 @@
-# The entries 3 to 5 of n1 differ from those that the new leader has committed. n1 receives a heartbeat with commit
-# index 5 that does not match its log.
+# n1's entries 3 to 5 differ from the ones that the new leader has committed. n1 receives a heartbeat that has commit
+# index 5 but doesn't match its log.
 name: heartbeat-commits
-about: A follower whose log does not fit commits nothing, whatever the heartbeat says.
+about: A follower whose log doesn't match the leader's ignores the commit index in a heartbeat.
 paper: "Raft Figure 2, AppendEntries, receiver's rules 2 and 5"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}
@@ -23,7 +23,7 @@ steps:
     via: n2
   - until: {node: n3, committed: 5}
 
-  # n3 leads next. Its first Append asks whether n1 has its entry 5.
+  # n3 becomes the next leader. Its first Append checks whether n1 has its entry 5.
   - clock: {node: n3, jump: 2s}
   - until: {node: n3, role: leader, committed: 6}
   - hold: {kind: append, from: n3, to: n1}

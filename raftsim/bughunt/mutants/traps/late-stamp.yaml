@@ -1,7 +1,7 @@
-# The disk of the leader n1 hangs while a client writes, and n2 is elected. Then the disk goes on. n1 is no leader any
-# more and must not append an entry of term 2.
+# The leader n1's disk hangs during a client write, and n2 is elected. Then the disk recovers. n1 is no longer the
+# leader, so it must not append an entry with term 2.
 name: late-stamp
-about: A leader that was deposed while a request waited for its disk makes no entry of the new term.
+about: A leader that's deposed while a request waits for its disk doesn't create an entry in the new term.
 paper: "Raft section 5.4: a leader creates at most one entry at an index in a term"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}

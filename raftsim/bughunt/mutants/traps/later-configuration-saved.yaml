@@ -1,7 +1,8 @@
-# While a follower is cut off, the others commit writes and remove a server. When it is back, it gets all of it at once
-# and applies one entry at a time. Its snapshots hold the configuration that was in force at their index.
+# While a follower is isolated, the other servers commit writes and remove a server. When the follower rejoins, it
+# receives all the entries at once but applies them one at a time. Each of its snapshots must contain the configuration
+# that was in effect at the snapshot's index.
 name: later-configuration-saved
-about: A server that catches up takes snapshots with the configuration of their index.
+about: A server that's catching up takes snapshots with the right configuration for their index.
 
 cluster: {nodes: 4, election: [500ms, 1s]}
 settings: {apply_batch_entries: 1, snapshot_threshold_entries: 5}

@@ -1,7 +1,8 @@
-# The leader crashes, and the two others notice it only by their election timeouts. Each needs the vote of the other.
+# The leader crashes, and the other two servers notice only when their election timers expire. Each needs the other's
+# vote.
 name: leader-kept-by-pre-candidate
-about: Who has given up on its leader helps the other one to replace it.
-paper: "Raft dissertation sections 9.6 (pre-vote) and 4.2.3 (loyalty to a leader that is heard)"
+about: A server that has lost contact with its leader helps the other follower replace it.
+paper: "Raft dissertation sections 9.6 (pre-vote) and 4.2.3 (leader stickiness)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {fast_failover: false}

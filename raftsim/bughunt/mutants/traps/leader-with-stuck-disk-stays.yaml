@@ -1,6 +1,7 @@
-# The disk of the leader hangs for good. Its heartbeats go on, but no entry can be committed until another server leads.
+# The leader's disk hangs indefinitely. Its heartbeats continue, but nothing can be committed until another server takes
+# over.
 name: leader-with-stuck-disk-stays
-about: A leader whose disk hangs gives up, and the others elect one that can write.
+about: A leader whose disk hangs steps down, and the other servers elect a leader that can write.
 paper: "hashicorp/raft issues 503, 612 and 666: a leader with a stuck disk stays leader"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,6 +1,7 @@
-# n1 leads and only hears n2; n2 hears all; n5 is down. n2, n3 and n4 are a majority, unless n2 goes on following n1.
+# The leader n1 can reach only n2, n2 can reach every running server, and n5 is down. n2, n3, and n4 form a majority,
+# but only if n2 stops following n1.
 name: leader-without-quorum-stays
-about: A leader that only a bridge still hears gives up, and the majority on the other side elects another one.
+about: A leader that can reach only a bridge server steps down, and the majority on the other side elects a new leader.
 paper: "Raft dissertation section 6.2 (check quorum)"
 
 cluster: {nodes: 5, election: [500ms, 1s]}

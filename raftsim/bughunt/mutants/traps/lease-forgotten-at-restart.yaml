@@ -1,8 +1,8 @@
-# The leader has a lease and is isolated. Both others restart at once, and the clock of the first jumps. The second has
-# forgotten which leader it heard, and must assume that a lease is still valid.
+# The leader is isolated while it holds a lease. Both followers restart immediately, and the first one's clock jumps.
+# The second has no record of its last contact with the leader, so it must assume that a lease is still valid.
 name: lease-forgotten-at-restart
-about: A voter that restarts gives its vote to nobody until a lease it may have granted must be over.
-paper: "Raft dissertation section 6.4.1 (leases): followers that heard a leader wait for an election timeout"
+about: A restarted voter doesn't vote until any lease that it may have granted has expired.
+paper: "Raft dissertation section 6.4.1 (leases): after hearing from a leader, followers wait an election timeout"
 
 cluster: {nodes: 3, election: [500ms, 530ms]}
 settings: {lease_reads: true, fast_failover: false}

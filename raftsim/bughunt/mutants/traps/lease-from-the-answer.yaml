@@ -1,8 +1,8 @@
-# The clocks of all other servers run a fifth faster than the leader's, as the settings allow. The leader is isolated
-# and reads by its lease while the others elect a new leader. The lease must end before that.
+# The followers' clocks run 20% faster than the leader's, which the settings allow. The leader is isolated and serves
+# reads from its lease while the other servers elect a new leader. The lease must expire first.
 name: lease-from-the-answer
-about: A leader with a slow clock is cut off. Its lease ends before the others may elect another one.
-paper: "Raft dissertation section 6.4.1 (leases for reads, and what they assume of clocks)"
+about: A leader with a slow clock is isolated. Its lease expires before the other servers can elect a new leader.
+paper: "Raft dissertation section 6.4.1 (read leases and their assumptions about clocks)"
 
 cluster: {nodes: 3, election: [500ms, 530ms]}
 settings: {lease_reads: true, max_clock_drift: 20%, fast_failover: false}

@@ -1,7 +1,7 @@
-# Saving a snapshot takes n1 a long time, and it applies more entries meanwhile. These are not in the snapshot, so its
-# log must keep them: n3, which was isolated, needs both.
+# n1 takes a long time to save a snapshot, and applies more entries in the meantime. Those entries aren't in the
+# snapshot, so they must stay in the log. n3, which was isolated, needs both the snapshot and the entries.
 name: log-cut-beyond-snapshot
-about: A follower that was away gets a snapshot, and the entries that were applied while it was being saved.
+about: A lagging follower receives a snapshot, plus the entries that were applied while it was being saved.
 paper: "Raft section 7 (the log is discarded up through the snapshot's last included index)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# n1 leads and is isolated, so it can commit nothing. Of 64 writes it accepts about 30, which is the limit of 2000
-# bytes, and refuses the others.
+# The leader n1 is isolated, so it can't commit anything. It accepts about 30 of the 64 writes, which reaches the
+# 2000-byte limit, and rejects the rest.
 name: log-without-limit
-about: A leader that cannot commit refuses what would make its log too long.
+about: A leader that can't commit rejects writes once its uncommitted entries reach the limit.
 
 cluster: {nodes: 3, election: [500ms, 1s], check_quorum: false}
 settings: {max_uncommitted_bytes: 2000}

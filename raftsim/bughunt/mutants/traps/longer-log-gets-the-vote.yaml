@@ -1,8 +1,8 @@
-# n1 has five entries of term 1 that no other server has. n2 and n3 have committed two entries of term 2. Of n1 and n3
-# only n3 may be elected, though its log is shorter.
+# n1 has five entries from term 1 that no other server has. n2 and n3 have committed two entries in term 2. When only n1
+# and n3 are up, n3 must be the one elected, even though its log is shorter.
 name: longer-log-gets-the-vote
-about: A long log of an old term loses against a shorter one of a newer term, which holds what is committed.
-paper: "Raft section 5.4.1 (election restriction): the later term of the last entry decides"
+about: A long log from an old term loses to a shorter log from a newer term, which has the committed entries.
+paper: "Raft section 5.4.1 (election restriction): the log whose last entry has the later term wins"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {stickiness: false, fast_failover: false}

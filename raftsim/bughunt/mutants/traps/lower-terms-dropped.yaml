@@ -1,7 +1,7 @@
-# n1 has an entry that n2 lacks, so n1 must be elected. But n2 has been a candidate in terms that n1 does not know, and
-# n3 is down.
+# n1 has an entry that n2 is missing, and n3 is down, so only n1 can be elected. But n2 has campaigned in terms that n1
+# doesn't know about.
 name: lower-terms-dropped
-about: The only server that can be elected learns from a refusal which term the other one is in, and catches up.
+about: The only electable server learns the other server's term from a rejection and catches up.
 paper: "Raft section 5.1 (terms are exchanged with every reply); dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
@@ -24,7 +24,7 @@ steps:
   - crash: n1
   - drop: unsent
 
-  # n2 starts two elections. n3 grants its votes, but they never arrive.
+  # n2 starts two elections. n3 votes for it both times, but the votes never arrive.
   - hold: {kind: vote-reply, to: n2}
     as: unheard
   - clock: {node: n2, jump: 2s}

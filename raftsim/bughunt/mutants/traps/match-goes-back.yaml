@@ -1,7 +1,7 @@
-# An acknowledgement of entry 3 arrives twice, the second time after n2 has acknowledged entry 4. n3 is isolated, so the
-# reply of n2 decides.
+# n2's acknowledgment of entry 3 arrives twice, the second time after n2 has acknowledged entry 4. n3 is isolated, so
+# the commit index depends on n2's replies.
 name: match-goes-back
-about: An acknowledgement that comes late takes nothing back.
+about: A delayed acknowledgment doesn't move the commit index backward.
 paper: "Raft section 5.3, Figure 2: matchIndex increases monotonically"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

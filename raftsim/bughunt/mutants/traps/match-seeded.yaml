@@ -1,6 +1,6 @@
-# n1 is elected and cannot send its first entry to any server. It must not commit it.
+# n1 is elected, but its first entry doesn't reach any other server. n1 must not commit that entry.
 name: match-seeded
-about: A new leader knows nothing of what its followers hold, and commits nothing before they say so.
+about: A new leader doesn't know which entries its followers have, and commits nothing until they tell it.
 paper: "Raft Figure 2: matchIndex is initialized to 0"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# The log of n1 is longer, that of n2 ends in a later term, and n3 is down. Each needs the vote of the other. n1 must
-# vote for n2.
+# n1's log is longer, n2's log ends in a later term, and n3 is down. Each needs the other's vote, so n1 must vote for
+# n2.
 name: newer-in-both-gets-the-vote
-about: Of two logs one is longer and the other newer. The servers agree which one may lead.
+about: One server has the longer log and the other has the newer one. They still agree on which can be leader.
 paper: "Raft section 5.4.1 (election restriction)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
@@ -14,7 +14,7 @@ steps:
     within: 400ms
   - until: {converged: true}
 
-  # Only n1 has the entries 3 to 5 of term 1.
+  # Only n1 has entries 3 to 5 from term 1.
   - hold: {kind: append, from: n1}
     as: unsent
   - put: {count: 3, keys: 3, clients: 3}
@@ -24,7 +24,7 @@ steps:
   - run: 20ms
   - crash: n1
 
-  # Only n2 has the entry 3 of term 2.
+  # Only n2 has entry 3 from term 2.
   - hold: {kind: append, from: n2}
     as: alone
   - clock: {node: n2, jump: 2s}

@@ -1,7 +1,7 @@
-# One of three servers runs the new version, and a client sends a command that only this version knows.
+# One of the three servers runs the new version, and a client sends a command that only the new version understands.
 name: newest-is-enough
-about: A lock is asked for in the middle of an upgrade.
-paper: "etcd's cluster version; Raft section 5.3 (equal logs, equal states)"
+about: A client requests a lock in the middle of an upgrade.
+paper: "etcd's cluster version; Raft section 5.3 (identical logs produce identical states)"
 
 cluster: {nodes: 3, peer_protocol: 6}
 

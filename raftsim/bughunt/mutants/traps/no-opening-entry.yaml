@@ -1,7 +1,7 @@
-# n1 crashes when n2 has its last entry, before any server knows that it is committed. n2 leads, and no client writes
-# any more. The entry must be committed all the same, and a read answered.
+# n1 crashes after n2 receives its last entry, but before any server knows that the entry is committed. n2 becomes
+# leader, and there are no more writes. n2 must still commit the entry and serve a read.
 name: no-opening-entry
-about: A new leader commits what was left to it, without waiting for the next client.
+about: A new leader commits the entries that it inherited, without waiting for the next write.
 paper: "Raft section 8: a leader commits a blank no-op entry at the start of its term"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}

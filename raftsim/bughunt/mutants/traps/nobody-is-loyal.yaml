@@ -1,7 +1,7 @@
-# n4 is removed while it is isolated, so it does not know of it. When it is back, it asks for votes in ever higher
-# terms.
+# n4 is removed while it's isolated, so it never finds out. When it reconnects, it keeps requesting votes in higher and
+# higher terms.
 name: nobody-is-loyal
-about: A server that was not told of its removal asks for votes for ever, and disturbs nobody who hears a leader.
+about: A server that doesn't know it was removed campaigns indefinitely, but doesn't disrupt servers that have a leader.
 paper: "Raft section 6 and dissertation section 4.2.3 (disruptive servers)"
 
 cluster: {nodes: 4, election: [500ms, 1s], prevote: false}

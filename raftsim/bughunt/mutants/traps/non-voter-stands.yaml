@@ -1,6 +1,6 @@
-# n3 is removed and knows it. It hears no leader any more, but must not start an election.
+# n3 is removed and knows it. It no longer receives heartbeats, but it must not start an election.
 name: non-voter-stands
-about: A server that was removed and knows it stays a follower, for good.
+about: A server that knows it was removed stays a follower permanently.
 paper: "Raft dissertation sections 4.2.1 and 4.2.3"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

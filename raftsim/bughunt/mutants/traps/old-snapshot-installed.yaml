@@ -1,6 +1,7 @@
-# n3 receives a snapshot twice. The second copy arrives when n3 has applied more entries, and must have no effect.
+# n3 receives the same snapshot twice. The second copy arrives after n3 has applied more entries, and must have no
+# effect.
 name: old-snapshot-installed
-about: A snapshot comes a second time, when the follower is further than that.
+about: A duplicate snapshot arrives after the follower has moved past it.
 paper: "Raft section 7 (a snapshot of a prefix of the log changes nothing)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,6 +1,7 @@
-# Both followers of a leader that has crashed voted for it in this term. Granting a pre-vote must not change that vote.
+# The leader crashes. Both followers voted for it in the current term, and granting a pre-vote must not change that
+# vote.
 name: pre-vote-binds
-about: The leader dies. The others ask each other whether they would vote, and one of them is elected.
+about: The leader crashes. The other servers exchange pre-votes, and one of them is elected.
 paper: "Raft dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

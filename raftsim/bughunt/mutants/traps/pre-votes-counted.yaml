@@ -1,6 +1,6 @@
-# n2 grants pre-votes to n1 and to n3. It must vote for only one of them.
+# n2 grants pre-votes to both n1 and n3, but it must vote for only one of them.
 name: pre-votes-counted
-about: Two servers are told yes before the election. No vote arrives, so neither of them leads.
+about: Two servers win the pre-vote. Their real vote requests are held back, so neither becomes leader.
 paper: "Raft dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

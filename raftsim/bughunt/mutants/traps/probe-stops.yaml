@@ -1,8 +1,8 @@
-# n1 was isolated and has a dozen entries of term 1 that no other server has. The others have a dozen of term 2, and a
-# leader of term 3, which must find the last entry that n1 has in common with it.
+# n1 was isolated and has a dozen entries from term 1 that no other server has. The other servers have a dozen entries
+# from term 2. The leader of term 3 must find the last entry that it shares with n1.
 name: probe-stops
-about: A leader finds the last entry it has in common with a follower, however far back.
-paper: "Raft section 5.3: the leader lowers nextIndex and tries again, until the logs agree"
+about: A leader finds the last entry that it shares with a follower, no matter how far back it is.
+paper: "Raft section 5.3: the leader decrements nextIndex and retries until the logs match"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}
 settings: {stickiness: false, fast_failover: false}

@@ -1,7 +1,7 @@
-# n3 is asked for its vote while its disk hangs. It must not answer yet: it would forget the vote in a crash, and could
-# vote again in the same term.
+# n3 receives a vote request while its disk is hung. It must not reply yet, because a crash would lose the vote, and n3
+# could then vote again in the same term.
 name: promise-before-sync
-about: A server whose disk hangs is asked for its vote, crashes, and is asked again, by another one in the same term.
+about: A server with a hung disk gets a vote request, crashes, and gets another candidate's request in the same term.
 paper: "Raft Figure 2 (updated on stable storage before responding)"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}

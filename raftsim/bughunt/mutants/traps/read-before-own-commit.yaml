@@ -1,8 +1,8 @@
-# n1 has committed a write. n2 has the entry, but does not know that it is committed. n2 is elected, and a client reads
-# from it before it has committed an entry of its own term.
+# n1 has committed a write. n2 has the entry but doesn't know that it's committed. n2 is elected, and a client reads
+# from it before it has committed an entry in its own term.
 name: read-before-own-commit
-about: A new leader answers a read only when it knows how far the one before it had committed.
-paper: "Raft section 8 and dissertation section 6.4 (a read needs a commit of the leader's own term)"
+about: A new leader doesn't serve reads until it knows how far the previous leader had committed.
+paper: "Raft section 8 and dissertation section 6.4 (reads require a commit in the leader's own term)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {stickiness: false, fast_failover: false}
@@ -13,7 +13,7 @@ steps:
   - until: {leader: n1, committed: 2}
     within: 400ms
   - until: {converged: true}
-  # The next heartbeat carries the new commit index. It never arrives.
+  # The next heartbeat would carry the new commit index, but it never arrives.
   - hold: {kind: heartbeat, from: n1}
     as: news
   - put: 1
@@ -22,7 +22,7 @@ steps:
   - crash: n1
   - drop: news
 
-  # Heartbeats of n2 arrive, its first entry does not.
+  # n2's heartbeats get through, but its first entry doesn't.
   - hold: {kind: append, from: n2}
     as: own
   - clock: {node: n2, jump: 2s}

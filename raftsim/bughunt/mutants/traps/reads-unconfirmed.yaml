@@ -1,6 +1,6 @@
-# n1 is isolated and does not know that n2 was elected and has accepted a write. Then a client reads from n1.
+# n1 is isolated, so it doesn't know that n2 has been elected and has accepted a write. A client then reads from n1.
 name: reads-unconfirmed
-about: A leader that was deposed and does not know it answers no read, since no majority confirms it.
+about: A leader that doesn't know it was deposed can't serve reads, because no majority confirms its leadership.
 paper: "Raft section 8 (read-only operations); dissertation section 6.4 (read index)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# The leader n1 is removed, and n2 and n3 stay, so both must hold the entry. n3 receives it later. n1 and n2 are no
-# majority of the remaining servers.
+# The leader n1 is removed, leaving n2 and n3, so both of them must have the entry before it's committed. n3 receives it
+# late. Until then, only n1 and n2 have it, and they aren't a majority of the remaining servers.
 name: removed-leader-counts-itself
-about: A leader commits its own removal when a majority of the others has it.
+about: A leader commits its own removal only once a majority of the other servers have the entry.
 paper: "Dissertation section 4.2.2: it does not count itself in majorities"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

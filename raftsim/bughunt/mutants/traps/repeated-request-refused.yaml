@@ -1,6 +1,6 @@
-# n3 is down, so n1 needs the vote of n2. The vote request arrives twice, and the reply to the first one is lost.
+# n3 is down, so n1 needs n2's vote. The vote request arrives twice, and the first reply is lost.
 name: repeated-request-refused
-about: A candidate whose first vote was lost is told again when its request comes a second time, and leads.
+about: A vote is lost in transit, but the voter grants the duplicate request too, and the candidate wins.
 paper: "Raft Figure 2 (RequestVote): granted if votedFor is null or the candidate"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}

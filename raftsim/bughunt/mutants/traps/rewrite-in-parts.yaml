@@ -1,7 +1,7 @@
-# Only n1 and n2 hold the entries 3 and 4, which are committed. n2 receives the Append with these entries again, and
-# loses power while it writes. It must not write entries again that it has: n1 has counted them.
+# Only n1 and n2 have entries 3 and 4, which are committed. n2 receives the Append with those entries again, and loses
+# power during its next writes. It must not rewrite entries that it already has, because n1 has counted them.
 name: rewrite-in-parts
-about: An Append comes twice. The power of the follower is cut before it has dealt with the second one.
+about: An Append arrives twice, and the follower loses power before it finishes handling the duplicate.
 paper: "Raft section 5.3 (only conflicting entries are deleted) and Figure 2 (AppendEntries, receiver implementation)"
 
 cluster: {nodes: 3, election: [500ms, 1s], check_quorum: false}
@@ -24,7 +24,7 @@ steps:
   - until: {held: {twice: 1}}
   - duplicate: twice
   - until: {node: n1, committed: 4}
-  # The power fails after one record and a part of the next.
+  # The power fails after one full record and part of the next.
   - disk: {node: n2, cut_power: 120}
   - deliver: twice
   - put: 3

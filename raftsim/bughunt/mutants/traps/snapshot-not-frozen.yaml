@@ -1,4 +1,5 @@
-# Clients write while a snapshot is being saved. It must have the state at the time when it was begun, on every server.
+# Clients write while a snapshot is being saved. On every server, the snapshot must contain the state as of the moment
+# it was started.
 name: snapshot-not-frozen
 about: Clients write while the servers save snapshots.
 paper: "Raft section 7 (copy-on-write); dissertation section 5.1.1"

@@ -1,7 +1,7 @@
-# The disk of a single server hangs while it writes the vote for itself. Its next election starts, with a new vote. The
-# disk finishes the old vote first, which must not count.
+# A single server's disk hangs while it's writing the server's vote for itself. The next election starts with a new
+# vote. The disk finishes writing the old vote first, and that write must not count.
 name: stale-self-vote
-about: A candidate counts its own vote when that very vote is durable.
+about: A candidate counts its own vote only once the vote for the current term is durable.
 paper: "Raft section 5.2 and Figure 2 (votedFor is durable)"
 
 cluster: {nodes: 1, election: [500ms, 1s]}

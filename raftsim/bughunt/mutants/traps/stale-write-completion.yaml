@@ -1,8 +1,8 @@
-# The disk of n3 hangs while it writes entry 3 of n1. n1 crashes, and the new leader n2 replaces that entry. When the
-# disk goes on, it first finishes the write of the old entry 3.
+# n3's disk hangs while writing entry 3 from n1. n1 crashes, and the new leader n2 replaces that entry. When the disk
+# recovers, it first completes the write of the old entry 3.
 name: stale-write-completion
-about: The end of a write says nothing of the entry that has replaced what was written.
-paper: "Raft Figure 2 (durable before the answer); dissertation section 10.2.1 (writing in parallel)"
+about: Completing a write doesn't confirm the entry that has since replaced the written one.
+paper: "Raft Figure 2 (durable before responding); dissertation section 10.2.1 (writing in parallel)"
 
 cluster: {nodes: 5, election: [500ms, 1s], prevote: false}
 settings: {stickiness: false, fast_failover: false}

@@ -1,6 +1,6 @@
-# n3 receives a snapshot and restores its state from it. The next snapshots of all three servers must be equal.
+# n3 receives a snapshot and restores its state from it. The next snapshot must be identical on all three servers.
 name: state-restored-in-part
-about: A follower that was sent a snapshot has the same state as those that never needed one.
+about: A follower that restored a snapshot has the same state as the servers that never needed one.
 paper: "Raft section 7; State Machine Safety (Figure 3)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# n3 has voted for n1 in term 1, and n2 asks for its vote in term 2. n3 loses power while it writes. Term and vote are
-# one record, so it must find both old ones or both new ones when it restarts.
+# n3 voted for n1 in term 1, and n2 requests its vote in term 2. n3 loses power during the write. The term and the vote
+# are a single record, so after restarting, n3 must have either both old values or both new values.
 name: term-and-vote-apart
-about: The power of a voter is cut while it writes its vote in a new term.
+about: A voter loses power while writing its vote for a new term.
 paper: "Raft Figure 2 (currentTerm and votedFor, updated on stable storage before responding)"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}
@@ -13,7 +13,7 @@ steps:
   - until: {leader: n1, term: 1}
   - until: {converged: true}
   - isolate: n1
-  # The power fails after one record and a part of the next.
+  # The power fails after one full record and part of the next.
   - disk: {node: n3, cut_power: 56}
   - clock: {node: n2, jump: 2s}
   - run: 200ms

@@ -1,8 +1,8 @@
-# n3 lacks a committed entry, so it cannot be elected. But its clock is fast, and it asks n2 for its vote again and
-# again.
+# n3 is missing a committed entry, so it can't be elected. But its clock runs fast, so it requests n2's vote over and
+# over.
 name: timer-reset-by-anything
-about: A server that asks often and is refused does not keep the other one from standing for election.
-paper: "Raft section 5.2: a follower waits for its leader, or for a candidate to which it gives its vote"
+about: A server's frequent, rejected vote requests don't prevent the other server from campaigning.
+paper: "Raft section 5.2: only the leader's messages or granting a vote reset a follower's timer"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 settings: {fast_failover: false}

@@ -1,7 +1,7 @@
-# n3 needs a snapshot, and its link is slow. Meanwhile clients write, and the leader saves a newer snapshot every few
-# entries. It must finish sending one of them.
+# n3 needs a snapshot, and its link is slow. Clients keep writing, so the leader saves a newer snapshot every few
+# entries. It must still finish sending one of them.
 name: transfer-never-finished
-about: A follower catches up over a slow link while the others go on and take snapshots.
+about: A follower catches up over a slow link while the other servers keep writing and taking snapshots.
 paper: "Raft section 7; dissertation section 5.1.2 (when to take snapshots)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,6 +1,6 @@
-# The leader n2 is the second of three servers in every list. Its followers do not receive its first entry.
+# The leader n2 is in the middle of every list of the three servers. Its followers don't receive its first entry.
 name: unsorted-quorum
-about: A leader commits nothing alone, wherever it stands in the list of voters.
+about: A leader can't commit on its own, regardless of its position in the list of voters.
 paper: "Raft section 5.3: an entry is committed once it is on a majority of the servers"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,8 +1,8 @@
-# n1 starts an election while its disk hangs for a moment. It must not ask for votes before its term and vote are
+# n1 starts an election while its disk is briefly stalled. It must not request votes until its term and vote are
 # durable.
 name: vote-asked-before-sync
-about: A candidate with a slow disk asks for votes when what it claims is on its disk, and is elected then.
-paper: "Raft Figure 2 (persistent state), for what a request for votes claims"
+about: A candidate with a slow disk waits until its state is durable, then requests votes and is elected.
+paper: "Raft Figure 2 (persistent state), applied to a candidate's vote requests"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 

@@ -1,8 +1,8 @@
-# n1 and n3 are candidates in the same term. n2 votes for n1 and follows it. Then the request of n3 arrives: n2 must not
-# vote again in this term.
+# n1 and n3 campaign in the same term. n2 votes for n1 and becomes its follower. When n3's request finally arrives, n2
+# must not vote a second time in this term.
 name: vote-forgotten
-about: A server that follows the leader it has voted for is asked by another candidate of the same term, and refuses.
-paper: "Raft section 5.2 and Figure 2: votedFor is of the term, and is cleared by a new term alone"
+about: A server that's following the leader it voted for rejects another candidate in the same term.
+paper: "Raft section 5.2 and Figure 2: votedFor belongs to a term, and only a new term clears it"
 
 cluster: {nodes: 3, election: [500ms, 1s], prevote: false}
 settings: {stickiness: false}

@@ -1,7 +1,7 @@
-# n2 loses its disk and copies the log again. n3 is isolated. A new entry of n1 is on its own disk and on one that has
-# no vote, so it is not committed before n3 has it.
+# n2 is wiped and copies the log again, while n3 receives no entries. n1's new entry is on its own disk and on a disk
+# that has no vote, so the entry isn't committed until n3 has it.
 name: wiped-server-counts
-about: What a server acknowledges that has lost its memory makes no majority.
+about: A wiped server's acknowledgments don't count toward a majority.
 paper: "Raft Figure 2 (persistent state); section 5.3: an entry is committed once it is on a majority of the servers"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# n1 and n2 have an entry that n3 lacks. n2 loses its disk, and n1 is down. If n2 took itself for a new server of a new
+# n1 and n2 have an entry that n3 is missing. n2 is wiped, and n1 is down. If n2 assumed that it was bootstrapping a new
 # cluster, it would vote for n3.
 name: wiped-server-founds
-about: A server with an empty disk whom the others have met before is none of the first.
+about: A server with an empty disk doesn't act as an initial server if the other servers have seen it before.
 paper: "Raft Figure 2 (persistent state)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,7 +1,7 @@
-# n1 and n2 have an entry that n3 lacks. n2 loses its disk, and n1 is down. n2 and n3 are a majority by name, but
+# n1 and n2 have an entry that n3 is missing. n2 is wiped, and n1 is down. n2 and n3 are nominally a majority, but
 # neither has the entry, so they must not elect a leader.
 name: wiped-server-votes
-about: A server that lags is not elected with the vote of one that has lost its memory.
+about: A lagging server can't be elected with a wiped server's vote.
 paper: "Raft Figure 2 (persistent state)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
