@@ -1,11 +1,11 @@
-# After a reschedule the servers run at other addresses, and some get one that another server had before. A cluster that
-# knew its members by address would take one for the other, and remove a server that is there. In raft protocol 3 a server
-# is known by its id, whatever its address.
+# After being rescheduled, servers come up at new addresses, some of which used to belong to other servers. A cluster
+# that identified its members by address would confuse them and remove a healthy server. In Raft protocol 3, a server is
+# identified by its ID, regardless of its address.
 name: addresses-reused
 about: >
-  Three servers get each other's addresses, and each keeps its place in the cluster. Then one takes the address of a
-  server that is down, and that one comes back at another address.
-paper: "hashicorp/consul issues 1580 and 10678: all servers of a cluster get other addresses"
+  Three servers swap addresses, and each keeps its place in the cluster. Then one takes over the address of a server
+  that's down, and that server comes back at a new address.
+paper: "hashicorp/consul issues 1580 and 10678: every server in a cluster gets a new address"
 
 cluster: {nodes: 3, raft_protocol: 3}
 

@@ -1,11 +1,11 @@
-# A network is renumbered, and every server gets another address. If all addresses change in one night, no server finds
-# another one: each knows only the old addresses, and needs a list of the new ones (retry_join) or a file written by
-# hand. If the servers move one after another, no such help is needed. In raft protocol 3 a server is known by its id:
-# it tells the others its new address, and the leader writes that into the configuration.
+# A network is renumbered, and every server gets a new address. If all the addresses change overnight, the servers can't
+# find each other. They know only the old addresses, so they need a list of the new ones (retry_join) or a handwritten
+# file. If the servers move one at a time, no help is needed. In Raft protocol 3, a server is identified by its ID, so
+# it announces its new address and the leader updates the configuration.
 name: all-ips-changed
 about: >
-  Every server gets a new address, one after another, and the cluster serves on. Each comes back with its disk and tells
-  the others where it is. In the end the configuration has none of the old addresses.
+  Every server moves to a new address, one at a time, and the cluster stays available. Each comes back with its data and
+  announces its new address. By the end, none of the old addresses remain in the configuration.
 paper: "hashicorp/nomad issues 2076, 11349 and 12926; hashicorp/consul issue 457"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], raft_protocol: 3}

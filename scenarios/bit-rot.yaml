@@ -1,11 +1,11 @@
-# One bit in the middle of the log changes on the disk. A server that took the damage for the end of the log would cut
-# off all entries behind it, acknowledged ones too, and would vote without them. It must distinguish the damage from a
-# torn write, and refuse to start. The copies on the other servers are intact.
+# A bit flips on disk in the middle of the log. A server that mistook the corruption for the end of the log would
+# truncate all later entries, including acknowledged ones, and then vote without them. It must distinguish corruption
+# from a torn write and refuse to start. The copies on the other servers are intact.
 # With the bug: raftsim run bit-rot -mutant=damage-taken-for-torn
 name: bit-rot
 about: >
-  A server in whose log a bit has rotted refuses to start from it. The others serve on, and an operator takes the
-  server out of the cluster.
+  A server with a flipped bit in its log refuses to start. The other servers keep serving, and an operator removes the
+  corrupt server from the cluster.
 paper: "Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018; Raft Figure 2 (persistent state)"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

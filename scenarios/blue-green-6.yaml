@@ -1,12 +1,12 @@
-# Three new servers have joined three old ones, and an operator deletes all old ones at once. But a majority of six
-# voters is four, and three are left: there is no leader, and removing the dead servers needs a leader. Even the list of
-# peers fails, except with a stale read. The safe order: add the new servers, remove the old ones from the configuration
-# one by one, and switch them off afterwards.
+# Three new servers have joined three old ones, and an operator deletes all the old servers at once. But a majority of
+# six voters is four, and only three are left. There's no leader, and removing the dead servers requires one. Even
+# listing the peers fails, except as a stale read. The safe order is to add the new servers, remove the old ones from
+# the configuration one at a time, and only then shut them down.
 # With the bug: raftsim run blue-green-6 -mutant=half-of-the-votes
 name: blue-green-6
 about: >
-  Six servers lose three at once, and with them their quorum. Nothing can be changed any more, but the survivors still
-  show what they remember. The old servers are switched on again, and removed one at a time.
+  A six-server cluster loses three servers at once, and with them its quorum. It can't accept any changes, but the
+  survivors still serve stale reads. The old servers are restarted and then removed one at a time.
 paper: "hashicorp/nomad issue 4232 (six servers, three destroyed); Raft section 6"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
@@ -18,7 +18,7 @@ steps:
     as: green
   - until: {voters: 6, converged: true}
 
-  # Too early.
+  # Kill the old servers too early.
   - crash: {others: green}
     as: blue
   - until: {leader: none}
@@ -30,7 +30,7 @@ steps:
   - operator: {node: green, get: /v1/operator/raft/configuration?stale}
     status: 200
 
-  # With the old ones back there is a majority again. Now in order.
+  # Restarting the old servers restores quorum. This time, do it in the right order.
   - restart: blue
   - until: {converged: true}
   - transfer: green

@@ -1,13 +1,13 @@
-# A cable fails between switches, and one server is the only one that sees both sides. The old leader is seen by the
-# bridge alone: it has no majority, but its heartbeats reach the bridge, which stays loyal, and without the bridge the
-# other side has no majority either. In 2020 such a fault kept a control plane down for six hours. The way out: a leader
-# that does not hear from a majority resigns.
+# A cable between two switches fails, and only one server, the bridge, can reach both sides. The old leader can reach
+# only the bridge, so it has no majority. But its heartbeats keep the bridge from voting, and without the bridge, the
+# other side has no majority either. In 2020, a fault like this took a control plane down for six hours. The fix is for
+# a leader to step down when it doesn't hear from a majority.
 # With the bug: raftsim run bridge -mutant=leader-without-quorum-stays
 name: bridge
 about: >
-  A leader that only one other server still sees gives up, so that a majority elsewhere can elect. Of five servers one
-  is dead. The leader sees the bridge alone; the bridge sees all; the other two see each other and the bridge. The
-  three that are a majority elect one of them, and there is no election without end.
+  A leader that can reach only one other server steps down so that the majority can elect a new one. One of the five
+  servers is down. The leader reaches only the bridge, the bridge reaches every server, and the other two reach each
+  other and the bridge. The three that form a majority elect a leader, and the elections stop there.
 paper: "Raft dissertation section 6.2 (check quorum); openraft issue 2079; Howard and Abraham 2020, Raft does not guarantee liveness"
 
 cluster: {nodes: 5, election: [500ms, 1s], prevote: true, check_quorum: true}
@@ -26,7 +26,7 @@ steps:
   - put: 10
     via: new
 
-  # Whoever hears no leader asks for pre-votes only, and gets none: no term is disturbed.
+  # The old leader only requests pre-votes, and doesn't get any, so the term doesn't change.
   - run: 5s
     throughout: {node: new, role: leader, term: unchanged}
 

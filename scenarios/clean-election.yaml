@@ -1,11 +1,11 @@
-# The ordinary election. Five servers start at once, each with a random election timeout. The server with the shortest
-# timeout asks the others for their votes and wins before any other timeout ends. One timeout, one leader, one term:
-# nearly all elections are like this, and only heartbeats follow.
+# This is an ordinary election. Five servers start simultaneously, each with a random election timeout. The server with
+# the shortest timeout requests votes and wins before any other timer expires. Nearly all elections go this way, with
+# one timeout, one term, and one leader. After that, there are only heartbeats.
 # With the bug: raftsim run clean-election -mutant=pre-votes-counted
 name: clean-election
 about: >
-  Five servers start together and elect a leader within a few election timeouts. It keeps everybody quiet: nobody
-  stands again, and the term stays what it is.
+  Five servers start together and elect a leader within a few election timeouts. The leader's heartbeats prevent any
+  further elections, so the term doesn't change.
 paper: "Raft section 5.2 (leader election), Figure 4"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
@@ -17,7 +17,7 @@ steps:
   - check:
       - {leader: chief, term: "<= 3"}
 
-  # Heartbeats arrive long before anybody's patience ends.
+  # Heartbeats arrive long before any election timer expires.
   - run: 3s
     throughout:
       - {leader: chief, term: unchanged}

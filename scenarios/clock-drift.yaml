@@ -1,13 +1,13 @@
-# A leader with a lease answers reads without asking the other servers, since its voters promised to elect no other
-# leader for some time. Clocks measure that time, and clocks differ. The lease is shorter by the drift that the operator
-# has configured; as long as no clock drifts more, no read is stale.
+# A leader with a lease serves reads without contacting the other servers, because its voters have promised not to elect
+# another leader for a while. That time is measured by clocks, and clocks run at different rates. The lease is shortened
+# by the drift that the operator has configured, so no read is stale as long as no clock drifts by more.
 # With the bug: raftsim run clock-drift -mutant=lease-from-the-answer
 name: clock-drift
 about: >
-  A leader reads by its lease, and no read is stale though clocks differ. Those of all followers run a fifth faster
-  than the leader's, which is just what the cluster is told to expect. The leader is cut off and goes on answering
-  reads for a while, and others elect another one: the lease is over before their promise is.
-paper: "Raft dissertation section 6.4.1 (leases for reads, and what they assume of clocks)"
+  A leader serves reads from its lease, and none are stale despite clock drift. The followers' clocks run 20% faster
+  than the leader's, which is exactly the configured limit. The leader is isolated and keeps serving reads for a while,
+  but its lease expires before the other servers are allowed to elect a new leader.
+paper: "Raft dissertation section 6.4.1 (read leases and their assumptions about clocks)"
 
 cluster: {nodes: 3, election: [500ms, 530ms]}
 settings: {lease_reads: true, max_clock_drift: 20%, fast_failover: false}
@@ -20,7 +20,7 @@ steps:
   - run: 1s
   - check: {leader: old}
 
-  # It is asked all the time, also long after its lease.
+  # Keep reading from the old leader until long after its lease expires.
   - isolate: old
   - get: {count: 60, every: 20ms}
     via: old

@@ -1,11 +1,11 @@
-# A clogged link loses no message. It delivers all of them late and at once: votes of elections that are over,
-# heartbeats of former leaders. Servers must recognise old messages by their terms and indexes, not by the time of
-# arrival.
+# A clogged link doesn't lose messages. It delivers them late and all at once, including votes from finished elections
+# and heartbeats from former leaders. Servers must recognize old messages by their terms and indexes, not by when they
+# arrive.
 # With the bug: raftsim run clogged-links -mutant=match-goes-back
 name: clogged-links
 about: >
-  Messages that were stuck for seconds arrive all at once, and are known as late. The links of five servers clog one
-  after the other and open again in another order. Writes go on, and all agree when the last link is open.
+  Messages that were stuck for seconds arrive all at once and are recognized as stale. The links between five servers
+  clog one by one and clear in a different order. Writes continue, and the servers converge once the last link clears.
 paper: "Raft section 5.1 (terms detect obsolete information); FoundationDB's clogging of simulated networks"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,12 +1,12 @@
-# The leader crashes when one of four followers has a write and the others do not. Whether the write will be committed
-# is still open: it survives if that follower is elected, and is lost otherwise. Both results are correct, since the
-# client was told "unknown". But all servers must agree on one of them.
+# The leader crashes when only one of its four followers has a write. At that point, the write could go either way. It
+# survives if that follower is elected, and is lost otherwise. Both outcomes are correct, because the client was told
+# "unknown," but all servers must agree on the same one.
 # With the bug: raftsim run crash-mid-replication -mutant=match-seeded
 name: crash-mid-replication
 about: >
-  A leader dies with writes that one follower of four has. That follower is the only one left that knows of them.
-  Whoever is elected, all servers agree on their fate, and no client was promised anything.
-paper: "Raft section 5.3 (inconsistencies after a crash of the leader), Figure 7; section 8 (what clients can know)"
+  A leader crashes after replicating writes to only one of four followers. No other running server has those writes.
+  Whichever server is elected, they all agree on the outcome, and no client was promised anything.
+paper: "Raft section 5.3 (inconsistencies after a leader crash), Figure 7; section 8 (what clients can know)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 

@@ -1,11 +1,11 @@
-# A follower receives an old Append again, late, when its log is already longer. The Append ends before the last entry
-# and does not contradict the entries behind it. A follower that cut its log to the end of that Append would delete
-# acknowledged entries, perhaps a copy that the leader has counted for a majority.
+# A follower receives a delayed duplicate of an old Append, after its log has grown. The Append ends before the
+# follower's last entry and doesn't conflict with the later entries. A follower that truncated its log at the end of
+# that Append would delete acknowledged entries, possibly including a copy that the leader counted toward a majority.
 # With the bug: raftsim run delayed-append -mutant=any-append-cuts
 name: delayed-append
 about: >
-  An old message that arrives again takes nothing back. Its follower has acknowledged more since then, and keeps what
-  it has, which is the only other copy there is. The same again when another leader has replaced the first.
+  A delayed duplicate of an old message doesn't undo anything. The follower keeps the entries that it has acknowledged
+  since then, which no other follower has. The same holds after another leader has replaced the sender.
 paper: "Raft section 5.3 (log replication), Figure 2: delete an existing entry only if it conflicts with a new one"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
@@ -13,13 +13,13 @@ settings: {max_append_entries: 1, stickiness: false}
 network: {reorder: false}
 
 steps:
-  # A moment, for the servers to find each other.
+  # Give the servers a moment to connect.
   - run: 50ms
   - clock: {node: n1, jump: 2s}
   - until: {leader: n1, committed: 2}
   - until: {converged: true}
 
-  # Two entries travel to n2 in two Appends; n3 is cut off. A copy of the first goes on, and the second; the first waits.
+  # With n3 isolated, send n2 two entries in two Appends. Deliver both, but hold back a copy of the first.
   - isolate: n3
   - hold: {kind: append, from: n1, to: n2, limit: 2}
     as: stale
@@ -33,7 +33,7 @@ steps:
     count: 1
     which: newest
 
-  # n1 has counted the copy of n2, which does not know yet that entry 4 is committed. Now the old message arrives.
+  # n1 has counted n2's copy, but n2 doesn't know yet that entry 4 is committed. Now the old message arrives.
   - hold: {kind: heartbeat, from: n1, to: n2}
     as: news
   - until: {node: n1, committed: 4}
@@ -49,7 +49,7 @@ steps:
     via: n1
   - until: {converged: true}
 
-  # And another one when its sender leads no more: it is of an older term, and refused.
+  # Deliver another old Append after its sender has been replaced. It has an older term, so it's rejected.
   - crash: n1
   - until: {leader: one, not: [n1]}
   - restart: n1

@@ -1,11 +1,11 @@
-# The disk of the leader is full. The leader must not acknowledge a write that is not on its disk, nor stay leader and
-# refuse all writes. Here it stops with a message, and the others elect a new leader. When the disk has room again, the
-# server starts with the log that it has.
+# The leader's disk fills up. The leader must not acknowledge a write that isn't on its disk, nor stay leader while
+# rejecting every write. Here it exits with an error, and the other servers elect a new leader. Once space is freed, the
+# server restarts with its existing log.
 name: disk-full-leader
 about: >
-  A leader whose disk is full stops, and another one takes over. No acknowledged write is missing. With room on its
-  disk the old leader comes back and catches up.
-paper: "Raft Figure 2 (answers wait for stable storage); Ganesan et al., FAST 2017, on what disk errors do"
+  A leader whose disk is full stops, and another server takes over. No acknowledged write is lost. Once its disk has
+  space again, the old leader restarts and catches up.
+paper: "Raft Figure 2 (responses wait for stable storage); Ganesan et al., FAST 2017, on the effects of disk errors"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
 

@@ -1,11 +1,11 @@
-# A disk that hangs is worse than a disk that fails. The leader cannot write, so no entry is committed; but its
-# heartbeats need no disk, and keep the followers from an election. Clusters have stood still for hours in this state. A
-# leader must resign when a write takes longer than an election timeout.
+# A disk that hangs is worse than a disk that fails. The leader can't write, so nothing is committed. But heartbeats
+# don't require disk I/O, so they keep the followers from starting an election. Clusters have been stuck in this state
+# for hours. A leader must step down when a write takes longer than an election timeout.
 # With the bug: raftsim run disk-stall-leader -mutant=leader-with-stuck-disk-stays
 name: disk-stall-leader
 about: >
-  A leader whose disk hangs resigns. Clients write all the while; the others elect a leader that can write, and when
-  its disk works again the old one follows. Nothing that was acknowledged is lost.
+  A leader whose disk hangs steps down. While clients keep writing, the other servers elect a leader that can write.
+  When its disk recovers, the old leader rejoins as a follower. No acknowledged write is lost.
 paper: "hashicorp/raft issues 503, 612 and 666: a leader with a stuck disk stays leader; Raft section 5.5"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

@@ -1,10 +1,10 @@
-# On the way through a real network a message may be doubled, and may be overtaken by a hundred others. So an old Append
-# arrives in the middle of new ones, and says less than its follower knows already. It must take nothing back.
+# A real network can duplicate a message, or let a hundred others overtake it. An old Append can therefore arrive among
+# newer ones, with less information than the follower already has. It must not undo anything.
 # With the bug: raftsim run duplicates-and-detours -mutant=match-goes-back
 name: duplicates-and-detours
 about: >
-  Messages that arrive twice, or far too late, take nothing back. Writes go on through a change of leaders, no log is
-  cut where it agrees, and nothing that was acknowledged is lost.
+  Duplicated and badly delayed messages don't undo anything. Writes continue through a leader change, matching log
+  entries are never truncated, and no acknowledged write is lost.
 paper: "Raft section 5.3 and Figure 2 (an existing entry is deleted only if it conflicts with a new one)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

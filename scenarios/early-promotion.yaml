@@ -1,10 +1,10 @@
-# A vote is a duty. As soon as a server has one, majorities are counted with it, whether it can help to reach them or
-# not. A new server with an empty log cannot. So it joins without a vote, and the leader refuses to give it one before
-# it has caught up.
+# As soon as a server becomes a voter, it counts toward the quorum size, whether or not it can help reach a quorum. A
+# new server with an empty log can't help. So it joins as a non-voter, and the leader refuses to promote it until it has
+# caught up.
 name: early-promotion
 about: >
-  A new server gets its vote when it has caught up, and not before. It joins and is cut off while clients
-  write. Asked too early, the leader refuses; an operator who asks again later succeeds.
+  A new server isn't promoted to voter until it has caught up. It joins and is then isolated while clients write. The
+  leader rejects a premature promotion, but a later attempt succeeds.
 paper: "Raft section 6 (new servers join as non-voting members); dissertation section 4.2.1 (catching up new servers)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
@@ -20,7 +20,7 @@ steps:
   - put: 30
     via: chief
 
-  # Too early: it lacks half of the log, and nobody knows when it will have it.
+  # It's too early. The server is missing half of the log, and there's no telling when it will catch up.
   - change: {new: voter}
     wait: false
   - run: 1s
@@ -31,7 +31,7 @@ steps:
     retry: 10s
   - until: {voters: 4, converged: true}
 
-  # Its vote is needed now, and counts.
+  # With a follower down, the quorum now depends on the new voter.
   - crash: follower:1
   - put: 10
     via: chief

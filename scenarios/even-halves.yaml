@@ -1,12 +1,12 @@
-# Four servers are no better than three: a majority of four is three, so either cluster survives one failure. And four
-# have a weakness of their own, a cut through the middle. Neither half is a majority, so neither may decide anything.
+# Four servers are no better than three. A majority of four is three, so both clusters tolerate one failure. Four can
+# also be split evenly, in which case neither half has a majority and neither can make progress.
 # With the bug: raftsim run even-halves -mutant=half-is-enough
 # With the bug: raftsim run even-halves -mutant=half-of-the-votes
 name: even-halves
 about: >
-  Four servers that are cut into two and two decide nothing on either side. The leader gives up, nobody is elected, and
-  not one write is acknowledged. When the cut heals, service returns by itself.
-paper: "Raft section 5.2 (a majority elects) and section 5.3 (a majority commits); Nomad's deployment table for servers"
+  Four servers are split two and two, and neither side can make progress. The leader steps down, no new leader is
+  elected, and no write is acknowledged. When the partition heals, the cluster recovers automatically.
+paper: "Raft sections 5.2 (elections need a majority) and 5.3 (commits need a majority); Nomad's server deployment table"
 
 cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], check_quorum: true}
 
@@ -21,8 +21,8 @@ steps:
     within: 300ms
     acked: 0
 
-  # The leader hears from one of three, which is no majority with itself. It says so, instead of keeping clients
-  # waiting.
+  # The leader hears from only one of its three followers, and the two of them aren't a majority. It steps down instead
+  # of keeping clients waiting.
   - until: {leader: none}
     within: 3s
   - run: 3s

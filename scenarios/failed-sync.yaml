@@ -1,11 +1,11 @@
-# After a failed sync the operating system may discard the unwritten data and report success for the next sync. Three
-# databases learned that in 2018. So a server never repeats a failed sync: it no longer knows the content of its disk,
-# and stops. After a restart it reads the log that is really there.
+# After a failed sync, the operating system may discard the unwritten data and report success for the next sync. Three
+# databases found this out in 2018. A server therefore never retries a failed sync. It no longer knows what's on its
+# disk, so it stops. After a restart, it reads whatever is actually in the log.
 # With the bug: raftsim run failed-sync -mutant=sync-error-swallowed
 name: failed-sync
 about: >
-  A server stops after a failed sync instead of trusting its disk. First the leader does, and comes back from its disk
-  as a follower; there the next sync fails, and it stops again. Nothing that was acknowledged is lost.
+  A server stops after a failed sync instead of trusting its disk. The leader's sync fails first, and it restarts from
+  its disk as a follower. Then another sync fails, and it stops again. No acknowledged write is lost.
 paper: "Rebello et al., Can Applications Recover from fsync Failures?, USENIX ATC 2020; PostgreSQL's fsyncgate, 2018"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

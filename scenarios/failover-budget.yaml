@@ -1,10 +1,10 @@
-# How long is a cluster away when its leader is? That is the number for the contract with the users, and it follows
-# from the election timeouts. A process that is dead refuses connections, so the others know at once. One that is
-# merely silent, behind a cable that was cut, has to be waited for.
+# How long is a cluster unavailable after it loses its leader? That's the number to put in your SLA, and it depends on
+# the election timeouts. A dead process refuses connections, so the other servers notice immediately. If the leader just
+# goes silent, such as when a cable is cut, they have to wait for a timeout.
 name: failover-budget
 about: >
-  No client waits longer than a few election timeouts when a leader is lost, whether it dies or falls silent. First its
-  process is killed, twice; then its links are cut, twice. Votes that split cost one timeout more.
+  Whether the leader crashes or goes silent, no client waits longer than a few election timeouts. The leader is killed
+  twice and then isolated twice. A split vote costs one extra timeout.
 paper: "Raft section 9.3, Figure 16 (how long an election takes)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

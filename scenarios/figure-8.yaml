@@ -1,26 +1,26 @@
-# The schedule of the paper's Figure 8, message by message. A leader that counts the copies of an entry of an older term
-# takes it for committed when a majority has it. Then a server without the entry is elected and overwrites it. So a Raft
-# leader counts copies only for entries of its own term.
+# This replays Figure 8 of the Raft paper, message by message. A leader that counted replicas of an entry from an older
+# term would treat it as committed once a majority had it. But a server without the entry can still be elected and
+# overwrite it. That's why a Raft leader counts replicas only for entries from its own term.
 # With the bug: raftsim run figure-8 -mutant=commit-prior-term
 name: figure-8
 about: >
-  An entry of an old term reaches a majority by way of a later leader, and is overwritten by a third one all the same.
-  So it must not count as committed before an entry of the leader's own term does. Clocks that jump choose who stands
-  for election, and appends are held back by hand, so that each server gets exactly what the figure shows.
+  An entry from an old term reaches a majority and is still overwritten. A later leader replicates it, and a third
+  leader replaces it, so it must not be treated as committed until an entry from the leader's own term is. Clock jumps
+  choose the candidates, and Appends are held back so that each server gets exactly what the figure shows.
 paper: "Raft section 5.4.2 (committing entries from previous terms), Figure 8; dissertation section 3.6.2"
 
 cluster: {nodes: 5, election: [500ms, 1s]}
 settings: {max_append_entries: 1, stickiness: false, fast_failover: false}
 
 steps:
-  # Entry 1 is the configuration, entry 2 opens the term of n1. A moment, for the servers to find each other.
+  # Entry 1 is the configuration, and entry 2 starts n1's term. Give the servers a moment to connect.
   - run: 50ms
   - clock: {node: n1, jump: 2s}
   - until: {leader: n1, committed: 2}
     within: 400ms
   - until: {converged: true}
 
-  # (a) Entry 3 reaches n2 and nobody else.
+  # (a) Entry 3 reaches only n2.
   - hold: {kind: append, from: n1, to: [n3, n4, n5]}
     as: unsent
   - put: 1
@@ -31,7 +31,7 @@ steps:
   - crash: n1
   - drop: unsent
 
-  # (b) n5 is elected by n3 and n4, and has another entry 3 that it can give to nobody.
+  # (b) n3 and n4 elect n5, which appends a different entry 3. That entry doesn't reach any other server.
   - hold: {kind: append, from: n5}
     as: alone
   - clock: {node: n5, jump: 2s}
@@ -41,10 +41,10 @@ steps:
   - crash: n5
   - drop: alone
 
-  # (c) n1 is back, leads again and gives its old entry 3 to a majority. What it added itself goes nowhere.
+  # (c) n1 restarts, is reelected, and replicates its old entry 3 to a majority. Its newer entries are held back.
   - hold: {kind: append, from: n1, index: "> 3"}
     as: newer
-  # It has to ask twice, since the first answers only tell it which term it is.
+  # n1 has to campaign twice, because the first replies only tell it the current term.
   - restart: n1
   - run: 50ms
   - clock: {node: n1, jump: 2s}
@@ -57,7 +57,7 @@ steps:
   - run: 200ms
     throughout: {node: n1, committed: "<= 2"}
 
-  # (d) The entry 3 of n5 is of a newer term: n2, n3 and n4 vote for it, and it overwrites what the majority has.
+  # (d) n5's entry 3 has a newer term, so n2, n3, and n4 vote for n5, which overwrites the majority's entry.
   - crash: n1
   - run: 50ms
   - drop: newer

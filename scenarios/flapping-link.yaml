@@ -1,11 +1,12 @@
-# A bad connector interrupts a link again and again. Each time a follower loses its leader, and could start an election
-# when the link returns. Each time the leader must find out which entries the follower has. The other servers must not
-# be disturbed.
+# A bad connector makes a link drop over and over. Each time, a follower loses contact with the leader and could start
+# an election when the link comes back. Each time, the leader also has to work out which entries the follower has. None
+# of this should disrupt the other servers.
 name: flapping-link
 about: >
-  A follower whose link comes and goes disturbs nobody. It loses its leader and finds it again, sometimes for less than
-  an election timeout and sometimes for more. The leader stays, and the follower catches up within moments.
-paper: "Raft dissertation section 9.6 (pre-vote); section 5.3 (the leader finds where logs agree)"
+  A follower with a flapping link doesn't disrupt the cluster. It repeatedly loses contact with the leader, sometimes
+  for less than an election timeout and sometimes for more. The leader doesn't change, and the follower quickly catches
+  up.
+paper: "Raft dissertation section 9.6 (pre-vote); section 5.3 (the leader finds where the logs match)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
 

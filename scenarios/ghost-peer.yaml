@@ -1,10 +1,10 @@
-# A machine was removed long ago, but it is still a voter in the Raft configuration. Every majority is counted with it,
-# so it costs a vote. Users of Consul and Nomad have reported this since the first versions. Two endpoints exist for it:
-# one shows the servers in the configuration, the other one removes a server.
+# A machine was decommissioned long ago, but it's still a voter in the Raft configuration. It counts toward the quorum
+# size without ever voting. Consul and Nomad users have reported this since the earliest versions. Two endpoints deal
+# with it: one lists the servers in the configuration, and the other removes a server.
 name: ghost-peer
 about: >
-  A dead server stays in the Raft configuration until an operator removes it. Four servers that have lost
-  one can bear no other failure. Removed by its id, it is counted no more, and the next failure does no harm.
+  A dead server stays in the Raft configuration until an operator removes it. A four-server cluster with one dead server
+  can't tolerate another failure. Once the server is removed by ID, the cluster survives the next failure.
 paper: "hashicorp/nomad issues 1756 and 1925, hashicorp/consul issue 2312; Raft section 6"
 
 cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s]}
@@ -16,7 +16,7 @@ steps:
     wipe: true
     as: ghost
 
-  # The others are restarted, and nobody remembers its name any more. But it is in the list, with its vote.
+  # After a restart, the other servers no longer know the ghost's name, but it's still listed as a voter.
   - crash: {others: ghost}
     as: rest
   - restart: rest
@@ -29,12 +29,12 @@ steps:
     status: 200
   - until: {voters: 3}
 
-  # Who is not there cannot be removed again.
+  # Removing it a second time fails.
   - operator: {node: leader, delete: "/v1/operator/raft/peer?id=${ghost}"}
     status: 500
     body: "was not found in the Raft configuration"
 
-  # The proof: with four voters, two servers would be no majority.
+  # Prove that it worked. With four voters, the two remaining servers wouldn't be a majority.
   - crash: leader
     as: second
   - until: {leader: one}

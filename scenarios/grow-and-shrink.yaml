@@ -1,11 +1,11 @@
-# Three servers become five and then three again, while clients write. That is how a cluster moves to new machines
-# without a stop. New servers first listen, and get a vote when they have everything; old ones are removed one at a
-# time, the leader last. Any two majorities on the way have a server in common.
+# A cluster grows from three servers to five and shrinks back to three while clients write. This is how you move a
+# cluster to new machines without downtime. New servers join as non-voters and are promoted once they've caught up. Old
+# servers are removed one at a time, with the leader last. At every step, the old and new majorities overlap.
 # With the bug: raftsim run grow-and-shrink -mutant=learners-count
 name: grow-and-shrink
 about: >
-  A cluster grows from three servers to five and shrinks to three again under load, and loses nothing. Two servers
-  join without a vote and get one when they have caught up. Two of the old ones are removed, one of them the leader.
+  A cluster grows from three servers to five and back under load, without losing data. Two servers join as non-voters
+  and are promoted once they've caught up. Then two of the old servers are removed, including the leader.
 paper: "Raft section 6 (membership changes); dissertation sections 4.1 (one at a time) and 4.2.1 (catching up)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

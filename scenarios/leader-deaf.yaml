@@ -1,11 +1,11 @@
-# The worst failure in one direction. The heartbeats of the leader arrive, so no follower starts an election; but the
-# replies are lost, so the leader can commit no entry. The cluster would stand still for ever. With check-quorum, the
-# leader resigns when it has not heard from a majority for an election timeout.
+# This is the worst kind of one-way failure. The leader's heartbeats arrive, so no follower starts an election. But the
+# replies are lost, so the leader can't commit anything, and the cluster would be stuck indefinitely. With check-quorum,
+# the leader steps down when it hasn't heard from a majority for an election timeout.
 # With the bug: raftsim run leader-deaf -mutant=leader-without-quorum-stays
 name: leader-deaf
 about: >
-  A leader that hears nobody gives up, though everybody hears it. An election timeout without answers is enough for it,
-  and lets the others elect one that hears them.
+  A leader that can send but not receive steps down. It gives up after an election timeout without replies, which lets
+  the other servers elect a leader that can hear them.
 paper: "Raft dissertation section 6.2 (a leader steps down if an election timeout passes without a majority)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], check_quorum: true}

@@ -1,12 +1,12 @@
-# Networks also break in one direction: a firewall rule, a full queue, half a fibre. Here all messages from the leader
-# are lost, and the leader still receives those of the others. The others miss its heartbeats and elect a new leader.
-# The old one learns of that from their messages, which carry a higher term.
+# Networks can also fail in just one direction, because of a firewall rule, a full queue, or one broken fiber in a pair.
+# Here all messages from the leader are lost, but it still receives messages from the other servers. They stop getting
+# heartbeats and elect a new leader. The old leader finds out from the higher term in their messages.
 # With the bug: raftsim run leader-unheard -mutant=leader-kept-by-pre-candidate
 name: leader-unheard
 about: >
-  A leader that nobody hears is replaced, and follows the new one. It hears all others, so it learns of the new term
-  while its own messages are still being lost.
-paper: "Raft section 5.1 (who sees a higher term becomes a follower)"
+  A leader that can receive but not send is replaced and follows the new leader. It still hears from the other servers,
+  so it learns about the new term while its own messages are still being lost.
+paper: "Raft section 5.1 (a server that sees a higher term becomes a follower)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
 

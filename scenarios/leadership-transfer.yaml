@@ -1,12 +1,12 @@
-# Before maintenance a leader transfers its leadership, so that clients need not wait for an election timeout. It sends
-# its successor all entries, takes no writes meanwhile, and tells it to start an election at once. If the successor does
-# not respond, the leader must continue: waiting for ever would be worse than no transfer.
+# Before maintenance, a leader transfers leadership so that clients don't have to wait for an election timeout. It stops
+# accepting writes, brings its successor up to date, and tells it to start an election immediately. If the successor
+# doesn't respond, the leader must resume, because waiting indefinitely would be worse than no transfer.
 # With the bug: raftsim run leadership-transfer -mutant=transfer-never-given-up
 # With the bug: raftsim run leadership-transfer -mutant=writes-during-transfer
 name: leadership-transfer
 about: >
-  Leadership is handed to a follower without waiting for a timeout. Clients write all the while. Then it is to be
-  handed to a server that is dead: the leader gives up the attempt and takes writes again.
+  Leadership is transferred to a follower without waiting for a timeout. Clients keep writing throughout. A second
+  transfer targets a server that's down, so the leader aborts it and accepts writes again.
 paper: "Raft dissertation section 3.10 (leadership transfer extension)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,11 +1,11 @@
-# A new server is to join, and cannot be reached yet. Meanwhile the leader takes a snapshot and cuts its log to the end,
-# so that there is no entry left to send. Some implementations have waited for ever at this point, for an entry that no
-# server has any more.
+# A new server is joining but isn't reachable yet. In the meantime, the leader takes a snapshot and compacts its entire
+# log, leaving no entries to send. Some implementations have hung at this point, waiting for an entry that no longer
+# exists on any server.
 # With the bug: raftsim run learner-behind-the-log -mutant=chunk-never-sent-again
 name: learner-behind-the-log
 about: >
-  A new server catches up though the log that it needs has been cut off. It cannot be reached while the leader compacts
-  everything it should get. Back again it is sent a snapshot, then the rest, and gets its vote.
+  A new server catches up even though the log entries that it needs have been compacted. It's unreachable while the
+  leader compacts them. Once it reconnects, it receives a snapshot and the rest of the log, and is promoted to voter.
 paper: "Raft section 7 (InstallSnapshot); openraft issue 1828: replication to a new learner stalls after a purge"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
@@ -22,12 +22,12 @@ steps:
 
   - heal: all
   - until: {converged: true, voters: 2}
-  # The leader has to hear so, too; until then it refuses.
+  # The leader rejects the promotion until it learns that the server has caught up.
   - change: {new: voter}
     retry: 10s
   - until: {converged: true, voters: 3}
 
-  # Its vote counts: without it, two of three would be too few now.
+  # With the other follower down, the quorum now depends on the new voter.
   - crash: follower:2
   - put: 10
     via: chief

@@ -1,11 +1,11 @@
-# etcd once counted the time of its leases by the wall clock. A corrected clock then ended them too early, while their
-# holders worked on. Servers of raftsim count by a clock that cannot be set. Should it jump all the same, the leader
-# resigns, and the next one gives every holder its full time again.
+# etcd once timed its leases with the wall clock. A clock correction could then expire a lease early, while its holder
+# was still working. raftsim servers use a clock that can't be set. If that clock jumps anyway, the leader steps down,
+# and the next leader gives every holder its full TTL again.
 name: lock-and-clock
 about: >
-  The clock of the leader jumps by ten minutes, and a lock of one minute is still held. Another worker gets it only when
-  its holder gives it back.
-paper: "etcd issues 6700 and 12291: leases end by the wall clock"
+  A one-minute lock survives a ten-minute jump in the leader's clock. Another worker can't acquire the lock until its
+  holder releases it.
+paper: "etcd issues 6700 and 12291: leases expire according to the wall clock"
 
 cluster: {nodes: 3}
 

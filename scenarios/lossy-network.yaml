@@ -1,10 +1,10 @@
-# Raft needs no reliable network. A lost message is sent again after a later heartbeat, and a duplicate does no harm.
-# Message loss costs time, but no data.
+# Raft doesn't need a reliable network. A lost message is resent after a later heartbeat, and duplicates are harmless.
+# Message loss costs time, but never data.
 name: lossy-network
 about: >
-  A third of all messages is lost, and not one acknowledged write. Then it is six of ten. Writes take longer, and
-  elections may happen that nobody needs, but whatever was acknowledged is there in the end.
-paper: "Raft section 5.5 (requests are sent again, and are idempotent); section 2 (safety does not depend on timing)"
+  The network drops 30% of all messages, but no acknowledged write is lost. Then the loss rate rises to 60%. Writes take
+  longer, and there may be unnecessary elections, but every acknowledged write is there at the end.
+paper: "Raft section 5.5 (requests are retried and idempotent); section 2 (safety does not depend on timing)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 

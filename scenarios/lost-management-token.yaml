@@ -1,11 +1,11 @@
-# The secret of the last management token is lost: deleted with a laptop, or never written down. Without it no operator
-# can create tokens or remove a dead server, though the cluster still serves. Write access to the disk of a server
-# proves that a person is its operator: a second bootstrap names a number, the operator writes that number into a file,
-# and the next bootstrap creates one more token. Lost tokens stay valid until they are deleted.
+# The secret for the last management token is lost, perhaps because it was on a wiped laptop or was never written down.
+# The cluster still works, but operators can't create tokens or remove dead servers. Write access to a server's disk
+# proves that you're its operator. A second bootstrap attempt reports a reset index, you write that index to a file, and
+# the next bootstrap creates a new token. Lost tokens remain valid until they're deleted.
 name: lost-management-token
 about: >
-  An operator who has lost the management token makes a new one by way of a server's disk. Without the file it is
-  refused, with a wrong number too, and each number works once.
+  An operator who has lost the management token creates a new one using a reset file on a server's disk. The request is
+  rejected if the file is missing or has the wrong index, and each index works only once.
 paper: "hashicorp/nomad issues 3405, 6937 and 7777; Nomad's guide to resetting the ACL bootstrap"
 
 cluster: {nodes: 3, acl: true}
@@ -13,7 +13,7 @@ cluster: {nodes: 3, acl: true}
 steps:
   - until: {leader: one}
   - operator: {put: /v1/acl/bootstrap}
-  # And now the answer is lost.
+  # The response, which contains the secret, is discarded.
   - operator: {get: /v1/operator/raft/configuration}
     status: 403
     body: Permission denied

@@ -1,10 +1,10 @@
-# Two of three servers are down. The third one cannot know whether the other two still serve clients elsewhere, so it
-# accepts no write and no change of the configuration, not even the removal of the dead servers. That is no defect, but
-# the guarantee of consensus. One of the two servers, started again with its disk, restores the majority.
+# Two of the three servers are down. The third can't tell whether the other two are still serving clients elsewhere, so
+# it rejects all writes and membership changes, even the removal of the dead servers. That isn't a bug. It's the
+# guarantee that consensus provides. Restarting either server with its data restores the majority.
 name: lost-quorum
 about: >
-  Two servers of three die and nobody can lead. One of them comes back on the data it left, and everything goes on with
-  all that was acknowledged; then the one that stays dead is removed.
+  Two of three servers crash, and the cluster can't elect a leader. One of them restarts with its data, and the cluster
+  recovers with every acknowledged write. Then the server that's still down is removed.
 paper: "Raft sections 5.2 (leader election) and 5.4 (safety)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
@@ -14,7 +14,7 @@ steps:
     within: 5s
   - put: 10
 
-  # The leader and a follower: whoever is left holds everything that was acknowledged, or one of the two does.
+  # Kill a follower and the leader. Between them, any two of the three servers have every acknowledged write.
   - crash: follower
     as: first
   - crash: leader
@@ -27,7 +27,7 @@ steps:
     within: 5s
   - put: 10
 
-  # While there is a majority, take out who stays dead. With three voters one more failure would be the end again.
+  # Remove the dead server while there's a majority. With three voters, one more failure would lose quorum again.
   - remove: second
   - until: {leader: one, voters: 2}
     within: 5s

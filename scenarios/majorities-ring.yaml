@@ -1,12 +1,12 @@
-# Five servers in a ring, and each can reach only its two neighbours. So every server sees a majority, and no two see
-# the same one. A leader can commit with its neighbours. The two servers beyond them receive no heartbeats and ask for
-# votes. Their neighbours still hear the leader, and refuse.
+# Five servers form a ring, and each can reach only its two neighbors. Every server therefore sees a majority, but no
+# two see the same one. A leader can commit with its neighbors. The other two servers receive no heartbeats and request
+# votes, but their neighbors are still in contact with the leader and reject them.
 # With the bug: raftsim run majorities-ring -mutant=force-without-a-word
 name: majorities-ring
 about: >
-  Each of five servers sees another majority, and still one of them leads. Writes go on with its two neighbours, and
-  the servers that cannot see it disturb nobody. When all links are back, all agree.
-paper: "Jepsen's majorities-ring; Raft dissertation section 4.2.3 (who hears a leader gives no vote)"
+  Each of five servers sees a different majority, but the cluster keeps a stable leader. The leader commits writes with
+  its two neighbors, and the servers that can't reach it don't disrupt it. When the links heal, all servers converge.
+paper: "Jepsen's majorities-ring; Raft dissertation section 4.2.3 (a server in contact with a leader doesn't vote)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
 

@@ -1,10 +1,10 @@
-# Two servers of five are gone for good. The three others are a majority of five, and serve; but one more failure and
-# nothing works any more. An operator could remove the dead. The autopilot does it unasked, when they have been silent
-# for long enough, and three servers of three may lose one again.
+# Two of five servers are permanently lost. The other three are a majority and keep serving, but one more failure would
+# take the cluster down. An operator could remove the dead servers. Autopilot does it automatically once they've been
+# unresponsive for long enough, and the resulting three-server cluster can tolerate a failure again.
 name: minority-loss
 about: >
-  The autopilot removes two dead servers of five, so that one more may fail. With five voters the third failure would
-  have been the end.
+  Autopilot removes two dead servers out of five, so the cluster can tolerate another failure. With five voters, the
+  third failure would have lost quorum.
 paper: "Raft section 6 (membership changes); Nomad's autopilot, CleanupDeadServers"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,11 +1,11 @@
-# Two of five servers are cut off together. The three others are a majority and continue. The return is the critical
-# moment: a server that had started elections all the time would come back with a high term and depose a working leader.
-# With pre-vote it first asks whether it could win. It could not, so its term stays.
+# Two of five servers are partitioned from the rest. The other three are a majority and keep working. The risky moment
+# is when the partition heals, because a server that had kept starting elections would come back with a high term and
+# depose a healthy leader. With pre-vote, it first asks whether it could win. It can't, so its term doesn't change.
 # With the bug: raftsim run minority-partition -mutant=force-without-a-word
 name: minority-partition
 about: >
-  Two servers of five that were cut off come back without an election. The other three serve on, the two elect nobody,
-  and when the cut heals they follow the same leader in the same term.
+  Two of five servers are partitioned off and rejoin without causing an election. The other three keep serving, and the
+  two can't elect a leader. When the partition heals, they follow the same leader in the same term.
 paper: "Raft section 5.4 (a majority is enough); dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
@@ -19,7 +19,7 @@ steps:
   - put: {count: 10, clients: 2}
     via: chief
 
-  # Long enough for each of the two to lose patience several times.
+  # Wait long enough for both servers' election timers to expire several times.
   - run: 3s
     throughout:
       - {leader: chief, term: unchanged}

@@ -1,14 +1,13 @@
-# A rolling upgrade replaces one server at a time, so two versions form one cluster for a while. An old server ignores
-# unknown fields of a message. But it cannot ignore an entry of the log, or its state would differ. So the locks of
-# variables, which came with version 7 of the peer protocol, are refused until all servers speak that version. Before
-# the first lock every step of the upgrade can be undone, and afterwards none: an old server that finds a lock in its
-# log stops with a message.
+# A rolling upgrade replaces one server at a time, so the cluster runs two versions for a while. An old server can
+# ignore unknown fields in a message, but it can't ignore a log entry, or its state would diverge. Variable locks were
+# added in peer protocol 7, so they're rejected until every server supports that version. You can roll back any step of
+# the upgrade until the first lock is taken. After that, an old server that finds a lock in its log exits with an error.
 # With the bug: raftsim run mixed-versions -mutant=newest-is-enough
 name: mixed-versions
 about: >
-  Three servers are upgraded under load, one at a time, and one of them is taken back and upgraded again. The new feature
-  is refused until the last one has the new version. Once it was used, a server with the old version stops.
-paper: "etcd's cluster version and downgrade guide; Nomad's ServersMeetMinimumVersion; Raft section 5.3 (equal logs, equal states)"
+  Three servers are upgraded one at a time under load, and one is rolled back and upgraded again. The new feature is
+  rejected until the last server is upgraded. Once it has been used, a server with the old version can't start.
+paper: "etcd's cluster version and downgrade guide; Nomad's ServersMeetMinimumVersion; Raft section 5.3 (same log, same state)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], peer_protocol: 6}
 clients:
@@ -32,7 +31,7 @@ steps:
     status: 500
     body: it takes peer protocol 7 on every server
 
-  # Second thoughts. Nothing stands in the way.
+  # Roll the server back, which is still safe at this point.
   - stop: first
   - start: first
     peer_protocol: 6
@@ -48,7 +47,7 @@ steps:
   - until: {converged: true}
   - run: 500ms
 
-  # A new leader does not help as long as one server is old.
+  # An upgraded leader isn't enough while any server still runs the old version.
   - transfer: first
   - until: {leader: one, not: [chief]}
   - operator: {node: first, put: /v1/var/job?lock-acquire, send: {}}

@@ -1,11 +1,11 @@
-# A service moves from three servers in Europe and one in America to servers near its new users, without an
-# interruption. Each seed draws the message loss on the ocean links and the drift of a clock. An operator repeats a
-# request that the cluster has refused.
+# A service moves from its servers in Europe and America to servers near its new users, without downtime. Each seed
+# picks a loss rate for the transoceanic links and a drift for one clock. The operator retries any request that the
+# cluster rejects.
 name: moving-between-regions
 about: >
-  A cluster moves to two other regions while faults come and go, and its clients notice no more than delays. Two servers
-  join, leadership is handed over, and two of the old servers leave, one of them the leader of that moment.
-paper: "Raft dissertation chapter 4 (membership changes) and section 4.2.3 (removed servers disturb nobody)"
+  A cluster moves to two other regions amid random faults, and its clients see nothing worse than delays. Two servers
+  join, leadership is transferred, and two servers are removed, including whichever one is the leader at the time.
+paper: "Raft dissertation chapter 4 (membership changes) and section 4.2.3 (disruptive servers)"
 
 vary:
   loss: {uniform: [0, 3%]}

@@ -1,15 +1,15 @@
-# The recovery from a lost majority. Two of three servers are gone for good, with their disks. The third one has all
-# committed entries, but cannot serve: it cannot know whether the others still run elsewhere. An operator knows, and
-# writes a file, peers.json: from its next start on, this server alone is the cluster. New servers join it afterwards,
-# one by one.
+# This is how to recover from losing a majority. Two of the three servers are permanently lost, along with their disks.
+# The third has every committed entry but can't serve, because it can't tell whether the others are still running
+# elsewhere. The operator knows that they aren't, and writes a peers.json file that makes this server the only member
+# the next time it starts. New servers then join one at a time.
 #
-# This is the last resort. Entries that the survivor never received are lost, and if another server still ran, there
-# would be two clusters. While there is a majority, remove dead servers through the API instead.
+# This is a last resort. Entries that the survivor never received are lost, and if another server were still running,
+# you'd have two clusters. As long as you have a majority, remove dead servers through the API instead.
 name: outage-recovery
 about: >
-  A cluster that lost two of three disks is brought back from the third by peers.json. Nothing that this disk had as
-  committed is lost. Two new servers join, and there are three voters again.
-paper: "Nomad's outage recovery guide; hashicorp/nomad issues 6564 and 25107, on peers.json and how it is misread"
+  A cluster that lost two of its three disks is recovered from the third with peers.json. Every entry that the survivor
+  knew to be committed is preserved. Two new servers join, bringing the cluster back to three voters.
+paper: "Nomad's outage recovery guide; hashicorp/nomad issues 6564 and 25107, on common misunderstandings of peers.json"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
 
@@ -23,7 +23,7 @@ steps:
     wipe: true
     as: lost
 
-  # Nothing can be changed, and what it remembers can still be read.
+  # The survivor rejects all changes, but it still serves stale reads.
   - operator: {node: survivor, delete: "/v1/operator/raft/peer?id=${lost}"}
     status: 500
     body: No cluster leader

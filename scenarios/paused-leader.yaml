@@ -1,12 +1,12 @@
-# A leader freezes: a virtual machine is moved, a garbage collector runs, a laptop sleeps. For the others it is dead,
-# and they elect another one. For itself no time has passed at all, and it wakes up as leader with questions of clients
-# in its hands. It must ask a majority before it answers any of them.
+# A leader can pause when its virtual machine is migrated, a garbage collector runs, or a laptop sleeps. To the other
+# servers it looks dead, so they elect a new leader. From its own point of view, no time has passed, and it resumes as
+# leader with client requests waiting. It must check with a majority before it responds to any of them.
 # With the bug: raftsim run paused-leader -mutant=reads-unconfirmed
 name: paused-leader
 about: >
-  A leader that was frozen wakes up, and answers no read with old data. Meanwhile another one was elected and took
-  writes. The old one has to hear from a majority first, cannot, and follows.
-paper: "Raft section 8 and dissertation section 6.4 (a leader confirms that it leads before it answers a read)"
+  A paused leader resumes and doesn't serve any stale reads. While it was paused, another leader was elected and
+  accepted writes. The old leader can't get confirmation from a majority, and becomes a follower.
+paper: "Raft section 8 and dissertation section 6.4 (a leader confirms its leadership before serving a read)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
 
@@ -16,7 +16,7 @@ steps:
   - put: {count: 10, keys: 1}
     via: old
 
-  # Its network is gone with it, so it will hear no news when it wakes up.
+  # Also isolate the leader, so that it doesn't learn about the new term when it resumes.
   - isolate: old
   - pause: old
   - until: {leader: one, not: [old]}
@@ -25,7 +25,7 @@ steps:
   - put: {count: 10, keys: 1}
     via: new
 
-  # Reads wait at its door when it wakes up.
+  # Queue up reads for it to handle when it resumes.
   - get: {count: 20, every: 1ms}
     via: old
     wait: false

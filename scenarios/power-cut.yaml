@@ -1,13 +1,14 @@
-# The power fails during a write. Synced data is on the disk; of the other data any part may be there, also half a
-# record at the end of the log. A server must cut off that torn record, and must have acknowledged nothing in it.
+# The power fails during a write. Synced data is on disk, but any part of the unsynced data may be there too, including
+# half a record at the end of the log. A server must truncate that torn record, and must not have acknowledged any of
+# it.
 # With the bug: raftsim run power-cut -mutant=count-own-unsynced
 # With the bug: raftsim run power-cut -mutant=promise-before-sync
 # With the bug: raftsim run power-cut -mutant=torn-taken-for-damage
 name: power-cut
 about: >
-  The power fails in the middle of a write, and no acknowledged write is lost. First that of the leader, within a
-  record; then that of all at once. The servers run the real log over simulated files that forget and tear.
-paper: "Raft section 5.1 and Figure 2 (persistent state before answering); Pillai et al., OSDI 2014, on what crashes keep"
+  The power fails in the middle of a write, and no acknowledged write is lost. First the leader loses power partway
+  through a record, and then all servers do at once. They run the real log on simulated files that lose and tear writes.
+paper: "Raft section 5.1 and Figure 2 (persist state before responding); Pillai et al., OSDI 2014, on what survives a crash"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
 
@@ -15,10 +16,10 @@ steps:
   - until: {leader: one}
   - put: 10
 
-  # The leader's disk is the slowest by far: the others have each entry before it.
+  # Make the leader's disk by far the slowest, so that the followers store each entry before it does.
   - disk: {node: leader, slow: 20}
     as: dark
-  # So many more bytes and operations, and it is dark.
+  # The power fails after this many more bytes and operations.
   - disk: {node: dark, cut_power: 1500}
   - put: {count: 60, clients: 3}
     wait: false

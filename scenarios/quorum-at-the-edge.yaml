@@ -1,11 +1,11 @@
-# Five servers bear two failures: not two in all, two at a time. Here there are always two broken, and always other
-# ones, until each has been down, cut off or frozen. At every moment three have everything that was acknowledged,
-# though no server has been there all the time.
+# Five servers tolerate two failures at a time, not just two in total. Here a different pair fails in each round, until
+# every server has been down or isolated. At any moment, three servers have every acknowledged write, even though no
+# server was available the whole time.
 name: quorum-at-the-edge
 about: >
-  Two servers of five are always broken, and never the same ones for long. Each is broken once, and comes back with
-  what it missed. Writes go on all the time, and not one that was acknowledged is lost.
-paper: "Raft section 5.4.3 (any two majorities overlap); the fault atlas of TigerBeetle's simulator"
+  Two of five servers fail at a time, in a different pair each round. Every server fails at least once and then catches
+  up on what it missed. Writes continue throughout, and no acknowledged write is lost.
+paper: "Raft section 5.4.3 (any two majorities overlap); the fault atlas in TigerBeetle's simulator"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 

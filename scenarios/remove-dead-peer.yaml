@@ -1,11 +1,11 @@
-# A dead server still counts. As long as it is in the configuration, the majority is a majority with it: five servers
-# of which two are dead need all three others. So an operator removes a server that will not come back, and the
-# majority is counted anew: three servers need two, and one more may fail.
+# A dead server still counts toward the quorum size as long as it's in the configuration. If two of five servers are
+# dead, the cluster needs all three of the others. When an operator removes the servers that won't come back, the quorum
+# shrinks too. Three servers need only two, so the cluster can tolerate another failure.
 name: remove-dead-peer
 about: >
-  Two followers of five die and an operator removes them: DELETE /v1/operator/raft/peer. The configuration shrinks to
-  three voters, and a third failure, which would have been the end, is survived. Later somebody switches the dead
-  servers on again, and they disturb nobody.
+  Two of five servers crash, and an operator removes them with DELETE /v1/operator/raft/peer. The configuration shrinks
+  to three voters, so the cluster survives a third failure that would otherwise have lost quorum. Later, someone
+  restarts the removed servers, and they don't disrupt the cluster.
 paper: "Raft section 6 (cluster membership changes); dissertation sections 4.1 and 4.2.3 (disruptive servers)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
@@ -21,12 +21,12 @@ steps:
   - crash: follower
     as: second
 
-  # One server at a time: any majority of the old configuration and any of the new one have a server in common.
+  # Remove one server at a time, so that every majority of the old configuration overlaps every majority of the new one.
   - remove: first
   - remove: second
   - check: {leader: chief, voters: 3}
 
-  # The proof: with five voters, two servers alive would be no majority. With three they are.
+  # Prove that it worked. Two running servers are a majority of three voters, but they wouldn't be a majority of five.
   - crash: follower
     as: third
   - put: 10
@@ -34,8 +34,8 @@ steps:
   - until: {converged: true}
     within: 5s
 
-  # The dead ones were never told that they are out. They come back, hear no heartbeat and would like to be elected.
-  # But the members hear their leader: none grants a pre-vote, and no term is disturbed.
+  # The removed servers were never told about their removal. They restart, get no heartbeats, and try to campaign. But
+  # the members are in contact with their leader, so none of them grants a pre-vote, and the term doesn't change.
   - restart: first
   - restart: second
   - run: 5s

@@ -1,10 +1,10 @@
-# A leader may be asked to remove itself. It has to finish the job first: it leads until its own removal is committed,
-# by a majority in which it does not count itself, and only then steps down. The others, left without a heartbeat,
-# elect a new leader among themselves.
+# A leader can be asked to remove itself, but it has to finish the job first. It stays leader until its removal is
+# committed by a majority that doesn't include itself, and only then steps down. The other servers stop receiving
+# heartbeats and elect a new leader.
 name: remove-leader
 about: >
-  The leader of three is removed by an operator. It commits its own removal, steps down, and the other two elect a new
-  leader. The removed server goes on running, outside, and disturbs nobody.
+  An operator removes the leader of a three-server cluster. The leader commits its own removal and steps down, and the
+  other two servers elect a new leader. The removed server keeps running but doesn't disrupt the cluster.
 paper: "Raft section 6 (cluster membership changes); dissertation section 4.2.2 (removing the current leader)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
@@ -14,14 +14,14 @@ steps:
     within: 5s
   - put: 10
 
-  # The answer comes when the new configuration is committed: by both of the others, since two of two are a majority.
+  # The response arrives once the new configuration is committed, which takes both remaining servers.
   - remove: leader
     as: old
   - until: {leader: one, not: [old], voters: 2}
     within: 5s
     as: new
 
-  # Who is no member does not lead, does not vote and is not asked.
+  # A removed server can't be the leader, doesn't vote, and isn't asked for its vote.
   - until: {node: old, role: follower}
     within: 2s
   - run: 5s

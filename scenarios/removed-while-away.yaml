@@ -1,12 +1,12 @@
-# A server is removed from the configuration while it cannot be reached. When its link works again, it still believes
-# that it is a member, and receives no heartbeats. So it asks for votes until an operator switches it off. The members
-# must not elect it, and their terms must not rise.
+# A server is removed from the configuration while it's unreachable. When its link recovers, it still thinks it's a
+# member, but it receives no heartbeats. So it keeps requesting votes until an operator shuts it down. The members must
+# not elect it, and their terms must not increase.
 # With the bug: raftsim run removed-while-away -mutant=nobody-is-loyal
 name: removed-while-away
 about: >
-  A server that does not know of its removal disturbs nobody. It was cut off, removed by an operator, and connected
-  again. It asks for votes again and again, and the others keep their leader and their term, since who hears a leader
-  gives no vote.
+  A server that doesn't know it was removed doesn't disrupt the cluster. It's isolated, removed by an operator, and then
+  reconnected. It keeps requesting votes, but the other servers keep their leader and term, because a server that's in
+  contact with a leader doesn't vote.
 paper: "Raft section 6 (removed servers can disrupt the cluster); dissertation section 4.2.3"
 
 cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], prevote: false}

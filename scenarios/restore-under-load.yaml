@@ -1,10 +1,10 @@
-# An operator restores a snapshot while clients go on writing. The saved state replaces the present one on all servers at
-# the same place in the log, so no server answers with a mixture of both. Writes since the snapshot are gone: that is the
-# purpose of a restore.
+# An operator restores a snapshot while clients keep writing. The saved state replaces the current state at the same log
+# index on every server, so no server ever serves a mix of the two. Writes made since the snapshot are discarded, which
+# is the point of a restore.
 name: restore-under-load
 about: >
-  An operator goes back to a saved state while clients write, and all servers do so at the same moment. A server that was
-  down meanwhile ends with the same state.
+  An operator restores a snapshot while clients write, and all servers switch to it at the same point. A server that was
+  down during the restore ends up with the same state.
 paper: "Nomad's operator snapshot restore; Raft section 7 (log compaction)"
 
 cluster: {nodes: 3}

@@ -1,11 +1,11 @@
-# A client sends a write, the leader commits it and crashes before the response. The client sends the write to the next
-# leader, and it is applied twice: money is sent again, a counter rises by two. So every command has an id, and the
-# replicated state includes the ids of applied commands with their responses.
+# A client sends a write, and the leader commits it but crashes before responding. If the client retries with the next
+# leader, the write could be applied twice, so a payment is sent again or a counter goes up by two. To prevent this,
+# every command has an ID, and the replicated state includes the IDs and responses of applied commands.
 # With the bug: raftsim run retried-writes -mutant=retry-applied-twice
 name: retried-writes
 about: >
-  A write that was sent twice is done once. Clients whose leader is cut off or dies ask the next one again, under the
-  same id, and get the answer of the first time.
+  A write that's sent twice is applied only once. When the leader is isolated or crashes, clients retry with the next
+  leader using the same ID, and get the original response.
 paper: "Raft section 8 (client interaction); dissertation section 6.3 (linearizable semantics), Figure 6.2"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

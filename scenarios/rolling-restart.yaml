@@ -1,10 +1,10 @@
-# A new version, kernel or certificate requires a restart of every server, without an interruption for clients. Restart
-# one server at a time, and wait until it has caught up. Restart the leader last, after a transfer of its leadership.
-# Any other order causes more elections than necessary.
+# A new version, kernel, or certificate means restarting every server, ideally without clients noticing. Restart one
+# server at a time, and wait for it to catch up. Restart the leader last, after transferring leadership. Any other order
+# causes unnecessary elections.
 name: rolling-restart
 about: >
-  Every server is restarted while clients write, the leader last. Leadership changes hands once, without an election
-  timeout, and not one write is lost.
+  Every server is restarted while clients write, with the leader last. Leadership changes only once, without an election
+  timeout, and no write is lost.
 paper: "Raft dissertation section 3.10 (leadership transfer for maintenance); Nomad's upgrade guide"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,11 +1,11 @@
-# The disks of a cluster differ in speed. A write needs a majority, and in this implementation the leader is always part
-# of it. So one slow follower costs no time, but a slow leader slows down every write. The remedy is to transfer
-# leadership to another server.
+# The disks in a cluster run at different speeds. A write needs a majority, and in this implementation that majority
+# always includes the leader. One slow follower therefore adds no latency, but a slow leader delays every write. The fix
+# is to transfer leadership to another server.
 # With the bug: raftsim run slow-disks -mutant=count-own-unsynced
 name: slow-disks
 about: >
-  A slow disk costs nothing on a follower, and everything on the leader. Every write waits for it, until leadership is
-  handed to a server whose disk is good.
+  A slow disk is harmless on a follower, but on the leader it delays every write. Writes stay slow until leadership is
+  transferred to a server with a healthy disk.
 paper: "Raft section 5.3 (one slow server does not hold up a majority); dissertation section 10.2.1"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [2s, 4s]}

@@ -1,11 +1,11 @@
-# One server is slow, and down for a while too. Meanwhile the others take snapshots and cut their logs, so that no log
-# has the entries that it lacks. It receives the snapshot, and then the entries after it.
+# One server is slow, and it's also unreachable for a while. In the meantime, the other servers take snapshots and
+# compact their logs, so the entries that it's missing are gone. It receives a snapshot, followed by the later entries.
 # With the bug: raftsim run slow-follower-snapshot -mutant=state-restored-in-part
 name: slow-follower-snapshot
 about: >
-  A slow server that was away is sent a snapshot, and ends with the same state as all others. It takes 5 ms for every
-  entry it applies, which costs the others nothing, and is cut off until the log no longer reaches back to where it
-  stands.
+  A slow server that has fallen behind receives a snapshot and ends up with the same state as the others. It takes 5 ms
+  to apply each entry, which doesn't slow the other servers down. It's then isolated until the entries that it needs
+  have been compacted.
 paper: "Raft section 7 (log compaction); dissertation section 5.1"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

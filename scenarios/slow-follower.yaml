@@ -1,10 +1,10 @@
-# One server applies entries slowly. Its log is as long as the others', since appending is cheap, but its state is
-# behind. The other servers lose no time. A client that reads from this server must wait until its state is as new as
-# the index of the response.
+# One server applies entries slowly. Its log keeps up, because appending is cheap, but its state lags behind. The other
+# servers aren't slowed down. A client that reads from this server has to wait until its state catches up to the
+# response's index.
 name: slow-follower
 about: >
-  A follower that is slow to apply holds up nobody. It takes 50 ms for each entry; writes go on without it, and all
-  catch up in the end.
+  A follower that applies entries slowly doesn't hold up the cluster. It takes 50 ms per entry. Writes continue without
+  waiting for it, and it eventually catches up.
 paper: "Raft section 5.3 (a minority of slow servers need not impact performance)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,10 +1,10 @@
-# One follower has a link with little bandwidth. If the leader sent all entries at once, heartbeats would wait behind
-# the Appends until the election timeout of the follower ended. So the leader has a window for each follower: it sends a
+# One follower has a low-bandwidth link. If the leader sent all entries at once, heartbeats would queue behind the
+# Appends until the follower's election timer expired. The leader therefore keeps a window for each follower. It sends a
 # limited number of Appends and then waits for replies.
 name: slow-link
 about: >
-  A follower behind a thin pipe holds up nobody, and keeps its leader. It is reached through 16 kbit/s. Sixty writes go
-  on at full speed with the other one, and the slow one has them all a little later.
+  A follower on a slow link doesn't hold up the cluster or lose its leader. Its link is limited to 16 kbit/s. Sixty
+  writes commit at full speed through the other follower, and the slow one receives them all a little later.
 paper: "Raft section 5.3 (a slow follower does not hold up the others); dissertation section 10.2.1 (pipelining)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

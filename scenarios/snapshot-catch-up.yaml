@@ -1,10 +1,10 @@
-# A log cannot grow for ever. Servers save their state now and then and cut the log behind it. A server that was away
-# for too long asks for entries that no longer exist, and is sent the state instead, then the entries since.
+# A log can't grow indefinitely, so servers periodically save a snapshot of their state and compact the log. A server
+# that's been down too long needs entries that no longer exist, so it gets the snapshot and then the later entries.
 # With the bug: raftsim run snapshot-catch-up -mutant=log-cut-beyond-snapshot
 name: snapshot-catch-up
 about: >
-  A server that was away for too long gets a snapshot instead of the log. Then it gets the rest of the log, and can
-  take the place of a dead leader at once.
+  A server that has been down for too long catches up from a snapshot instead of the log. It then receives the rest of
+  the log, and can immediately stand in for a failed leader.
 paper: "Raft section 7 (log compaction), Figure 13 (InstallSnapshot)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
@@ -21,7 +21,7 @@ steps:
   - restart: away
   - until: {converged: true}
 
-  # The proof: the other two were the majority that had everything; now one of them is gone.
+  # Prove that it caught up. The other two servers were the majority that had every entry, so kill one of them.
   - crash: old
   - until: {leader: one, not: [old]}
   - put: 10

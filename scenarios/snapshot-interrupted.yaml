@@ -1,12 +1,12 @@
-# A snapshot travels in parts, and takes long when the state is large. Long enough for the receiver to crash in the
-# middle, or the sender. Half a snapshot is nothing: it is thrown away, and the transfer begins again.
+# A snapshot is sent in chunks, and a large one takes long enough that the sender or the receiver may crash partway
+# through. A partial snapshot is useless, so it's discarded and the transfer starts over.
 # With the bug: raftsim run snapshot-interrupted -mutant=chunk-never-sent-again
 name: snapshot-interrupted
 about: >
-  A snapshot that arrived in part is worth nothing, and is sent anew. A follower crashes while it receives one, and
-  then the leader does. Another leader begins with its own snapshot, and the follower ends with the same state as all
-  others.
-paper: "Raft section 7, Figure 13 (parts and their offsets); atomix and camunda on snapshots mixed from two leaders"
+  An interrupted snapshot transfer is discarded and starts over. A follower crashes while receiving a snapshot, and then
+  the leader crashes too. The new leader sends its own snapshot from the beginning, and the follower ends up with the
+  same state as the other servers.
+paper: "Raft section 7, Figure 13 (chunks and their offsets); atomix and camunda on mixing snapshots from two leaders"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
 settings: {snapshot_threshold_entries: 20, trailing_entries: 0, snapshot_chunk_bytes: 300}
@@ -19,7 +19,7 @@ steps:
   - put: {count: 60, keys: 20, clients: 5}
     via: old
 
-  # The second part waits, and the follower with the first one is gone.
+  # Deliver the first chunk, hold back the second, and kill the follower.
   - hold: {kind: install, to: away, index: ">= 0"}
     as: parts
   - restart: away

@@ -1,10 +1,10 @@
-# Random election timeouts help only if their range is wide enough. If all servers start an election before a vote
-# request arrives, each votes for itself and no server wins the term. Here messages are held so that this happens three
-# times. Then the timeouts decide again: their range is much wider than the delay of a message.
+# Random election timeouts help only if their range is wide enough. If every server starts an election before any vote
+# request arrives, each votes for itself and none wins the term. Here clock jumps force that to happen three times. Then
+# the random timeouts take over again, and their range is much wider than the message delay.
 name: split-vote-storm
 about: >
-  Seven servers stand for election in the same instant, three times in a row, and nobody can win. Left alone, they draw
-  their patience by lot, and have a leader soon.
+  Seven servers campaign at the same instant, three times in a row, and none of them can win. Once they're left to pick
+  random timeouts, they quickly elect a leader.
 paper: "Raft section 9.3, Figure 16 (too little randomness leads to split votes); section 5.6 (timing requirement)"
 
 cluster: {nodes: 7, heartbeat: 100ms, election: [500ms, 1s], prevote: false}

@@ -1,18 +1,18 @@
-# Two followers start an election at the same moment. Each votes for itself, the other votes are divided, and neither
-# has a majority. Raft resolves this by chance: both wait for a new random timeout, and the faster one wins the next
-# term.
+# Two followers start an election at the same moment. Each votes for itself, the remaining votes are split, and neither
+# gets a majority. Raft resolves this with randomness. Both pick a new random timeout, and the one that times out first
+# wins the next term.
 # With the bug: raftsim run split-vote -mutant=half-of-the-votes
 name: split-vote
 about: >
-  Two candidates split the votes, and a later term decides. They stand in the same instant, and each gets one vote of
-  four beside its own. Nobody leads in that term.
-paper: "Raft section 5.2 (split votes, and randomized timeouts against them)"
+  Two candidates split the vote, and a later term settles the election. They campaign at the same instant, and each gets
+  two of the four votes, including its own. That term has no leader.
+paper: "Raft section 5.2 (split votes, and how randomized timeouts resolve them)"
 
 cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
 
 steps:
   - run: 50ms
-  # Each question reaches one other server first, and that vote is gone.
+  # Each candidate's request reaches a different server first and uses up that server's vote.
   - hold: {kind: vote, from: n1, to: [n2, n4], term: 1}
     as: late-one
   - hold: {kind: vote, from: n2, to: [n1, n3], term: 1}

@@ -1,11 +1,11 @@
-# Any server may ask for votes, also one that was down for a long time. If voters accepted the first candidate, such a
-# server could lead and overwrite the others' logs with its old one. So a voter compares the candidate's log with its
-# own, and refuses a candidate that is behind.
+# Any server can request votes, even one that has been down for a long time. If voters simply accepted the first
+# candidate, such a server could become leader and overwrite newer logs with its own. A voter therefore compares the
+# candidate's log with its own, and rejects a candidate that's behind.
 # With the bug: raftsim run stale-candidate -mutant=any-log-gets-the-vote
 name: stale-candidate
 about: >
-  A server that lacks committed writes is not elected. It may be the first to stand for election, but the server that
-  has them leads.
+  A server that's missing committed writes can't be elected. It may be the first to campaign, but the server that has
+  the writes becomes the leader.
 paper: "Raft section 5.4.1 (election restriction); Leader Completeness, Figure 3"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
@@ -19,7 +19,7 @@ steps:
   - put: 10
     via: old
 
-  # Two are left: one with everything, and one with the past, whose patience ends first.
+  # Two servers are left, one up to date and one stale. Make the stale server's timer expire first.
   - crash: old
   - heal: all
   - clock: {node: stale, jump: 2s}

@@ -1,10 +1,10 @@
-# Any server can answer a read at once from its own state. The response may be old, and a server that is cut off cannot
-# know how old. So a client must ask for such a read with `?stale`. Any other read waits for a leader, or fails with the
-# message that there is none.
+# Any server can serve a read immediately from its local state. The result may be out of date, and an isolated server
+# can't tell by how much. A client must therefore opt in to such reads with `?stale`. Any other read waits for a leader,
+# or fails with an error saying that there isn't one.
 name: stale-read
 about: >
-  A follower that is cut off shows an old value to those who ask for it, and no value to others. A variable changes
-  behind its back. When the cut heals, it has the new value soon.
+  An isolated follower serves an old value to stale reads and rejects all other reads. A variable changes while the
+  follower is isolated. Soon after the partition heals, the follower has the new value.
 paper: "Raft section 8 (reads without a leader may be stale); Nomad's consistency modes"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,18 +1,18 @@
-# A vote is for one candidate in one term. If a reply arrives when the candidate is already in a later term, it must not
-# count: since then the voter may have voted for another candidate.
+# A vote is valid for one candidate in one term. If it arrives after the candidate has moved on to a later term, it must
+# not count, because the voter may have voted for another candidate since then.
 # With the bug: raftsim run stale-vote-reply -mutant=late-grants-counted
 name: stale-vote-reply
 about: >
-  Votes that arrive a term too late elect nobody. All votes for a candidate are held back until it stands again, in the
-  next term. Then they arrive, a majority of them.
-paper: "Raft section 5.2 (leader election): at most one vote per term; section 5.1: replies of old terms are ignored"
+  Votes that arrive a term too late don't elect a leader. All of a candidate's votes are held back until it campaigns
+  again in the next term. Then they arrive, enough of them to form a majority.
+paper: "Raft section 5.2 (leader election): at most one vote per term; section 5.1: replies from old terms are ignored"
 
 cluster: {nodes: 5, election: [500ms, 1s]}
 settings: {stickiness: false}
 
 steps:
   - run: 50ms
-  # n1 stands in term 1. Everybody votes for it, but no vote arrives.
+  # n1 campaigns in term 1. Every server votes for it, but the votes are held back.
   - hold: {kind: vote-reply, to: n1, term: 1}
     as: late
   - clock: {node: n1, jump: 2s}
@@ -21,7 +21,7 @@ steps:
   - until: {held: {late: 4}}
     within: 100ms
 
-  # It stands again, in term 2, and this time nobody even hears its question.
+  # n1 campaigns again in term 2, and this time its requests are held back.
   - hold: {kind: vote, from: n1, term: 2}
     as: unheard
   - clock: {node: n1, jump: 2s}
@@ -30,12 +30,12 @@ steps:
   - until: {held: {unheard: 4}}
     within: 100ms
 
-  # The votes of term 1 are no votes of term 2.
+  # Votes from term 1 don't count in term 2.
   - deliver: late
   - run: 100ms
     throughout: {leader: none}
 
-  # When its questions arrive at last, they do elect it.
+  # When the term 2 requests finally arrive, n1 is elected.
   - deliver: unheard
   - until: {leader: n1, term: 2}
     within: 100ms

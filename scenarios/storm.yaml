@@ -1,12 +1,11 @@
-# Planned scenarios contain only the faults that their author thought of. Here each seed draws the kinds of
-# faults, their times, the affected servers and the quality of the network. One run proves little, but ten
-# thousand prove a lot: raftsim sweep storm -seeds=0..9999. At the end all faults are repaired, and the cluster
-# must work again.
+# A scripted scenario contains only the faults that its author thought of. Here each seed randomly picks the kinds of
+# faults, their timing, the affected servers, and the network quality. At the end, all faults are cleared, and the
+# cluster must work again. One run proves little, but ten thousand prove a lot: raftsim sweep storm -seeds=0..9999
 name: storm
 about: >
-  Everything breaks at random for a while, and afterwards the cluster works and has lost nothing. Clients read and
-  write all the time; what they saw must fit together, whatever happened.
-paper: "Raft sections 5.4 (safety, always) and 5.6 (availability, once the timing allows); swarm testing, Groce et al. 2012"
+  Everything breaks at random for a while, and the cluster then recovers without losing data. Clients read and write
+  throughout, and their results must be consistent no matter what happened.
+paper: "Raft sections 5.4 (safety at all times) and 5.6 (availability when timing allows); swarm testing, Groce et al. 2012"
 
 vary:
   loss: {uniform: [0, 5%]}

@@ -1,12 +1,12 @@
-# Five servers in three regions survive the loss of a whole region. The price is the latency of every write: the leader
-# waits for the nearest majority. So the region of the leader decides how long clients wait, and election timeouts must
-# be chosen as multiples of the round-trip time, not copied from a cluster in one room.
+# Five servers in three regions can survive the loss of an entire region. The cost is higher latency on every write,
+# because the leader has to wait for the nearest majority. The leader's region therefore determines how long clients
+# wait. Choose election timeouts as multiples of the round-trip time instead of copying them from a single-site cluster.
 # With the bug: raftsim run three-regions -mutant=unheard-is-lost
 name: three-regions
 about: >
-  A cluster in three regions survives the loss of the one that leads. Two servers are in Europe, two in America and one
-  in Asia, 45 to 110 ms apart. The European leader commits with America; when Europe goes dark, America takes over and
-  commits with Asia.
+  A cluster that spans three regions survives the loss of the leader's region. Two servers are in Europe, two in
+  America, and one in Asia, 45 to 110 ms apart. The European leader commits with America. When Europe goes down, America
+  takes over and commits with Asia.
 paper: "Raft section 5.6 (broadcast time must be much shorter than the election timeout)"
 
 cluster:

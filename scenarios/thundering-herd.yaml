@@ -1,9 +1,9 @@
-# The power comes back in the whole building. Five servers start in the same moment, and all clients ask at once, again
-# and again. A cluster that elected leaders only to drown them in the backlog would never come up.
+# Power returns to the whole building. Five servers start at the same moment, and all the clients send requests at once
+# and keep retrying. If the backlog overwhelmed each newly elected leader, the cluster would never come up.
 name: thundering-herd
 about: >
-  Five servers start in the same moment under full load, and elect a leader that stays. Sixty-four clients want to
-  write, and the backlog is worked off by that one leader.
+  Five servers start simultaneously under full load and elect a stable leader. Sixty-four clients are waiting to write,
+  and that one leader works through the entire backlog.
 paper: "Raft section 5.2 (randomized timeouts); metastable failures, Bronson et al., HotOS 2021"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,12 +1,12 @@
-# Two operators each remove a server at the same time. Each change alone is safe. Both at once could lead to two
-# majorities without a common server, so a leader accepts one change at a time. The second operator waits or is refused,
-# and repeats the request. Neither change may be lost without a message.
+# Two operators each remove a server at the same time. Either change is safe on its own, but together they could create
+# two majorities that don't overlap, so a leader accepts only one change at a time. The second request either waits or
+# is rejected and retried. Neither change may be silently lost.
 # With the bug: raftsim run two-operators -mutant=two-changes
 name: two-operators
 about: >
-  Two operators remove two servers of five in the same moment, and both servers are gone in the end. The second change
-  begins when the first one is committed.
-paper: "Raft dissertation section 4.1 (one change at a time); ArcadeData/arcadedb issue 4795 (a lost update of the peers)"
+  Two operators each remove one of five servers at the same moment, and both removals succeed. The second change starts
+  once the first is committed.
+paper: "Raft dissertation section 4.1 (one change at a time); ArcadeData/arcadedb issue 4795 (a lost peer list update)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 

@@ -1,11 +1,11 @@
-# A server has one vote in each term, so a term has at most one leader. A server that forgot its vote in a crash could
-# vote for a second candidate. So it writes the vote to its disk before it replies to the candidate.
+# Each server votes once per term, so a term has at most one leader. A server that lost its vote in a crash could vote
+# for a second candidate. That's why it writes the vote to disk before replying.
 # With the bug: raftsim run vote-survives-restart -mutant=promise-before-sync
 # With the bug: raftsim run vote-survives-restart -mutant=vote-forgotten
 name: vote-survives-restart
 about: >
-  A server that crashed after it voted does not vote again in that term. Started again, it is asked by another
-  candidate, and refuses. The term has one leader.
+  A server that crashes after voting doesn't vote again in the same term. After it restarts, it rejects another
+  candidate's request, so the term has only one leader.
 paper: "Raft Figure 2 (votedFor is persistent); section 5.2 (at most one vote per term)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
@@ -13,7 +13,7 @@ settings: {stickiness: false, fast_failover: false}
 
 steps:
   - run: 50ms
-  # n1 and n2 stand in term 1. The question of n2 travels slowly.
+  # n1 and n2 both campaign in term 1, but n2's requests are delayed.
   - hold: {kind: vote, from: n2}
     as: late
   - clock: {node: n2, jump: 2s}

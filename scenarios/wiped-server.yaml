@@ -1,12 +1,12 @@
-# A server returns with an empty disk: its votes and the entries that it acknowledged are gone. If it could vote at
-# once, a candidate without an acknowledged write could win, and the write would be lost.
+# A server comes back with an empty disk, so its votes and the entries that it acknowledged are gone. If it could vote
+# right away, a candidate that's missing an acknowledged write could win, and the write would be lost.
 # With the bug: raftsim run wiped-server -mutant=wiped-server-founds
 # With the bug: raftsim run wiped-server -mutant=wiped-server-votes
 name: wiped-server
 about: >
-  A server that lost its disk has no vote until it has caught up. Two servers of three have a write that the third has
-  not; one of the two loses its disk and the other one is down. The wiped server and the one that lags are a majority
-  by name, but nobody is elected until the memory is back.
+  A server that has lost its disk can't vote until it has caught up. Two of the three servers have a write, and then one
+  of them is wiped and the other goes down. The wiped server and the lagging server are nominally a majority, but no
+  leader is elected until the server with the data returns.
 paper: "Raft Figure 2 (persistent state); etcd issue 3504: an ID must be used only once"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
@@ -28,14 +28,15 @@ steps:
   - run: 10s
     throughout: {leader: none}
 
-  # With the memory back there is a leader. It takes the vote away, and gives it to the server as it is now.
+  # Once the server with the data is back, it's elected. It demotes the wiped server, then promotes it with its new
+  # disk.
   - restart: memory
   - until: {leader: one, voters: 2}
     within: 20s
   - until: {converged: true, voters: 3}
     within: 20s
 
-  # Now its vote is needed, and counts.
+  # With the other follower down, the quorum now depends on the wiped server's vote.
   - crash: behind
   - put: 10
     via: leader

@@ -1,9 +1,9 @@
-# The first scene of a lecture: timers, votes, a majority, heartbeats, and what they are good for. The requests for votes
-# and the answers are held for a moment, so that the class sees both.
+# The opening scene of a lecture introduces timers, votes, majorities, and heartbeats, and explains what each is for.
+# The vote requests and replies are held back briefly so that the class can see both.
 name: election
 about: >
-  An election. The server whose timer ends first asks for votes, and a majority makes it the leader. When the leader
-  dies, the same begins again.
+  An election. The server whose timer expires first requests votes, and becomes leader once it has a majority. When the
+  leader crashes, the process repeats.
 paper: "Raft section 5.2 (leader election)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
@@ -12,38 +12,37 @@ settings: {fast_failover: false}
 steps:
   - run: 350ms  # short arcs are easier to compare
   - say: >
-      Three servers have just started, and nobody leads. Each waits for a time that it has drawn by lot: the arc around
-      it.
-  - note: The number in a server is its term. The table has the logs; all of them begin with the list of the members.
+      Three servers have just started, and there's no leader yet. Each starts a random timer, shown as a shrinking arc.
+  - note: The number inside each server is its term. The table shows the logs, which all start with the member list.
   - hold: {kind: vote}
     as: requests
   - hold: {kind: vote-reply}
     as: answers
   - ask: Which server will ask for votes first?
-  - note: Let the class compare the arcs. The shortest one wins.
+  - note: Have the class compare the arcs. The shortest one wins.
   - until: {held: {requests: 2}}
     within: 2s
   - say: >
-      The one whose time was over first. Elections are numbered, and the number is called the term. It begins a new
-      one, votes for itself, and asks the others.
+      The one whose timer ran out first. Each election has a number, called the term. The server starts a new term,
+      votes for itself, and asks for votes.
   - deliver: requests
   - until: {held: {answers: 2}}
-  - say: Both give it their vote. A server has one vote in each term, and keeps it on its disk.
-  - note: With two votes in one term, two leaders could be elected. That is why a vote must survive a crash.
+  - say: Both vote for it. Each server gets one vote per term, and saves that vote to disk.
+  - note: If a server could vote twice in a term, two leaders could be elected. That's why votes must survive a crash.
   - ask: How many votes does it need?
   - deliver: answers
   - until: {leader: one}
     as: winner
-  - say: Two of three are a majority. {winner} leads, and no other server can win this term.
+  - say: Two out of three is a majority. {winner} is the leader, and no other server can win this term.
   - run: 250ms
   - say: >
-      {winner} sends heartbeats to the others. Each heartbeat starts their timers anew, so nobody else asks for votes.
+      {winner} sends heartbeats to the others. Each heartbeat resets their timers, so they don't start an election.
   - crash: winner
-  - ask: "{winner} is dead. What will the others do?"
-  - note: Two of three are left, and two are still a majority.
+  - ask: "{winner} has crashed. What will the others do?"
+  - note: Two of the three servers are left, and that's still a majority.
   - until: {leader: one}
     within: 5s
     as: next
-  - say: No heartbeats arrive, a timer ends, and {next} is elected in a new term. The cluster works again.
+  - say: The heartbeats stop, a timer runs out, and {next} is elected in a new term. The cluster is working again.
 
 expect: {leader: next}

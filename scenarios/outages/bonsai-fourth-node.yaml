@@ -1,11 +1,11 @@
-# A cluster of three nodes had been configured for four by mistake, so its majority was three. All was well until one
-# node failed: the two others could not elect a master.
+# A three-node cluster was mistakenly configured for four nodes, so its quorum size was three. Everything worked until
+# one node failed and the other two couldn't elect a master.
 # Prevent it: raftsim run outages/bonsai-fourth-node -set=cluster.nodes=3
 # Source: https://status.bonsai.io/incidents/n270nfrj99zb
 name: bonsai-fourth-node
 about: >
-  A member that does not exist raises the majority, and the first failure stops a cluster of three. The mistake shows
-  only when it is too late.
+  A nonexistent member raises the quorum size, so a single failure takes down a three-server cluster. The
+  misconfiguration goes unnoticed until it's too late.
 paper: "Bonsai's post-mortem of a service interruption in EU-West"
 
 cluster: {nodes: [{id: n1}, {id: n2}, {id: n3}, {id: n4, up: false}]}

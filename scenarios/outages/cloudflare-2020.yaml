@@ -1,12 +1,13 @@
-# A switch failed in part. One server of etcd lost its link to the leader and stood for election again and again, while
-# the other one still reached the leader. Without pre-vote each attempt raises the term, and the leader resigns as soon
-# as it hears of that. Pre-vote asks first, and the others refuse because they hear a leader.
+# A switch partially failed. One etcd server lost its link to the leader and campaigned over and over, while the other
+# follower could still reach the leader. Without pre-vote, each attempt increases the term, and the leader steps down as
+# soon as it sees the higher term. With pre-vote, the server asks first, and the others say no because they have a
+# leader.
 # Prevent it: raftsim run outages/cloudflare-2020 -set=cluster.prevote=true
 # Source: https://blog.cloudflare.com/a-byzantine-failure-in-the-real-world/
 name: cloudflare-2020
 about: >
-  One bad link between two of three servers costs the cluster its leader again and again. Each time the link works for a
-  moment, the leader learns of a higher term and resigns.
+  One bad link between two of three servers repeatedly deposes the leader. Each time the link briefly recovers, the
+  leader sees a higher term and steps down.
 paper: "Cloudflare's post-mortem of 2 November 2020; Raft dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 3, prevote: false, pings: true}

@@ -1,11 +1,11 @@
-# A script rebooted three servers, one every few seconds. The autopilot had already removed the first one as dead, and
-# that server had no vote yet when the script stopped the second one. The third server was alone.
+# A script rebooted three servers a few seconds apart. Autopilot had already removed the first server as dead, and it
+# hadn't become a voter again by the time the script stopped the second. That left the third server on its own.
 # Prevent it: raftsim run outages/consul-rolling-reboot -set=settings.dead_after=1m
 # Source: https://github.com/hashicorp/consul/issues/8118
 name: consul-rolling-reboot
 about: >
-  A rolling restart is faster than the autopilot, and the cluster loses its quorum. The first server is removed while it
-  reboots. When the second one stops too, the third is alone.
+  A rolling restart outpaces autopilot, and the cluster loses quorum. The first server is removed while it reboots. When
+  the second server stops, the third is left on its own.
 paper: "Consul issue 8118"
 
 cluster: {nodes: 3}
@@ -26,7 +26,7 @@ steps:
   - stop: second
   - run: 20s
 
-  # Only the second server can help: the first one is up, but no member any more.
+  # Only the second server can restore quorum. The first is up, but it's no longer a member.
   - start: second
   - until: {leader: one}
   - put: 10

@@ -1,12 +1,12 @@
-# An automatic update of the operating system reached all machines within the same hour. It deleted their routes, and
-# they were offline until somebody repaired them. Servers in several regions did not help, since the update was the same
-# everywhere. Here one server has the update, and then the four others get it at once. It should reach one at a time.
+# An automatic operating system update reached every machine within the same hour. It deleted their network routes, and
+# they stayed offline until someone repaired them. Running in several regions didn't help, because every region got the
+# same update. Here one server is updated, and then the other four all at once. Updates should roll out one at a time.
 # Prevent it: raftsim run outages/datadog-2023 -set=steps.4.isolate=n2
 # Source: https://www.datadoghq.com/blog/engineering/2023-03-08-deep-dive-into-platform-level-impact/
 name: datadog-2023
 about: >
-  An update takes the network from all servers at once, and the service is down until three of five are repaired. The
-  cluster loses nothing.
+  An update disconnects every server at once, and the service is down until three of the five are repaired. No data is
+  lost.
 paper: "Datadog's post-mortem of 8 March 2023"
 
 cluster: {nodes: 5, leader: n5}

@@ -1,12 +1,12 @@
-# One of three members was dead. Its replacement was added before it was removed, and did not work. Now two of four
-# members were left, one less than a majority, so neither of the dead could be removed. etcd's FAQ says since then:
-# remove the dead member first. etcd 3.4 refuses the addition: 'unhealthy cluster'.
+# One of three members was dead. Its replacement was added before it was removed, and the replacement didn't work. That
+# left two of four members, one short of a majority, so neither dead member could be removed. Since then, etcd's FAQ has
+# said to remove the dead member first. etcd 3.4 rejects the addition with 'unhealthy cluster'.
 # Prevent it: raftsim run outages/etcd-add-before-remove -set='steps.4={remove: dead}'
 # Source: https://github.com/etcd-io/etcd/issues/6103 and https://github.com/etcd-io/etcd/issues/6114
 name: etcd-add-before-remove
 about: >
-  A dead server is replaced in the wrong order, and the cluster loses its quorum. A fourth voter raises the majority
-  from two to three. When it fails too, no member can be removed any more.
+  A dead server is replaced in the wrong order, and the cluster loses quorum. Adding a fourth voter raises the quorum
+  size from two to three. When that voter also fails, no member can be removed.
 paper: "etcd issues 6103 and 6114; etcd's FAQ on replacing a member"
 
 cluster: {nodes: 3}
@@ -22,7 +22,7 @@ steps:
   - wipe: fresh
   - run: 20s
 
-  # The first dead server comes back after all, and the change can be undone.
+  # The first dead server eventually comes back, so the change can be undone.
   - restart: dead
   - until: {leader: one}
   - remove: fresh

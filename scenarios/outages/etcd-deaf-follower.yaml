@@ -1,11 +1,11 @@
-# A member missed the heartbeats of a healthy leader and stood for election. The leader ignored the request for a vote,
-# but then resigned all the same, because the next answer of that member had a higher term.
+# A member stopped receiving a healthy leader's heartbeats and started an election. The leader ignored the vote request,
+# but it still stepped down because the member's next response had a higher term.
 # Prevent it: raftsim run outages/etcd-deaf-follower -set=cluster.prevote=true
 # Source: https://github.com/etcd-io/etcd/issues/13346
 name: etcd-deaf-follower
 about: >
-  A follower receives nothing but can still send, and deposes a healthy leader when it receives again. Without pre-vote
-  it has raised its term all the time.
+  A follower that can send but not receive deposes a healthy leader when its link recovers. Without pre-vote, it keeps
+  increasing its term the whole time.
 paper: "etcd issue 13346; Raft dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 3, prevote: false}

@@ -1,14 +1,14 @@
-# The data centre on the east coast lost its connection for 43 seconds. Databases on the west coast took over, far from
-# the applications, and the old ones had writes that the new ones lacked. A Raft cluster does the same, but its old
-# leader can acknowledge no write meanwhile, so none is lost. With a majority in the east, the leader stays near the
-# applications.
+# The East Coast data center lost connectivity for 43 seconds. Databases on the West Coast took over, far from the
+# applications, and the old primaries had writes that the new ones didn't. A Raft cluster fails over too, but its old
+# leader can't acknowledge writes in the meantime, so none are lost. With a majority in the east, the leader stays near
+# the applications.
 # Prevent it: raftsim run outages/github-2018 -set=cluster.nodes.5.zone=east
 # Source: http://androidtechnews.com/how-a-43-second-outage-on-a-key-network-connection-staggered-githubs-services-for-a-day/
 # and https://www.plushcap.com/content/github/blog/github-october-21-post-incident-analysis
 name: github-2018
 about: >
-  The east is cut off for 43 seconds, its applications cannot write, and the leader is far away ever after. No
-  acknowledged write is lost, because the old leader could acknowledge none.
+  The east is isolated for 43 seconds, its applications can't write, and the leader stays far away afterward. No
+  acknowledged write is lost, because the old leader couldn't acknowledge any.
 paper: "GitHub's post-incident analysis of 21 October 2018"
 
 cluster:

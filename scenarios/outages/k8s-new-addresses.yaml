@@ -1,13 +1,13 @@
-# All pods of a cluster were deleted at once, and came back with their disks and with new addresses. Every server asked
-# for votes at addresses that nobody had any more. An operator tells them where the others are, or `retry_join` does it
-# at every start, with names that DNS knows. In Consul 1.7 all servers must be told at once: a leader of two removes
-# the other one for its new address, and has no majority then.
+# All of a cluster's pods were deleted at once, and came back with their disks but with new addresses. Every server sent
+# its vote requests to addresses that were no longer in use. An operator has to tell the servers where the others are,
+# or `retry_join` can do it at every startup using DNS names. In Consul 1.7, all servers must be told at once.
+# Otherwise, a leader elected by two servers removes the other one because its address changed, and loses its majority.
 # Prevent it: raftsim run outages/k8s-new-addresses -set=cluster.retry_join=true
 # Source: https://github.com/hashicorp/consul/issues/1580 and https://github.com/hashicorp/consul/issues/10678
 name: k8s-new-addresses
 about: >
-  All servers are rescheduled at once and get new addresses, and none finds another one. Each has its disk and its id,
-  but only the old addresses of the others.
+  All servers are rescheduled at once with new addresses and can't find each other. Each still has its disk and its ID,
+  but knows only the other servers' old addresses.
 paper: "Consul issues 1580 and 10678"
 
 cluster: {nodes: 3, raft_protocol: 3, retry_join: false}

@@ -1,11 +1,11 @@
-# The only server that still reaches a majority lacks committed writes. In Raft no server votes for it, and no other one
-# can win. Writes stop until a link is repaired: here one between two of the servers that have the writes.
+# The only server that can still reach a majority is missing committed writes. In Raft, no server will vote for it, and
+# no other server can win. Writes stop until a link is repaired, here one between two servers that have the writes.
 # Prevent it: raftsim run outages/omni-constrained -set='steps.10.partition=[[hub, rim1, rim2], [hub, rim3]]'
 # Source: https://omnipaxos.com/blog/how-omnipaxos-handles-partial-connectivity-and-why-other-protocols-cant/
 name: omni-constrained
 about: >
-  The only server that still reaches a majority has an old log, so no server can be elected. Writes stop until a link is
-  repaired.
+  The only server that can still reach a majority has an outdated log, so no leader can be elected. Writes stop until a
+  link is repaired.
 paper: "Omni-Paxos (EuroSys 2023), the constrained election scenario; Raft section 5.4.1 (election restriction)"
 
 cluster: {nodes: 5}
@@ -24,7 +24,7 @@ steps:
   - put: 10
   - until: {converged: true}
 
-  # The hub misses some writes.
+  # Make the hub miss some writes.
   - link: {from: old, to: hub, cut: true}
   - put: 10
     via: old

@@ -1,11 +1,11 @@
-# Links fail until only one server, the hub, can reach all others. The leader is another one. It reaches the hub alone,
-# which is no majority; but the hub hears it, and so does not stand for election. If the leader resigns, the hub wins.
+# Links fail until only one server, the hub, can reach all the others. The leader can reach only the hub, which isn't a
+# majority. But the hub still gets its heartbeats, so it never campaigns. If the leader steps down, the hub wins.
 # Prevent it: raftsim run outages/omni-quorum-loss -set=cluster.check_quorum=true
 # Source: https://omnipaxos.com/blog/how-omnipaxos-handles-partial-connectivity-and-why-other-protocols-cant/
 name: omni-quorum-loss
 about: >
-  The leader has lost its majority, and the only server that could replace it still hears it. No write succeeds, though
-  one server reaches all others.
+  The leader has lost its majority, but the only server that could replace it still gets its heartbeats. No write
+  succeeds, even though one server can reach all the others.
 paper: "Omni-Paxos (EuroSys 2023), the quorum-loss scenario; Raft dissertation section 6.2 (check quorum)"
 
 cluster: {nodes: 5, check_quorum: false}

@@ -1,11 +1,11 @@
-# Three data centres were chosen because they had nothing in common. Two of them shared a peering point all the same,
-# and it failed. The third data centre alone was no majority. Here the zone of a server is its way to the others.
+# Three data centers were chosen because they had no infrastructure in common. Two of them turned out to share a peering
+# point, and it failed. The third wasn't a majority on its own. Here a server's zone represents its route to the others.
 # Prevent it: raftsim run outages/pagerduty-2013 -set=cluster.nodes.2.zone=east
 # Source: https://www.pagerduty.com/blog/outage-post-mortem-april-13-2013/
 name: pagerduty-2013
 about: >
-  Two of three data centres depend on the same connection, and its failure stops the cluster. The third one works, but
-  has no majority.
+  Two of three data centers depend on the same connection, and its failure takes down the cluster. The third keeps
+  running, but doesn't have a majority.
 paper: "PagerDuty's post-mortem of 13 April 2013"
 
 cluster:

@@ -1,11 +1,11 @@
-# The disk of a leader hung without an error. Its heartbeats went on, so no server stood for election, and the cluster
-# did no more work. Servers of raftsim prevent that: a leader resigns when its disk does not answer.
+# A leader's disk hung without reporting an error. Its heartbeats continued, so no server started an election, and the
+# cluster stopped making progress. raftsim prevents this by making a leader step down when its disk stops responding.
 # See the outage: raftsim run outages/raft-hung-disk -mutant=leader-with-stuck-disk-stays
 # Source: https://github.com/hashicorp/raft/issues/503
 name: raft-hung-disk
 about: >
-  The disk of the leader hangs for 20 seconds, and another server leads after one or two. The leader resigns because its
-  disk does not answer, though it could still send heartbeats.
+  The leader's disk hangs for 20 seconds, and another server takes over within a second or two. The leader steps down
+  because its disk isn't responding, even though it could still send heartbeats.
 paper: "hashicorp/raft issue 503"
 
 cluster: {nodes: 3}

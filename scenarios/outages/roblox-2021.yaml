@@ -1,12 +1,12 @@
-# Some servers of Consul took far too long for each write, and the cluster was slow whenever one of them led. Their
-# heartbeats were good, so no other server stood for election. The way out was to keep these servers from leading. Here
-# an operator transfers the leadership to another slow server.
+# Some Consul servers took far too long on each write, and the cluster was slow whenever one of them was the leader.
+# Their heartbeats were on time, so no other server started an election. The workaround was to keep those servers from
+# becoming leader. Here an operator transfers leadership to another slow server.
 # Prevent it: raftsim run outages/roblox-2021 -set=steps.6.transfer=good
 # Source: https://blog.roblox.com/2022/01/roblox-return-to-service-10-28-10-31-2021/
 name: roblox-2021
 about: >
-  Two of five servers are slow to write, and the cluster is slow while one of them leads. Heartbeats arrive in time, so
-  there is no election.
+  Two of five servers are slow to write, and the cluster is slow whenever one of them is the leader. Heartbeats arrive
+  on time, so there's no election.
 paper: "Roblox's post-mortem of October 2021"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [1s, 2s]}
