@@ -9,9 +9,9 @@ from typing import Any
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.durability import (
-    a_sync_fails,
-    power_cut_after_a_new_file,
-    power_cut_at_its_worst,
+    power_loss_after_log_rollover,
+    power_loss_drops_unsynced_data,
+    sync_fails,
 )
 from raftsim.raft import commitment, replication
 from raftsim.raft.log import COMMAND
@@ -38,12 +38,12 @@ def promise_before_sync() -> None:
 
     Source: Raft Figure 2 (persistent state); PySyncObj#84, robustmq#2039
     """
-    promise = RaftState.send_after_sync
+    send_after_sync = RaftState.send_after_sync
 
-    def answer(raft: Raft, message: Message) -> None:
-        (promise if isinstance(message, Vote) else RaftState.send)(raft, message)
+    def send_early(raft: Raft, message: Message) -> None:
+        (send_after_sync if isinstance(message, Vote) else RaftState.send)(raft, message)
 
-    replace(RaftState, "send_after_sync", answer)
+    replace(RaftState, "send_after_sync", send_early)
 
 
 @mutant(
@@ -62,14 +62,14 @@ def term_and_vote_apart() -> None:
     """
     append: Any = Wal._append_frame
 
-    def in_two(wal: Wal, writes: Sequence[Write]) -> None:
+    def append_in_two_writes(wal: Wal, writes: Sequence[Write]) -> None:
         for write in writes:
             before = wal._position.hard
             if write.hard is not None and write.hard.term > before.term:
                 append(wal, [Write(write.seq, changed(before, term=write.hard.term))])
         append(wal, writes)
 
-    replace(Wal, "_append_frame", in_two)
+    replace(Wal, "_append_frame", append_in_two_writes)
 
 
 @mutant(
@@ -88,7 +88,7 @@ def count_own_unsynced() -> None:
     edit(RaftState, "append_own", ("return index", "self.durable.index = index\n    return index"))
 
 
-@with_trap(power_cut_at_its_worst)
+@with_trap(power_loss_drops_unsynced_data)
 @mutant("B38", "log writes are never synced", needs=("power cut",), judge="restored as written")
 def append_without_sync() -> None:
     """A server treats entries as durable after writing them, without syncing the file.
@@ -112,17 +112,17 @@ def apply_before_durable() -> None:
     """
     propose = Raft.propose
 
-    def hasty(raft: Raft, data: bytes, kind: int = COMMAND) -> tuple[int, int]:
+    def propose_and_commit(raft: Raft, data: bytes, kind: int = COMMAND) -> tuple[int, int]:
         index, term = propose(raft, data, kind)
         if raft.config.voters == (raft.id,):
             raft.durable.index = index
             commitment.advance_commit(raft, raft.heartbeat_deadline)
         return index, term
 
-    replace(Raft, "propose", hasty)
+    replace(Raft, "propose", propose_and_commit)
 
 
-@with_trap(a_sync_fails)
+@with_trap(sync_fails)
 @mutant("B40", "a failed sync is ignored", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_error_swallowed() -> None:
     """A write or sync fails, and the server continues as if it had succeeded.
@@ -133,14 +133,14 @@ def sync_error_swallowed() -> None:
     """
     append = Segment.append
 
-    def careless(segment: Segment, payload: bytes) -> None:
+    def append_ignoring_errors(segment: Segment, payload: bytes) -> None:
         with suppress(OSError):
             append(segment, payload)
 
-    replace(Segment, "append", careless)
+    replace(Segment, "append", append_ignoring_errors)
 
 
-@with_trap(a_sync_fails)
+@with_trap(sync_fails)
 @mutant("B40", "a failed sync is retried", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_tried_again() -> None:
     """A server retries a failed sync and trusts the result.
@@ -152,14 +152,14 @@ def sync_tried_again() -> None:
     """
     append = Segment.append
 
-    def stubborn(segment: Segment, payload: bytes) -> None:
+    def append_and_retry_sync(segment: Segment, payload: bytes) -> None:
         try:
             append(segment, payload)
         except OSError:
             segment._file.sync()
             segment._offset += frames.frame_size(len(payload))
 
-    replace(Segment, "append", stubborn)
+    replace(Segment, "append", append_and_retry_sync)
 
 
 @mutant(
@@ -175,7 +175,7 @@ def entries_before_term() -> None:
     """
     append: Any = Wal._append_frame
 
-    def in_two(wal: Wal, writes: Sequence[Write]) -> None:
+    def append_in_two_writes(wal: Wal, writes: Sequence[Write]) -> None:
         for write in writes:
             if write.hard is not None and write.entries:
                 append(wal, [changed(write, hard=None)])
@@ -183,7 +183,7 @@ def entries_before_term() -> None:
             else:
                 append(wal, [write])
 
-    replace(Wal, "_append_frame", in_two)
+    replace(Wal, "_append_frame", append_in_two_writes)
 
 
 @mutant(
@@ -200,26 +200,26 @@ def rewrite_in_parts() -> None:
 
     Source: Raft section 5.3; hashicorp/raft#113 and raft.go:1564
     """
-    take: Any = replication._append_entries
+    append_entries: Any = replication._append_entries
     append: Any = Wal._append_frame
 
     def rewrite(raft: Raft, message: Append) -> Any:
         prev, end = message.prev_index, message.prev_index + len(message.entries)
         if prev >= raft.commit and raft.log.term_at(prev) == message.prev_term and end >= raft.log.last_index > prev:
             raft.append(prev + 1, message.entries)
-        return take(raft, message)
+        return append_entries(raft, message)
 
-    def one_by_one(wal: Wal, writes: Sequence[Write]) -> None:
+    def append_one_at_a_time(wal: Wal, writes: Sequence[Write]) -> None:
         for write in writes:
             append(wal, [changed(write, entries=write.entries[:1])])
             for index, entry in enumerate(write.entries[1:], write.first_index + 1):
                 append(wal, [Write(write.seq, None, index, [entry])])
 
     replace(replication, "_append_entries", rewrite)
-    replace(Wal, "_append_frame", one_by_one)
+    replace(Wal, "_append_frame", append_one_at_a_time)
 
 
-@with_trap(power_cut_after_a_new_file)
+@with_trap(power_loss_after_log_rollover)
 @mutant("B38", "a new log file's directory isn't synced", needs=("power cut",), judge="convergence")
 def new_name_not_synced() -> None:
     """When a log file fills up, the server creates a new one and syncs the file but not its directory.

@@ -49,13 +49,13 @@ def vote_forgotten() -> None:
 
     Source: Raft section 5.2, Figure 2 (votedFor); CCF#8094; raftos
     """
-    forget = "self.vote, self.hard = None, HardState(self.term, None, self.founding.founder)"
+    clear_vote = "self.vote, self.hard = None, HardState(self.term, None, self.founding.founder)"
     edit(
         RaftState,
         "become",
         (
             "self.role, self.leader = role, leader",
-            f"self.role, self.leader = role, leader\n    if role == FOLLOWER:\n        {forget}",
+            f"self.role, self.leader = role, leader\n    if role == FOLLOWER:\n        {clear_vote}",
         ),
     )
 
@@ -110,14 +110,14 @@ def pre_vote_binds() -> None:
     """
     refusal = election._refusal
 
-    def bound(raft: Raft, message: Vote, now: float) -> str:
+    def record_pre_vote(raft: Raft, message: Vote, now: float) -> str:
         refused = refusal(raft, message, now)
         if message.pre and not refused:
             # Bypass the assertion that a server votes only once per term.
             raft.vote, raft.hard = message.src, dataclasses.replace(raft.hard, vote=message.src)
         return refused
 
-    replace(election, "_refusal", bound)
+    replace(election, "_refusal", record_pre_vote)
 
 
 @mutant("B14", "pre-votes are counted as votes", judge="voters only")

@@ -6,7 +6,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.mutants.trap_functions.elections import slow_failovers, ties
+from raftsim.bughunt.mutants.trap_functions.elections import slow_failovers, tied_timeouts
 from raftsim.raft import election, fast_failover, replication
 from raftsim.raft.log import Log
 from raftsim.raft.messages import Append, Vote
@@ -32,7 +32,7 @@ def newer_in_both_gets_the_vote() -> None:
     )
 
 
-@with_trap(ties)
+@with_trap(tied_timeouts)
 @mutant("B08", "the election timeout is randomized only once", judge="liveness")
 def timeout_drawn_once() -> None:
     """A server picks its election timeout only once, at startup, with a granularity of 10 ms.
@@ -42,11 +42,11 @@ def timeout_drawn_once() -> None:
     Source: Raft section 5.2 (each candidate restarts its randomized timeout); openraft#1838; fluree/db#1845
     """
 
-    drawn_s: WeakKeyDictionary[Raft, float] = WeakKeyDictionary()
+    timeouts_s: WeakKeyDictionary[Raft, float] = WeakKeyDictionary()
 
     def reset(raft: Raft, now: float) -> None:
         shortest, longest = raft.settings.election_timeout_min_s, raft.settings.election_timeout_max_s
-        raft.timeout_deadline = now + drawn_s.setdefault(raft, round(raft.rng.uniform(shortest, longest), 2))
+        raft.timeout_deadline = now + timeouts_s.setdefault(raft, round(raft.rng.uniform(shortest, longest), 2))
         raft.election_deadline = raft.timeout_deadline
 
     replace(election, "reset_election_timer", reset)
@@ -75,15 +75,15 @@ def timer_reset_by_anything() -> None:
     Source: Raft section 5.2, Figure 2 (rules for followers); miniraft-cpp#28; raft-rs#14; dotNext#89
     """
 
-    def patiently(handler: Any) -> Any:
+    def with_timer_reset(handler: Any) -> Any:
         def handle(raft: Raft, message: Any, now: float) -> None:
             handler(raft, message, now)
             election.reset_election_timer(raft, now)
 
         return handle
 
-    replace(election, "on_vote", patiently(election.on_vote))
-    replace(replication, "on_append", patiently(replication.on_append))
+    replace(election, "on_vote", with_timer_reset(election.on_vote))
+    replace(replication, "on_append", with_timer_reset(replication.on_append))
 
 
 @mutant("B12", "requests from a lower term get no reply", needs=("crash", "hold"), judge="liveness")
@@ -96,15 +96,15 @@ def lower_terms_dropped() -> None:
     Source: Raft section 5.1 (replies carry the current term); etcd#8243 and #8501; openraft#1796; canonical/raft#142
     """
 
-    def deaf(handler: Any) -> Any:
+    def dropping_lower_terms(handler: Any) -> Any:
         def handle(raft: Raft, message: Vote | Append, now: float) -> None:
             if message.term >= raft.term:
                 handler(raft, message, now)
 
         return handle
 
-    replace(election, "on_vote", deaf(election.on_vote))
-    replace(replication, "on_append", deaf(replication.on_append))
+    replace(election, "on_vote", dropping_lower_terms(election.on_vote))
+    replace(replication, "on_append", dropping_lower_terms(replication.on_append))
 
 
 @mutant("B13", "a pre-candidate doesn't clear its old leader", needs=("crash",), judge="liveness")

@@ -13,7 +13,7 @@ from raftsim.machine.variable_records import unpack_state
 from raftsim.machine.variables import Variables
 
 
-@with_trap(clients.a_variable_is_deleted)
+@with_trap(clients.variable_deleted_while_isolated)
 @mutant("B48", "a snapshot is merged into the existing state", needs=("partition",), judge="equal snapshots")
 def state_merged() -> None:
     """A follower merges a received snapshot into its state instead of replacing the state.
@@ -53,15 +53,15 @@ def state_restored_in_part() -> None:
     """
     restore = Variables.restore
 
-    def forgetful(self: Variables, state: Iterable[bytes]) -> Slices[None]:
+    def restore_all_but_last(self: Variables, state: Iterable[bytes]) -> Slices[None]:
         yield from restore(self, state)
         for last in list(self._table)[-1:]:
             self._table.remove((last.namespace, last.path))
 
-    replace(Variables, "restore", forgetful)
+    replace(Variables, "restore", restore_all_but_last)
 
 
-@with_trap(clients.a_command_comes_again)
+@with_trap(clients.command_retried)
 @mutant("B69", "a retried command is applied twice", needs=("lost answer",), judge="exactly once")
 def retry_applied_twice() -> None:
     """The state machine doesn't cache its responses.
@@ -74,7 +74,7 @@ def retry_applied_twice() -> None:
     replace(Session, "remember", lambda *_: None)
 
 
-@with_trap(clients.a_session_outlives_a_snapshot)
+@with_trap(clients.session_restored_from_snapshot)
 @mutant("B69", "snapshots omit client sessions", needs=("partition",), judge="equal snapshots")
 def sessions_not_in_snapshot() -> None:
     """A snapshot contains the state but not the client sessions.

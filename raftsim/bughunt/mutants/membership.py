@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.membership import (
-    a_change_is_cut_off_again,
-    a_change_is_replaced_by_a_snapshot,
-    a_snapshot_before_a_change,
-    learners_alone_follow,
+    change_overwritten,
+    change_replaced_by_snapshot,
+    concurrent_removals,
     one_of_two_removes_itself,
+    only_learners_replicate,
+    only_new_voters_reachable,
+    only_new_voters_replicate,
     removal_repeated,
     removal_waits_through_a_partition,
+    snapshot_before_change,
     stall_during_a_removal,
-    the_new_half_alone_elects,
-    the_new_half_alone_follows,
     transfer_during_a_removal,
-    two_at_once,
 )
 from raftsim.raft import commitment, election, leadership_transfer, membership, quorum, snapshots
 from raftsim.raft.progress import Progress
@@ -29,7 +29,7 @@ def _queue_changes_only_if(condition: str) -> None:
     edit(MembershipRequests, "change", ("not self._raft.open_to_change", f"self._raft.transfer_target or {condition}"))
 
 
-@with_trap(learners_alone_follow)
+@with_trap(only_learners_replicate)
 @mutant("B31", "non-voters count toward the commit quorum", needs=("membership", "hold"), judge="commit quorum")
 def learners_count() -> None:
     """A leader counts the copies on all members instead of only those on voters.
@@ -61,7 +61,7 @@ def early_change() -> None:
     _queue_changes_only_if("self._raft.config_index > self._raft.commit or self._raft.config.joint")
 
 
-@with_trap(two_at_once)
+@with_trap(concurrent_removals)
 @mutant("B55", "two membership changes are in flight at once", needs=("membership",), judge="configuration safety")
 def two_changes() -> None:
     """A leader starts a membership change before the previous one is committed.
@@ -79,7 +79,7 @@ def two_changes() -> None:
     _queue_changes_only_if("not self._raft.ready")
 
 
-@with_trap(the_new_half_alone_follows)
+@with_trap(only_new_voters_replicate)
 @mutant(
     "B56", "a joint configuration commits with only the new voters", needs=("membership", "hold"), judge="commit quorum"
 )
@@ -94,7 +94,7 @@ def joint_commit_by_one_half() -> None:
     edit(quorum, "committed_index", ("incoming if leaving is None else min(incoming, leaving)", "incoming"))
 
 
-@with_trap(the_new_half_alone_elects)
+@with_trap(only_new_voters_reachable)
 @mutant(
     "B56",
     "a joint configuration elects with only the new voters",
@@ -137,7 +137,7 @@ def leaving_server_never_stands() -> None:
     edit(election, "on_timeout", ("in raft.configs", "in raft.configs[-1:]"))
 
 
-@with_trap(a_change_is_cut_off_again)
+@with_trap(change_overwritten)
 @mutant(
     "B60",
     "a configuration stays active after its entry is truncated",
@@ -160,7 +160,7 @@ def config_not_rolled_back() -> None:
     )
 
 
-@with_trap(a_change_is_replaced_by_a_snapshot)
+@with_trap(change_replaced_by_snapshot)
 @mutant(
     "B61",
     "a configuration stays active after a snapshot replaces it",
@@ -179,7 +179,7 @@ def config_survives_snapshot() -> None:
     edit(snapshots, "install_snapshot", ("raft.configs = [", f"raft.configs = {keep} else ["))
 
 
-@with_trap(a_snapshot_before_a_change)
+@with_trap(snapshot_before_change)
 @mutant(
     "B62",
     "a snapshot stores an uncommitted configuration",

@@ -12,7 +12,7 @@ from textwrap import dedent
 from types import ModuleType
 from typing import Any, Final
 
-ROOMS: Final = ("raft", "server", "machine")  # the packages that mutants may patch
+PATCHABLE_PACKAGES: Final = ("raft", "server", "machine")  # the packages that mutants may patch
 
 Trap = Callable[[int], object]  # called with a seed; raises InvariantViolated
 
@@ -54,7 +54,7 @@ def mutant(
     paragraph must start with "Source:", unless you pass `source`, which lets several mutants share a citation.
     """
 
-    def made(plant: Callable[[], None]) -> Mutant:
+    def decorate(plant: Callable[[], None]) -> Mutant:
         story, _, cited = " ".join((getdoc(plant) or "").split()).partition(" Source: ")
         return Mutant(
             id=plant.__name__.replace("_", "-"),
@@ -67,7 +67,7 @@ def mutant(
             plant=plant,
         )
 
-    return made
+    return decorate
 
 
 def with_trap(trap: Trap) -> Callable[[Mutant], Mutant]:
@@ -75,17 +75,17 @@ def with_trap(trap: Trap) -> Callable[[Mutant], Mutant]:
 
     Place it above `@mutant`.
     """
-    return lambda made: dataclasses.replace(made, trap=trap)
+    return lambda original: dataclasses.replace(original, trap=trap)
 
 
 def replace(owner: Any, name: str, replacement: Any) -> None:
-    """Replace the function or method `owner.name` with `by`, in every module that refers to it.
+    """Replace the function or method `owner.name` with `replacement`, in every module that refers to it.
 
     Call this only in a copy of the package. Raises AttributeError if the function no longer exists.
     """
     module = owner.__name__ if isinstance(owner, ModuleType) else owner.__module__
     package, _, submodule = module.partition(".")
-    assert submodule.partition(".")[0] in ROOMS, f"mutants can't patch {submodule}"
+    assert submodule.partition(".")[0] in PATCHABLE_PACKAGES, f"mutants can't patch {submodule}"
     old = getattr_static(owner, name)
     assert name in vars(owner), f"{name} is inherited"
     locations = list(references(package, old)) if isinstance(owner, ModuleType) else []

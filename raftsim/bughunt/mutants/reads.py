@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.mutants.trap_functions.transfer import reads_after_handing_over
+from raftsim.bughunt.mutants.trap_functions.transfer import read_after_transfer
 from raftsim.raft import commitment, leases, reads
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.raft import Raft
@@ -11,7 +11,7 @@ from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 
 
-@with_trap(reads_after_handing_over)
+@with_trap(read_after_transfer)
 @mutant("B22", "a leader keeps its lease during a leadership transfer", needs=("transfer", "hold"), judge="read index")
 def lease_kept_in_transfer() -> None:
     """A leader keeps serving reads from its lease after telling another server to start an election.
@@ -79,12 +79,12 @@ def lease_from_the_answer() -> None:
     """
     on_append_reply = commitment.on_append_reply
 
-    def take(raft: Raft, message: AppendReply, now: float) -> None:
+    def extend_lease_from_reply(raft: Raft, message: AppendReply, now: float) -> None:
         on_append_reply(raft, message, now)
         if raft.role == LEADER and message.src in raft.progress:
             raft.progress[message.src].confirmed_contact = now
 
-    replace(commitment, "on_append_reply", take)
+    replace(commitment, "on_append_reply", extend_lease_from_reply)
     replace(Settings, "lease_s", property(lambda settings: settings.election_timeout_min_s))
 
 

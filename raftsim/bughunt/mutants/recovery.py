@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.change_faults import disk_lost, disk_lost_while_isolated, majority_lost
-from raftsim.bughunt.mutants.trap_functions.durability import a_sync_fails, a_write_is_torn
+from raftsim.bughunt.mutants.trap_functions.durability import sync_fails, torn_write
 from raftsim.bughunt.mutants.trap_functions.recovery import stale_data_returns
 from raftsim.raft import membership
 from raftsim.raft.config import Config
@@ -29,7 +29,7 @@ def damage_taken_for_torn() -> None:
     replace(log_recovery, "_check_end", lambda *_: None)
 
 
-@with_trap(a_write_is_torn)
+@with_trap(torn_write)
 @mutant("B42", "a torn write is treated as corruption", needs=("power cut within a write",), judge="convergence")
 def torn_taken_for_damage() -> None:
     """A server treats every checksum mismatch as corruption.
@@ -41,7 +41,7 @@ def torn_taken_for_damage() -> None:
     replace(Image, "frame_begun_later", lambda _: True)
 
 
-@with_trap(a_sync_fails)
+@with_trap(sync_fails)
 @mutant(
     "B40",
     "entries read at startup are assumed to be durable",

@@ -6,7 +6,7 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.mutants.trap_functions.durability import a_follower_of_release_0_1_0_loses_entries
+from raftsim.bughunt.mutants.trap_functions.durability import old_release_follower_loses_entries
 from raftsim.raft import commitment, membership, quorum, replication
 from raftsim.raft.log import COMMAND, Entry, Log
 from raftsim.raft.messages import Append, AppendReply, Message
@@ -20,7 +20,7 @@ from raftsim.raft.state import RaftState
 from raftsim.server.node import Node
 from raftsim.server.rolling_upgrades import UpgradeGate
 
-FEW: Final = 4  # how many entries the truncated search in `probe_stops` goes back
+SEARCH_DEPTH: Final = 4  # how many entries the bounded search in `probe_stops` goes back
 
 
 @mutant("B25", "a delayed Append truncates newer entries", needs=("hold", "duplicate"), judge="committed is immutable")
@@ -75,12 +75,12 @@ def heartbeat_commits() -> None:
     """
     on_append = replication.on_append
 
-    def believing(raft: Raft, message: Append, now: float) -> None:
+    def commit_on_heartbeat(raft: Raft, message: Append, now: float) -> None:
         on_append(raft, message, now)
         if not message.entries and message.term == raft.term:
             raft.commit_to(max(raft.commit, min(message.commit, raft.log.last_index)))
 
-    replace(replication, "on_append", believing)
+    replace(replication, "on_append", commit_on_heartbeat)
 
 
 @mutant("B32", "the search for the last common entry stops too early", needs=("partition", "crash"), judge="liveness")
@@ -94,9 +94,9 @@ def probe_stops() -> None:
     hint = Log.agreement_hint
 
     def bounded(log: Log, index: int, term: int) -> tuple[int, int]:
-        hinted = hint(log, index, term)
+        full_hint = hint(log, index, term)
         start = min(index, log.last_index)
-        return hinted if start - hinted[0] <= FEW else (start, log.term_at(start) or 0)
+        return full_hint if start - full_hint[0] <= SEARCH_DEPTH else (start, log.term_at(start) or 0)
 
     replace(Log, "agreement_hint", bounded)
     edit(Progress, "refused", ("min(prev_index, hint + 1)", "hint + 1"))
@@ -112,7 +112,7 @@ def full_window_stays_full() -> None:
     """
     send = replication._send_append
 
-    def silent(raft: Raft, follower: str, prev: int, entries: list[Entry]) -> None:
+    def send_without_inflight_index(raft: Raft, follower: str, prev: int, entries: list[Entry]) -> None:
         progress, settings = raft.progress[follower], raft.settings
         full = progress.state == REPLICATE and not progress.may_send(
             settings.max_inflight_appends, settings.max_inflight_bytes
@@ -120,7 +120,7 @@ def full_window_stays_full() -> None:
         known = max(progress.match, raft.log.base_index)
         send(raft, follower, known if full and not entries else prev, entries)
 
-    replace(replication, "_send_append", silent)
+    replace(replication, "_send_append", send_without_inflight_index)
 
 
 @mutant("B34", "a deposed leader's entry gets the new term", needs=("disk", "partition"), judge="log matching")
@@ -131,24 +131,24 @@ def late_stamp() -> None:
 
     Source: Raft section 5.4 (only one leader creates entries in each term); camunda#5360
     """
-    late: WeakKeyDictionary[Raft, list[tuple[bytes, int]]] = WeakKeyDictionary()
+    deferred: WeakKeyDictionary[Raft, list[tuple[bytes, int]]] = WeakKeyDictionary()
     propose, persisted = Raft.propose, Raft.persisted
 
-    def put_off(raft: Raft, data: bytes, kind: int = COMMAND) -> tuple[int, int]:
+    def defer(raft: Raft, data: bytes, kind: int = COMMAND) -> tuple[int, int]:
         if raft.role != LEADER or not raft.durable.pending:
             return propose(raft, data, kind)
-        waiting = late.setdefault(raft, [])
+        waiting = deferred.setdefault(raft, [])
         waiting.append((data, kind))
         return raft.log.last_index + len(waiting), raft.term
 
-    def then_append(raft: Raft, seq: int, now: float) -> None:
+    def append_deferred(raft: Raft, seq: int, now: float) -> None:
         persisted(raft, seq, now)
         if not raft.durable.pending:
-            for data, kind in late.pop(raft, []):
+            for data, kind in deferred.pop(raft, []):
                 raft.append_own(Entry(raft.term, kind, data))
 
-    replace(Raft, "propose", put_off)
-    replace(Raft, "persisted", then_append)
+    replace(Raft, "propose", defer)
+    replace(Raft, "persisted", append_deferred)
 
 
 @mutant(
@@ -179,7 +179,7 @@ def stale_write_completion() -> None:
     replace(Node, "synced", acknowledge)
 
 
-@with_trap(a_follower_of_release_0_1_0_loses_entries)
+@with_trap(old_release_follower_loses_entries)
 @mutant("B74", "a leader reports lost entries after every rejection", needs=("disk", "power cut"), judge="liveness")
 def loss_told_without_end() -> None:
     """When a follower has lost acknowledged entries, the leader notifies it after every rejected Append.
@@ -223,7 +223,7 @@ def match_goes_back() -> None:
     """
     matched = Progress.matched
 
-    def believe(progress: Progress, index: int, round: int) -> None:
+    def overwrite_match(progress: Progress, index: int, round: int) -> None:
         matched(progress, index, round)
         progress.match, progress.next = index, index + 1
 
@@ -236,7 +236,7 @@ def match_goes_back() -> None:
             raft.heartbeat_deadline = min(raft.heartbeat_deadline, now + raft.settings.commit_delay_s)
             membership.on_commit(raft, now)
 
-    replace(Progress, "matched", believe)
+    replace(Progress, "matched", overwrite_match)
     replace(commitment, "advance_commit", advance)
 
 

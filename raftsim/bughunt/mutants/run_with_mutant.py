@@ -28,7 +28,7 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import Play, Tell, play_simulated
 from raftsim.scenario.steps.run_report import PASS, Report
 
-NOTHING: Final = ("", "")
+NO_FAILURE: Final = ("", "")
 PACKAGE: Final = "raftsim"
 _numbers = count(1)
 
@@ -95,12 +95,12 @@ class Planted:
     Loading a copy takes longer than most runs do, so `close` just removes the mutant and keeps the copy for reuse.
     """
 
-    _healthy: ClassVar[list[Copy]] = []
+    _clean_copies: ClassVar[list[Copy]] = []
 
     def __init__(self, id: str) -> None:
         self._copy = None
         if id:
-            self._copy = self._healthy.pop() if self._healthy else Copy()
+            self._copy = self._clean_copies.pop() if self._clean_copies else Copy()
             self.module("bughunt.mutants.catalogue").CATALOGUE[id].plant()
 
     def module(self, name: str) -> Any:
@@ -110,7 +110,7 @@ class Planted:
     def close(self) -> None:
         if self._copy:
             self.module("bughunt.mutants.mutant").restore()
-            self._healthy.append(self._copy)
+            self._clean_copies.append(self._copy)
 
 
 @lru_cache(maxsize=4)
@@ -138,48 +138,52 @@ def player_in(copy: Planted) -> Play:
     def play(scenario: Scenario, seed: int, tell: Tell, *args: Any, **kwargs: Any) -> Report:
         copied = parse(scenario.text, scenario.file)
         run_in_copy = copy.module("scenario.runner").play_simulated
-        report: Report = _own(run_in_copy(copied, seed, lambda line: tell(_own(line)), *args, **kwargs))
+        report: Report = _to_real_classes(
+            run_in_copy(copied, seed, lambda line: tell(_to_real_classes(line)), *args, **kwargs)
+        )
         return report
 
     return play
 
 
-def _own(copied: Any) -> Any:
+def _to_real_classes(copied: Any) -> Any:
     """Recursively convert instances of the copy's classes to the real classes.
 
     This is necessary because the copy doesn't exist in other processes.
     """
     if isinstance(copied, list | tuple):
-        return type(copied)(map(_own, copied))
+        return type(copied)(map(_to_real_classes, copied))
     if isinstance(copied, dict):
-        return type(copied)({key: _own(value) for key, value in copied.items()})
+        return type(copied)({key: _to_real_classes(value) for key, value in copied.items()})
     if not is_dataclass(copied):
         return copied
     kind = type(copied)
     module = importlib.import_module(PACKAGE + kind.__module__[kind.__module__.index(".") :])
-    return getattr(module, kind.__name__)(**{field.name: _own(getattr(copied, field.name)) for field in fields(copied)})
+    return getattr(module, kind.__name__)(
+        **{field.name: _to_real_classes(getattr(copied, field.name)) for field in fields(copied)}
+    )
 
 
-def spring(id: str, seed: int) -> tuple[str, str]:
-    """Run a mutant's reproducer in this package, and return the failing checker and its message, or NOTHING.
+def run_trap(id: str, seed: int) -> tuple[str, str]:
+    """Run a mutant's reproducer in this package, and return the failing checker and its message, or NO_FAILURE.
 
-    This doesn't inject the mutant. To run with the mutant, call it in a copy, as `sprung` does.
+    This doesn't inject the mutant. To run with the mutant, call it in a copy, as `run_trap_with_mutant` does.
     """
     mutant = CATALOGUE[id]
     if mutant.trap is None:
         report = play_simulated(_trap(mutant.id), seed, lambda _: None, digested=False)
-        return NOTHING if report.verdict == PASS else (report.judge or report.verdict, report.reason)
+        return NO_FAILURE if report.verdict == PASS else (report.judge or report.verdict, report.reason)
     try:
         mutant.trap(seed)
     except InvariantViolated as violated:
         return violated.violation.invariant, str(violated.violation)
-    return NOTHING
+    return NO_FAILURE
 
 
-def sprung(id: str, seeds: Iterable[int]) -> list[tuple[str, str]]:
+def run_trap_with_mutant(id: str, seeds: Iterable[int]) -> list[tuple[str, str]]:
     """Run a mutant's reproducer once per seed, in a copy of the package that has the mutant injected."""
     with closing(Planted(id)) as copy:
-        run_in_copy = copy.module("bughunt.mutants.run_with_mutant").spring
+        run_in_copy = copy.module("bughunt.mutants.run_with_mutant").run_trap
         return [run_in_copy(id, seed) for seed in seeds]
 
 
@@ -189,10 +193,10 @@ def trap_fault(id: str, seeds: Sequence[int]) -> str:
     Returns a description of the problem, or "" if there is none.
     """
     expected = CATALOGUE[id].judge
-    for seed, (checker, _) in zip(seeds, sprung(id, seeds), strict=True):
+    for seed, (checker, _) in zip(seeds, run_trap_with_mutant(id, seeds), strict=True):
         if checker != expected:
             return f"seed {seed}: expected {expected}, got {checker or 'no failure'}"
-        if (failure := spring(id, seed)) != NOTHING:
+        if (failure := run_trap(id, seed)) != NO_FAILURE:
             return f"seed {seed}: fails without the mutant ({failure[0]})"
     return ""
 

@@ -6,10 +6,10 @@ from collections.abc import Iterable
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.snapshots import (
-    a_received_snapshot_at_a_power_cut,
-    a_snapshot_rots,
-    chunks_of_two_leaders,
+    chunks_from_two_leaders,
+    newer_snapshot_corrupted,
     no_space_for_a_snapshot,
+    power_loss_after_snapshot_install,
 )
 from raftsim.raft import replication, snapshots
 from raftsim.raft.log import SnapshotMeta
@@ -34,7 +34,7 @@ def old_snapshot_installed() -> None:
     """
     on_install, install = snapshots.on_install, snapshots.install_snapshot
 
-    def take(raft: Raft, message: Install, now: float) -> None:
+    def accept_any_snapshot(raft: Raft, message: Install, now: float) -> None:
         commit, raft.commit = raft.commit, min(raft.commit, message.meta.index - 1)
         on_install(raft, message, now)
         raft.commit = max(commit, raft.commit)
@@ -43,7 +43,7 @@ def old_snapshot_installed() -> None:
         raft.commit = min(raft.commit, meta.index - 1)
         install(raft, meta)
 
-    replace(snapshots, "on_install", take)
+    replace(snapshots, "on_install", accept_any_snapshot)
     replace(snapshots, "install_snapshot", overwrite)
 
 
@@ -84,7 +84,7 @@ def log_cut_beyond_snapshot() -> None:
     """
     compact = snapshots.compact
 
-    def greedy(raft: Raft, meta: SnapshotMeta, trailing: int) -> None:
+    def compact_to_applied(raft: Raft, meta: SnapshotMeta, trailing: int) -> None:
         compact(raft, meta, trailing)
         raft.log.compact(raft.applying)
 
@@ -93,11 +93,11 @@ def log_cut_beyond_snapshot() -> None:
         self._raft.compacted(meta, self.settings.trailing_entries)
         self._disk.compact(min(meta.index, self._raft.log.base_index))
 
-    replace(snapshots, "compact", greedy)
+    replace(snapshots, "compact", compact_to_applied)
     replace(Compaction, "saved", saved)
 
 
-@with_trap(a_snapshot_rots)
+@with_trap(newer_snapshot_corrupted)
 @mutant("B49", "the log is compacted past the fallback snapshot", needs=("bit rot",), judge="convergence")
 def log_cut_for_one_snapshot() -> None:
     """A server keeps two snapshots in case one is corrupt, but compacts the log up to the newer one.
@@ -120,7 +120,7 @@ def compacted_taken_for_conflict() -> None:
 
     Source: Raft section 7; openraft 71a290cd, neo4j#6871, RedisLabs/raft#49
     """
-    take, reply = replication._append_entries, replication._append_reply
+    append_entries, reply = replication._append_entries, replication._append_reply
 
     def cut(raft: Raft, message: Append) -> AppendReply:
         base, end = raft.log.base_index, message.prev_index + len(message.entries)
@@ -130,12 +130,12 @@ def compacted_taken_for_conflict() -> None:
             raft.log.append(message.entries[base - message.prev_index :])
             raft.unwritten_from = base + 1
             return reply(raft, message, ok=True, index=end)
-        return take(raft, message)
+        return append_entries(raft, message)
 
     replace(replication, "_append_entries", cut)
 
 
-@with_trap(chunks_of_two_leaders)
+@with_trap(chunks_from_two_leaders)
 @mutant("B51", "chunks from two snapshots are mixed", needs=("crash", "hold"), judge="equal snapshots")
 def chunks_mixed() -> None:
     """A follower checks only a snapshot chunk's offset, not which snapshot it belongs to.
@@ -181,7 +181,7 @@ def chunk_never_sent_again() -> None:
     edit(snapshots, "send_snapshot", ("lost = now", "lost = False and now"))
 
 
-@with_trap(a_received_snapshot_at_a_power_cut)
+@with_trap(power_loss_after_snapshot_install)
 @mutant("B38", "a received snapshot is acknowledged before it's synced", needs=("power cut",), judge="convergence")
 def snapshot_without_sync() -> None:
     """A follower renames a received snapshot to its final name without syncing it.
@@ -221,10 +221,10 @@ def snapshot_without_space_stops() -> None:
     """
     save = Snapshots.save
 
-    def fatal(self: Snapshots, meta: SnapshotMeta, state: Iterable[bytes]) -> None:
+    def save_or_stop(self: Snapshots, meta: SnapshotMeta, state: Iterable[bytes]) -> None:
         try:
             save(self, meta, state)
         except OSError as error:
             raise StorageError(f"{error.filename}: {error.strerror}") from None
 
-    replace(Snapshots, "save", fatal)
+    replace(Snapshots, "save", save_or_stop)

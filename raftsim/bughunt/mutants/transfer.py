@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.mutants.trap_functions.change_faults import handed_over_twice
+from raftsim.bughunt.mutants.trap_functions.change_faults import transfer_fails_twice
 from raftsim.bughunt.mutants.trap_functions.transfer import (
-    to_a_learner,
-    to_one_that_died,
-    to_one_that_lags,
-    writes_meanwhile,
+    transfer_to_dead_server,
+    transfer_to_lagging_server,
+    transfer_to_learner,
+    write_during_transfer,
 )
 from raftsim.raft import election, leadership_transfer
 from raftsim.raft.raft import Raft
 from raftsim.server.membership_requests import MembershipRequests
 
 
-@with_trap(to_a_learner)
+@with_trap(transfer_to_learner)
 @mutant("B18", "leadership is transferred to a non-voter", needs=("membership",), judge="leadership transfer")
 def transfer_to_non_voter() -> None:
     """A leader transfers leadership to any member that an operator specifies.
@@ -27,7 +27,7 @@ def transfer_to_non_voter() -> None:
     edit(leadership_transfer, "begin_transfer", ("target not in voters", "target not in raft.progress"))
 
 
-@with_trap(writes_meanwhile)
+@with_trap(write_during_transfer)
 @mutant(
     "B20", "writes are accepted during a leadership transfer", needs=("transfer", "hold"), judge="leadership transfer"
 )
@@ -42,7 +42,7 @@ def writes_during_transfer() -> None:
     edit(Raft, "propose", ("if self.transfer_target is not None:", "if False:"))
 
 
-@with_trap(to_one_that_lags)
+@with_trap(transfer_to_lagging_server)
 @mutant(
     "B20", "a transfer doesn't wait for the target to catch up", needs=("transfer", "hold"), judge="leadership transfer"
 )
@@ -73,7 +73,7 @@ def force_without_a_word() -> None:
     edit(election, "_request_votes", ("pre, force))", "pre, force or not pre))"))
 
 
-@with_trap(to_one_that_died)
+@with_trap(transfer_to_dead_server)
 @mutant("B21", "a leadership transfer never times out", needs=("transfer", "crash"), judge="liveness")
 def transfer_never_given_up() -> None:
     """A leader waits indefinitely for the transfer target to take over, and rejects commands in the meantime.
@@ -85,7 +85,7 @@ def transfer_never_given_up() -> None:
     replace(leadership_transfer, "expire_transfer", lambda *_: None)
 
 
-@with_trap(to_one_that_died)
+@with_trap(transfer_to_dead_server)
 @mutant("B21", "a transfer reported as refused still happens", needs=("transfer", "hold"), judge="leadership transfer")
 def refused_transfer_happens() -> None:
     """A leader aborts a transfer after an election timeout and reports that it had no effect.
@@ -98,7 +98,7 @@ def refused_transfer_happens() -> None:
     edit(MembershipRequests, "settle", ("UNKNOWN if sent_timeout_now else REFUSED", "REFUSED"))
 
 
-@with_trap(handed_over_twice)
+@with_trap(transfer_fails_twice)
 @mutant(
     "B54",
     "a failed transfer ends the joint configuration too early",

@@ -17,19 +17,19 @@ from raftsim.sim.world import World
 
 QUORUM_MARGIN: Final = "quorum margin"  # invariant: autopilot keeps at least min_quorum voters
 
-_ACTS: Final = NodeSettings(autopilot=True, dead_after_s=5.0)
-_SEEN_S: Final = _ACTS.dead_after_s + 3 * EVERY_S  # long enough for autopilot to remove a dead server
+_AUTOPILOT_ON: Final = NodeSettings(autopilot=True, dead_after_s=5.0)
+_REMOVAL_DELAY_S: Final = _AUTOPILOT_ON.dead_after_s + 3 * EVERY_S  # long enough for autopilot to remove a dead server
 
 
-def one_of_two_dead_comes_back(seed: int) -> None:
+def one_of_two_dead_servers_returns(seed: int) -> None:
     """Kill two of three servers while the third stays leader, then restart the leader and one of the two."""
-    world = World(3, seed=seed, settings=Settings(check_quorum=False), node_settings=_ACTS)
+    world = World(3, seed=seed, settings=Settings(check_quorum=False), node_settings=_AUTOPILOT_ON)
     leader = elected(world)
     world.run(1)
     dead = [name for name in world.names if name != leader]
     for name in dead:
         world.crash(name)
-    world.run(_SEEN_S)
+    world.run(_REMOVAL_DELAY_S)
     world.crash(leader)
     world.restart(leader)
     world.restart(dead[0])
@@ -43,15 +43,15 @@ def one_of_two_dead_comes_back(seed: int) -> None:
     )
 
 
-def servers_die_one_by_one(seed: int) -> None:
+def servers_crash_one_at_a_time(seed: int) -> None:
     """Kill two of five servers one at a time, with min_quorum set to four."""
-    world = World(5, seed=seed, node_settings=_ACTS)
+    world = World(5, seed=seed, node_settings=_AUTOPILOT_ON)
     config = AutopilotConfig(min_quorum=4)
     assert world.ask(elected(world), Command(set_command(config, None))).value["applied"]
     for _ in range(2):
         leader = elected(world)
         world.crash(next(name for name in world.alive if name != leader))
-        world.run(_SEEN_S)
+        world.run(_REMOVAL_DELAY_S)
     voter_count = len(leading(world).config.voters)
     demand(
         world,

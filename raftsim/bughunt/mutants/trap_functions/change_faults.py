@@ -35,7 +35,7 @@ def majority_lost(seed: int) -> None:
     faults.lose_majority()
 
 
-def handed_over_twice(seed: int) -> None:
+def transfer_fails_twice(seed: int) -> None:
     """Make two consecutive leaders fail to transfer leadership during a joint configuration."""
     faults, leader = _faults(seed, 5, Settings(check_quorum=False))
     faults.hand_over_twice(leader)

@@ -20,65 +20,65 @@ from raftsim.server.requests import OK, Command, Query
 from raftsim.sim.workload import Mix, Script
 from raftsim.sim.world import World
 
-OFTEN = NodeSettings(snapshot_threshold_entries=10, trailing_entries=0)
+FREQUENT_SNAPSHOTS = NodeSettings(snapshot_threshold_entries=10, trailing_entries=0)
 
 
-def a_variable_is_deleted(seed: int) -> None:
+def variable_deleted_while_isolated(seed: int) -> None:
     """Delete a variable while a follower is isolated, so that the follower catches up from a snapshot without it."""
-    world = World(3, seed=seed, node_settings=OFTEN)
-    _ask(world, put("doomed", "here"))
-    _cut_off_one(world)
-    _ask(world, Command(delete_command("default", "doomed", None)))
-    _bring_back_with_a_snapshot(world)
+    world = World(3, seed=seed, node_settings=FREQUENT_SNAPSHOTS)
+    _request_ok(world, put("doomed", "here"))
+    _isolate_follower(world)
+    _request_ok(world, Command(delete_command("default", "doomed", None)))
+    _catch_up_from_snapshot(world)
     write(world, 20)  # make every server take a snapshot
     settle(world)
 
 
-def a_session_outlives_a_snapshot(seed: int) -> None:
+def session_restored_from_snapshot(seed: int) -> None:
     """Keep using a session that one follower has only learned about from a snapshot."""
-    world = World(3, seed=seed, node_settings=OFTEN)
-    _cut_off_one(world)
-    session = _ask(world, Command(register_command(0)))["value"]
-    _bring_back_with_a_snapshot(world)
+    world = World(3, seed=seed, node_settings=FREQUENT_SNAPSHOTS)
+    _isolate_follower(world)
+    session = _request_ok(world, Command(register_command(0)))["value"]
+    _catch_up_from_snapshot(world)
     command = put_command("default", "key/session", {"value": "in a session"}, None, 0)
-    _ask(world, Command(session_command(session, 1, command)))
+    _request_ok(world, Command(session_command(session, 1, command)))
     write(world, 20)  # make every server take a snapshot
     settle(world)
 
 
-def a_command_comes_again(seed: int) -> None:
+def command_retried(seed: int) -> None:
     """Lose the response to Alice's write, let Bob read and overwrite the value, and then retry Alice's write."""
     world = World(3, seed=seed)
     alice, bob = (Script(name, Mix(), Random(seed)) for name in ("alice", "bob"))
-    session = _ask(world, Command(register_command(0)))["value"]
+    session = _request_ok(world, Command(register_command(0)))["value"]
     alice_write, plain_request = alice.put("key", world.now)
     command = Command(session_command(session, 1, plain_request.data))
-    _ask(world, command)
+    _request_ok(world, command)
     history = []
     for step in (bob.get, bob.put):
         operation, request = step("key", world.now)
-        bob.answered(operation, _ask(world, request), world.now)
+        bob.answered(operation, _request_ok(world, request), world.now)
         history.append(operation)
-    alice.answered(alice_write, _ask(world, command)["value"], world.now)
+    alice.answered(alice_write, _request_ok(world, command)["value"], world.now)
     for violation in exactly_once([*history, alice_write], Map()):
         raise InvariantViolated(violation)
     settle(world)
 
 
-def _cut_off_one(world: World) -> None:
+def _isolate_follower(world: World) -> None:
     leader = elected(world)
     assert world.run_until(lambda: converged(world), 10)
     world.isolate(next(name for name in world.names if name != leader))
 
 
-def _bring_back_with_a_snapshot(world: World) -> None:
+def _catch_up_from_snapshot(world: World) -> None:
     write(world, 20)
     world.run(0.1)  # wait for the snapshot to be saved
     world.heal()
     assert world.run_until(lambda: converged(world), 10)
 
 
-def _ask(world: World, request: Command | Query) -> Any:
+def _request_ok(world: World, request: Command | Query) -> Any:
     outcome = world.ask(elected(world), request)
     assert outcome.kind == OK, outcome
     return outcome.value

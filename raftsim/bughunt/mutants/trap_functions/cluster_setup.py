@@ -14,7 +14,7 @@ from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 
 
-def real_log(
+def start_with_real_log(
     seed: int,
     node_settings: NodeSettings | None = None,
     *,
@@ -38,20 +38,20 @@ def write(world: World, count: int = 1) -> None:
         demand(world, outcome.kind == OK, SERVICE, f"a write wasn't acknowledged: {outcome.reason}")
 
 
-def starts(world: World, name: str) -> None:
+def require_restart(world: World, name: str) -> None:
     """Restart a server, and require it to start successfully from its disk."""
     world.restart(name)
     halted = world.hosts[name].halted
     demand(world, not halted, CONVERGENCE, f"{name} failed to start: {halted}")
 
 
-def restart_after_power_cut(world: World, name: str) -> None:
+def restart_after_power_loss(world: World, name: str) -> None:
     """Kill a server, discard all of its unsynced data, and require it to start again."""
     store = store_of(world, name)
     store.fate = "worst"
     world.crash(name)
     store.fate = "any"
-    starts(world, name)
+    require_restart(world, name)
 
 
 def store_of(world: World, name: str) -> ByteStore:

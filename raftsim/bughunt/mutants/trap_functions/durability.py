@@ -9,9 +9,9 @@ import errno
 from typing import Final
 
 from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
-    real_log,
-    restart_after_power_cut,
-    starts,
+    require_restart,
+    restart_after_power_loss,
+    start_with_real_log,
     store_of,
     write,
 )
@@ -21,36 +21,36 @@ from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.sim.world import World
 from raftsim.trace.events import DELIVER, Event
 
-QUIET: Final = 200  # messages per second; ten heartbeat rounds and their replies add up to 40
+MAX_IDLE_MESSAGES: Final = 200  # messages per second; ten heartbeat rounds and their replies add up to 40
 
 
-def power_cut_at_its_worst(seed: int) -> None:
+def power_loss_drops_unsynced_data(seed: int) -> None:
     """Cut a follower's power and discard all of its unsynced data.
 
     After restarting, the follower must still have everything that it reported as durable.
     """
-    world, _, follower = real_log(seed)
+    world, _, follower = start_with_real_log(seed)
     _write_to_all(world)
-    restart_after_power_cut(world, follower)
+    restart_after_power_loss(world, follower)
     settle(world)
 
 
-def power_cut_after_a_new_file(seed: int) -> None:
+def power_loss_after_log_rollover(seed: int) -> None:
     """Cut a follower's power and discard its unsynced data, after its log has rolled over to a second file."""
-    world, _, follower = real_log(seed)
+    world, _, follower = start_with_real_log(seed)
     _write_to_all(world, 30)
     assert len(store_of(world, follower).files.directory(f"{follower}/raft/wal").names()) > 1
-    restart_after_power_cut(world, follower)
+    restart_after_power_loss(world, follower)
     settle(world)
 
 
-def a_sync_fails(seed: int) -> None:
+def sync_fails(seed: int) -> None:
     """Fail one sync on a follower, restart the follower, and then cut its power.
 
     The follower must stop after the failed sync, because it can't know whether the data reached the disk. When it
     restarts, it reads that data from the page cache, even though the disk may not have it.
     """
-    world, _, follower = real_log(seed)
+    world, _, follower = start_with_real_log(seed)
     _write_to_all(world)
     store_of(world, follower).files.failing_once["sync"] = errno.EIO
     _write_to_all(world)
@@ -58,41 +58,41 @@ def a_sync_fails(seed: int) -> None:
     if follower not in world.alive:
         world.restart(follower)
         world.run(0.2)
-    restart_after_power_cut(world, follower)
+    restart_after_power_loss(world, follower)
     settle(world)
 
 
-def a_write_is_torn(seed: int) -> None:
+def torn_write(seed: int) -> None:
     """Cut a follower's power during a write, so that only part of the write reaches the disk.
 
     The follower hasn't acknowledged the write, so it must truncate the partial data and continue.
     """
-    world, _, follower = real_log(seed)
+    world, _, follower = start_with_real_log(seed)
     _write_to_all(world)
     store = store_of(world, follower)
     store.fate = "best"
     world.disk(follower).cut_power(30)
     _write_to_all(world)
     assert follower not in world.alive
-    starts(world, follower)
+    require_restart(world, follower)
     assert store.torn
     settle(world)
 
 
-def a_follower_of_release_0_1_0_loses_entries(seed: int) -> None:
+def old_release_follower_loses_entries(seed: int) -> None:
     """Lose the last entries on the disk of a follower that ignores the leader's notification about the loss.
 
     From then on, the follower rejects every Append. The leader must not respond to each rejection with another Append.
     """
-    world, _, follower = real_log(seed, judges=False, observers=[_forget_new_field])
+    world, _, follower = start_with_real_log(seed, judges=False, observers=[_clear_lost_by])
     world.disk(follower).lie()
     _write_to_all(world, 4)
-    restart_after_power_cut(world, follower)
+    restart_after_power_loss(world, follower)
     world.run(1)
     before = world.network.delivered
     world.run(1)
     messages = world.network.delivered - before
-    demand(world, messages < QUIET, LIVENESS, f"the idle cluster sent {messages} messages in one second")
+    demand(world, messages < MAX_IDLE_MESSAGES, LIVENESS, f"the idle cluster sent {messages} messages in one second")
 
 
 def _write_to_all(world: World, count: int = 1) -> None:
@@ -100,6 +100,6 @@ def _write_to_all(world: World, count: int = 1) -> None:
     world.run(0.2)  # wait for the slower follower to get the writes
 
 
-def _forget_new_field(event: Event) -> None:
+def _clear_lost_by(event: Event) -> None:
     if event.kind == DELIVER and isinstance(event.subject, Append):
         event.subject.lost_by = None

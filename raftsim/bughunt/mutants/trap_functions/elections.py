@@ -14,10 +14,10 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 CLUSTERS: Final = 12
-PATIENCE_S: Final = 60.0
+ELECTION_DEADLINE_S: Final = 60.0
 
 
-def ties(seed: int) -> None:
+def tied_timeouts(seed: int) -> None:
     """Run two-server clusters whose election timeouts often differ by less than the message delay.
 
     Every cluster must elect a leader, because the servers pick new timeouts after a tie.
@@ -25,8 +25,10 @@ def ties(seed: int) -> None:
     settings = Settings(election_timeout_max_s=0.51, pre_vote=False)
     for cluster in range(CLUSTERS):
         world = World(2, seed=seed * CLUSTERS + cluster, settings=settings, network=NetworkModel(Uniform(0.004, 0.004)))
-        elected = world.run_until(lambda world=world: world.leader() is not None, PATIENCE_S)  # type: ignore[misc]
-        demand(world, elected, LIVENESS, f"a two-server cluster didn't elect a leader within {PATIENCE_S:.0f} s")
+        elected = world.run_until(lambda world=world: world.leader() is not None, ELECTION_DEADLINE_S)  # type: ignore[misc]
+        demand(
+            world, elected, LIVENESS, f"a two-server cluster didn't elect a leader within {ELECTION_DEADLINE_S:.0f} s"
+        )
 
 
 def slow_failovers(seed: int) -> None:

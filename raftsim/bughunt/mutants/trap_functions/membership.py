@@ -18,13 +18,13 @@ from raftsim.sim.network import Hold
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
 
-SOON_S: Final = 20.0
+RECOVERY_DEADLINE_S: Final = 20.0
 
 
-def learners_alone_follow(seed: int) -> None:
+def only_learners_replicate(seed: int) -> None:
     """Replicate an entry to only the non-voters n4 and n5, which must not be enough to commit it."""
     world, leader, old = with_two_learners(seed)
-    unsent = appends(world, leader, old)
+    unsent = hold_appends(world, leader, old)
     pending = world.submit(leader, put("key", "value"))
     world.run(0.1)
     assert unsent.caught
@@ -33,7 +33,7 @@ def learners_alone_follow(seed: int) -> None:
     converge(world)
 
 
-def two_at_once(seed: int) -> None:
+def concurrent_removals(seed: int) -> None:
     """Request two removals simultaneously. The second must wait until the first is committed."""
     world = World(5, seed=seed)
     leader = elected(world)
@@ -45,11 +45,11 @@ def two_at_once(seed: int) -> None:
     converge(world)
 
 
-def the_new_half_alone_follows(seed: int) -> None:
+def only_new_voters_replicate(seed: int) -> None:
     """Replace the leader's followers with n4 and n5, and withhold that entry from the old followers."""
     world, leader, old = with_two_learners(seed)
-    unsent = appends(world, leader, old)
-    exchange(world, leader, old)
+    unsent = hold_appends(world, leader, old)
+    replace_followers(world, leader, old)
     world.run(0.1)
     assert unsent.caught
     assert leading(world).config.joint
@@ -58,14 +58,14 @@ def the_new_half_alone_follows(seed: int) -> None:
     converge(world)
 
 
-def the_new_half_alone_elects(seed: int) -> None:
+def only_new_voters_reachable(seed: int) -> None:
     """Replace the leader's followers with n4 and n5 while the old followers are isolated, then kill the leader.
 
     n4 and n5 are a majority of the new configuration, but they aren't voters in the old one.
     """
     world, leader, old = with_two_learners(seed)
     world.partition([[leader, "n4", "n5"], *([name] for name in old)])
-    exchange(world, leader, old)
+    replace_followers(world, leader, old)
     world.run(0.1)
     assert leading(world).config.joint
     world.crash(leader)
@@ -86,33 +86,33 @@ def one_of_two_removes_itself(seed: int) -> None:
     leader = elected(world)
     converge(world)
     (other,) = others(world, leader)
-    unsent = appends(world, leader, [other])
+    unsent = hold_appends(world, leader, [other])
     submit(world, leader, **{leader: REMOVE})
     world.run(0.05)
     assert unsent.caught
     world.crash(leader)
     unsent.drop()
     world.restart(leader)
-    took_over = world.run_until(lambda: world.leader() == other, SOON_S)
-    demand(world, took_over, LIVENESS, f"{other} wasn't elected within {SOON_S:.0f} s")
+    took_over = world.run_until(lambda: world.leader() == other, RECOVERY_DEADLINE_S)
+    demand(world, took_over, LIVENESS, f"{other} wasn't elected within {RECOVERY_DEADLINE_S:.0f} s")
 
 
-def a_change_is_cut_off_again(seed: int) -> None:
+def change_overwritten(seed: int) -> None:
     """Start a change on an isolated leader, then heal the network so that the new leader overwrites the entry."""
-    world, old = change_in_vain(World(3, seed=seed))
+    world, old = start_change_while_isolated(World(3, seed=seed))
     world.heal()
     world.run(1)
     converge(world)
     assert old in world.alive
 
 
-def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
+def change_replaced_by_snapshot(seed: int) -> None:
     """Start a change on an isolated leader, then heal the network so that a snapshot replaces its log.
 
     The snapshot is needed because the new leader has compacted the entries that the old leader is missing.
     """
     node_settings = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
-    world, old = change_in_vain(World(3, seed=seed, node_settings=node_settings))
+    world, old = start_change_while_isolated(World(3, seed=seed, node_settings=node_settings))
     for number in range(20):
         assert world.ask(elected(world), put("key", str(number))).kind == OK
     world.run(0.2)
@@ -123,7 +123,7 @@ def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
     assert old in world.alive
 
 
-def a_snapshot_before_a_change(seed: int) -> None:
+def snapshot_before_change(seed: int) -> None:
     """Trigger a snapshot at entry 4, while the leader has a later membership change that no other server has."""
     node_settings = NodeSettings(snapshot_threshold_entries=4)
     world = World(3, seed=seed, settings=Settings(max_append_entries=1), node_settings=node_settings)
@@ -158,7 +158,7 @@ def removal_waits_through_a_partition(seed: int) -> None:
     world.crash(leader)
     world.heal()
     world.restart(leader)
-    has_leader = world.run_until(lambda: world.leader() is not None, SOON_S)
+    has_leader = world.run_until(lambda: world.leader() is not None, RECOVERY_DEADLINE_S)
     demand(world, has_leader, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}")
 
 
@@ -171,7 +171,7 @@ def transfer_during_a_removal(seed: int) -> None:
     world.crash(dead)
     submit(world, leader, **{leader: REMOVE})
     world.submit(leader, TransferLeadership(id=world.ids[healthy]))
-    world.run(SOON_S)
+    world.run(RECOVERY_DEADLINE_S)
     demand(
         world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}"
     )
@@ -188,7 +188,7 @@ def stall_during_a_removal(seed: int) -> None:
     world.run(0.5)
     world.crash(dead)
     submit(world, leader, **{healthy: REMOVE})
-    world.run(SOON_S)
+    world.run(RECOVERY_DEADLINE_S)
     demand(
         world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}"
     )
@@ -224,7 +224,7 @@ def with_two_learners(seed: int) -> tuple[World, str, list[str]]:
     return world, leader, old
 
 
-def change_in_vain(world: World) -> tuple[World, str]:
+def start_change_while_isolated(world: World) -> tuple[World, str]:
     """Isolate the leader, ask it to remove a server, and wait for a new leader to be elected.
 
     Returns the simulation and the old leader.
@@ -237,7 +237,7 @@ def change_in_vain(world: World) -> tuple[World, str]:
     return world, old
 
 
-def exchange(world: World, leader: str, old: list[str]) -> None:
+def replace_followers(world: World, leader: str, old: list[str]) -> None:
     """Replace the followers in `old` with n4 and n5, which requires joint consensus."""
     submit(world, leader, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER)
 
@@ -248,7 +248,7 @@ def submit(world: World, leader: str, **ops: str) -> PendingOutcome:
     return world.submit(leader, ChangeMembership(tuple(changes)))
 
 
-def appends(world: World, leader: str, followers: list[str]) -> Hold:
+def hold_appends(world: World, leader: str, followers: list[str]) -> Hold:
     """Hold every Append that carries entries from the leader to these followers."""
     ids = {world.ids[name] for name in followers}
     return world.hold(Match(kinds={"append"}, src={world.ids[leader]}, dst=ids))

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
-    real_log,
-    restart_after_power_cut,
-    starts,
+    require_restart,
+    restart_after_power_loss,
+    start_with_real_log,
     store_of,
     write,
 )
@@ -18,20 +18,20 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
 
 
-def a_snapshot_rots(seed: int) -> None:
+def newer_snapshot_corrupted(seed: int) -> None:
     """Corrupt the newer of a follower's two snapshots while the follower is down.
 
     The follower must start from the older snapshot and the log after it. The checkers are disabled because they would
     report the newer snapshot as lost.
     """
-    world, _, follower = real_log(seed, _often(40), judges=False)
+    world, _, follower = start_with_real_log(seed, _snapshot_every(40), judges=False)
     write(world, 100)
     world.run(0.5)
     world.crash(follower)
     directory = f"{follower}/raft/snapshots"
     older, newer = store_of(world, follower).files.directory(directory).names()
     world.disk(follower).rot(f"{directory}/{newer}", 100)
-    starts(world, follower)
+    require_restart(world, follower)
     restored = world.hosts[follower].disk.restored().snapshot
     assert restored is not None
     assert older.endswith(f"{restored.index:016d}.snap")
@@ -40,15 +40,15 @@ def a_snapshot_rots(seed: int) -> None:
 
 def no_space_for_a_snapshot(seed: int) -> None:
     """Fill a follower's disk before it takes a snapshot. The log still has space in its preallocated file."""
-    world, _, follower = real_log(seed, _often(5))
+    world, _, follower = start_with_real_log(seed, _snapshot_every(5))
     world.disk(follower).fill()
     write(world, 5)
     world.run(0.5)
 
 
-def chunks_of_two_leaders(seed: int) -> None:
+def chunks_from_two_leaders(seed: int) -> None:
     """Kill the leader after a follower gets a snapshot's first chunk, so the next leader sends a newer snapshot."""
-    world, old, follower = real_log(seed, _often(10))
+    world, old, follower = start_with_real_log(seed, _snapshot_every(10))
     world.isolate(follower)
     write(world, 20)
     hold = world.hold(Match(kinds={"install"}, dst={world.ids[follower]}))
@@ -65,19 +65,19 @@ def chunks_of_two_leaders(seed: int) -> None:
     settle(world)
 
 
-def a_received_snapshot_at_a_power_cut(seed: int) -> None:
+def power_loss_after_snapshot_install(seed: int) -> None:
     """Cut a follower's power after it acknowledges a received snapshot. It must still have the snapshot."""
-    world, _, follower = real_log(seed, _often(10))
+    world, _, follower = start_with_real_log(seed, _snapshot_every(10))
     world.isolate(follower)
     write(world, 30)
     world.heal()
     _wait(world, lambda: converged(world))
     assert world.hosts[follower].disk.restored().snapshot is not None
-    restart_after_power_cut(world, follower)
+    restart_after_power_loss(world, follower)
     settle(world)
 
 
-def _often(entries: int) -> NodeSettings:
+def _snapshot_every(entries: int) -> NodeSettings:
     """Return settings that take a snapshot every `entries` entries and send it in small chunks."""
     return NodeSettings(snapshot_threshold_entries=entries, trailing_entries=0, snapshot_chunk_bytes=100)
 

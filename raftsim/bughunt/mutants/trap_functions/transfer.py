@@ -12,9 +12,9 @@ from raftsim.server.requests import OK, ChangeMembership, TransferLeadership
 from raftsim.sim.world import World
 
 
-def to_a_learner(seed: int) -> None:
+def transfer_to_learner(seed: int) -> None:
     """Request a transfer to a fourth server that's a non-voter. The leader must reject it."""
-    world, leader, *_ = _three(seed)
+    world, leader, *_ = _start_cluster(seed)
     world.add("n4")
     learner = world.ids["n4"]
     added = world.ask(leader, ChangeMembership(((LEARNER, learner, world.hosts["n4"].info.address),)))
@@ -23,9 +23,9 @@ def to_a_learner(seed: int) -> None:
     world.ask(leader, TransferLeadership(id=learner))
 
 
-def writes_meanwhile(seed: int) -> None:
+def write_during_transfer(seed: int) -> None:
     """Submit a write while the TimeoutNow is in flight. The write must wait until the transfer ends."""
-    world, leader, target, _ = _three(seed)
+    world, leader, target, _ = _start_cluster(seed)
     world.hold(Match({"timeout-now"}))
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.05)
@@ -33,12 +33,12 @@ def writes_meanwhile(seed: int) -> None:
     world.run(5)
 
 
-def to_one_that_lags(seed: int) -> None:
+def transfer_to_lagging_server(seed: int) -> None:
     """Request a transfer to a target that's missing an entry.
 
     The leader must not send the TimeoutNow until the target has the entry.
     """
-    world, leader, target, _ = _three(seed)
+    world, leader, target, _ = _start_cluster(seed)
     held_appends = world.hold(Match({"append"}, dst={world.ids[target]}))
     assert world.ask(leader, put("key", "new")).kind == OK
     world.submit(leader, TransferLeadership(id=world.ids[target]))
@@ -47,9 +47,9 @@ def to_one_that_lags(seed: int) -> None:
     demand(world, world.run_until(lambda: world.leader() == target, 5), LIVENESS, f"{target} didn't become leader")
 
 
-def to_one_that_died(seed: int) -> None:
+def transfer_to_dead_server(seed: int) -> None:
     """Request a transfer to a target that's down. The leader must abort it and accept writes again."""
-    world, leader, target, _ = _three(seed)
+    world, leader, target, _ = _start_cluster(seed)
     world.crash(target)
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.05)
@@ -57,12 +57,12 @@ def to_one_that_died(seed: int) -> None:
     demand(world, outcome.kind == OK, LIVENESS, f"a write failed ({outcome.kind}): {outcome.reason}")
 
 
-def reads_after_handing_over(seed: int) -> None:
+def read_after_transfer(seed: int) -> None:
     """Read from a lease-holding leader after it has transferred leadership and the new leader has accepted a write.
 
     The old leader receives no messages once the transfer starts.
     """
-    world, old, new, _ = _three(seed, Settings(lease_reads=True, fast_failover=False))
+    world, old, new, _ = _start_cluster(seed, Settings(lease_reads=True, fast_failover=False))
     world.hold(Match(dst={world.ids[old]}))
     world.submit(old, TransferLeadership(id=world.ids[new]))
     assert world.run_until(lambda: world.leader() == new, 0.1)
@@ -72,7 +72,7 @@ def reads_after_handing_over(seed: int) -> None:
     world.run(0.1)
 
 
-def _three(seed: int, settings: Settings | None = None) -> tuple[World, str, str, str]:
+def _start_cluster(seed: int, settings: Settings | None = None) -> tuple[World, str, str, str]:
     """Start three servers, elect a leader, and commit one write.
 
     Returns the simulation, the leader, and the two followers.
