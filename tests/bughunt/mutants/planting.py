@@ -1,4 +1,4 @@
-"""Plants a mutant in the real package, for tests that run it in their own simulations."""
+"""Inject a mutant into the real package, for tests that run their own simulations."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from raftsim.bughunt.mutants.run_with_mutant import PACKAGE
 
 
 def plant(id: str, patch: pytest.MonkeyPatch) -> None:
-    """Plant the mutant until `patch` is undone."""
+    """Inject the mutant until `patch` is undone."""
 
     def replace(owner: Any, name: str, by: Any) -> None:
         old = getattr_static(owner, name)
@@ -26,6 +26,6 @@ def plant(id: str, patch: pytest.MonkeyPatch) -> None:
             patch.setitem(place, key, by)
 
     mutant = CATALOGUE[id]
-    for module in (mutant.plant.__module__, "raftsim.bughunt.mutants.mutant"):  # the latter for `edit`
+    for module in (mutant.plant.__module__, "raftsim.bughunt.mutants.mutant"):  # `edit` uses the latter
         patch.setattr(sys.modules[module], "replace", replace, raising=False)
     mutant.plant()

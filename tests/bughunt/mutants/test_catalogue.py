@@ -1,4 +1,4 @@
-"""The catalogue has all known Raft bugs, each with a description and a trap that fails only with the mutant."""
+"""Test that every known bug has a mutant, with a description and a reproducer that fails only with the mutant."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ def test_no_known_bug_is_missing() -> None:
     assert {mutant.number for mutant in CATALOGUE.values()} >= KNOWN
 
 
-def test_no_id_is_given_twice() -> None:
+def test_ids_are_unique() -> None:
     assert len(CATALOGUE) == sum(isinstance(found, Mutant) for part in PARTS for found in vars(part).values())
 
 
-def test_no_trap_is_left_without_its_mutant() -> None:
+def test_every_reproducer_file_has_a_mutant() -> None:
     traps = {trap_file(mutant) for mutant in CATALOGUE.values() if mutant.trap is None}
     assert traps == set(next(iter(traps)).parent.iterdir())
 
 
 @pytest.mark.parametrize("id", CATALOGUE)
-def test_an_entry_tells_its_story(id: str) -> None:
+def test_every_mutant_has_a_title_source_and_description(id: str) -> None:
     mutant = CATALOGUE[id]
     assert mutant.title
     assert mutant.source
@@ -38,11 +38,11 @@ def test_an_entry_tells_its_story(id: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("id", CATALOGUE)
-def test_the_trap_calls_its_judge_and_only_when_the_mutant_is_there(id: str) -> None:
+def test_reproducer_fails_only_with_its_mutant(id: str) -> None:
     assert trap_fault(id, range(1)) == ""
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("id", CATALOGUE)
-def test_with_other_seeds_too(id: str) -> None:
+def test_reproducer_works_with_other_seeds(id: str) -> None:
     assert trap_fault(id, range(1, 20)) == ""

@@ -1,4 +1,4 @@
-"""A mutant in a copy of the package has no effect on the real package."""
+"""Test that a mutant injected into a copy of the package doesn't affect the real package."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def copy() -> Copy:
     return Copy()
 
 
-def test_its_classes_and_functions_are_its_own(copy: Copy) -> None:
+def test_copy_has_separate_classes_and_functions(copy: Copy) -> None:
     assert copy.module("raft.raft").Raft is not Raft
     assert copy.module("raft.raft").Raft is copy.module("server.request_router").Raft
     assert copy.module("raft.commitment").committed_index is copy.module("raft.quorum").committed_index
@@ -30,7 +30,7 @@ def test_its_classes_and_functions_are_its_own(copy: Copy) -> None:
 
 
 @pytest.mark.slow
-def test_what_it_imports_late_is_of_the_copy_too(copy: Copy) -> None:
+def test_lazy_imports_resolve_to_the_copy(copy: Copy) -> None:
     scenario = copy.module("scenario.language.load").parse("name: x\nsteps:\n  - run: 1s\n", "x.yaml")
     report = copy.module("scenario.runner").play_simulated(scenario, 1, lambda _: None)
     assert type(report).__module__ == f"{copy.name}.scenario.steps.run_report"
@@ -39,12 +39,12 @@ def test_what_it_imports_late_is_of_the_copy_too(copy: Copy) -> None:
 
 
 @pytest.mark.slow
-def test_it_does_what_the_package_does(copy: Copy) -> None:
+def test_copy_behaves_like_the_real_package(copy: Copy) -> None:
     assert copy.module("bughunt.swarm.swarm_run").play(3, 2.0).digest == play(3, 2.0).digest
     copy.close()
 
 
-def test_nothing_of_it_is_left_when_it_is_closed(copy: Copy) -> None:
+def test_closing_a_copy_unloads_its_modules(copy: Copy) -> None:
     copy.module("raft.raft")
     copy.close()
     assert not [name for name in sys.modules if name.partition(".")[0] == copy.name]
@@ -52,30 +52,30 @@ def test_nothing_of_it_is_left_when_it_is_closed(copy: Copy) -> None:
         copy.module("raft.raft")
 
 
-def test_a_mutant_is_felt_by_all_of_its_copy_and_by_nobody_else() -> None:
+def test_mutant_affects_only_its_copy() -> None:
     before = commitment.advance_commit
     with closing(Planted("commit-prior-term")) as copy:
-        there = copy.module("raft.commitment")
-        planted = there.advance_commit
-        assert "with a mutant" in planted.__code__.co_filename
+        copied = copy.module("raft.commitment")
+        patched = copied.advance_commit
+        assert "with a mutant" in patched.__code__.co_filename
         assert commitment.advance_commit is before
-    assert there.advance_commit is not planted
-    assert there.advance_commit.__code__.co_filename == there.__file__
+    assert copied.advance_commit is not patched
+    assert copied.advance_commit.__code__.co_filename == copied.__file__
 
 
-def test_a_copy_is_healed_for_the_next_mutant() -> None:
-    """After a mutant is removed, every function that it replaced is restored, also in other modules."""
+def test_copy_is_restored_for_the_next_mutant() -> None:
+    """Removing a mutant restores every function that it replaced, including references in other modules."""
     with closing(Planted("commit-prior-term")) as copy:
         package = copy.module("raft.raft").__name__.partition(".")[0]
-    healthy = _functions(package)
+    originals = _functions(package)
     for id in CATALOGUE:
         Planted(id).close()
     after = _functions(package)
-    assert not [place for place, function in healthy.items() if after[place] is not function]
+    assert not [place for place, function in originals.items() if after[place] is not function]
 
 
 def _functions(package: str) -> dict[tuple[str, ...], object]:
-    """All functions and values of the modules, their tables and their classes, by location."""
+    """Return every value in the package's modules, module-level dicts, and classes, keyed by location."""
     spaces: dict[tuple[str, ...], Mapping[Any, object]] = {
         (name,): vars(module) for name, module in sys.modules.items() if name.partition(".")[0] == package
     }
@@ -85,27 +85,27 @@ def _functions(package: str) -> dict[tuple[str, ...], object]:
     return {(*place, str(key)): value for place, space in spaces.items() for key, value in space.items()}
 
 
-def test_tables_refer_to_what_was_planted(copy: Copy) -> None:
+def test_dispatch_tables_use_the_replacement(copy: Copy) -> None:
     raft, election = copy.module("raft.raft"), copy.module("raft.election")
     kinds = [kind for kind, handler in raft.HANDLERS.items() if handler is election.on_vote]
 
-    def deaf(*_: object) -> None: ...
+    def ignore(*_: object) -> None: ...
 
-    copy.module("bughunt.mutants.mutant").replace(election, "on_vote", deaf)
-    assert election.on_vote is deaf
+    copy.module("bughunt.mutants.mutant").replace(election, "on_vote", ignore)
+    assert election.on_vote is ignore
     assert kinds
-    assert all(raft.HANDLERS[kind] is deaf for kind in kinds)
+    assert all(raft.HANDLERS[kind] is ignore for kind in kinds)
     copy.close()
 
 
-def test_a_mutant_that_has_gone_stale_is_known(copy: Copy) -> None:
+def test_replacing_a_missing_function_fails(copy: Copy) -> None:
     replace, raft = copy.module("bughunt.mutants.mutant").replace, copy.module("raft.raft").Raft
     with pytest.raises(AttributeError, match="no_such_method"):
         replace(raft, "no_such_method", lambda: None)
     copy.close()
 
 
-def test_judges_and_world_are_out_of_reach(copy: Copy) -> None:
+def test_checkers_cannot_be_patched(copy: Copy) -> None:
     replace = copy.module("bughunt.mutants.mutant").replace
     with pytest.raises(AssertionError, match=r"mutants can't patch check\.violation"):
         replace(copy.module("check.violation").Violation, "__str__", lambda _: "")

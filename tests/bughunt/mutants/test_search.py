@@ -1,6 +1,6 @@
-"""Random simulations find planted bugs of every kind, and the expected checker reports each.
+"""Test that random simulations find every kind of mutant, and that the expected checker reports each one.
 
-`raftsim mutants -search` measures how soon each is found: see docs/reference/mutants.md.
+`raftsim mutants -search` measures how quickly each mutant is found. See docs/reference/mutants.md.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from raftsim.bughunt.sweep.mutant_hunt import hunt
 
 SEEDS = 40
 STORM_S = 10.0
-FOUND = [  # mutant, its judges, the first seed to try: none before it finds the mutant
+FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't find the mutant
     ("vote-forgotten", {"one vote per term"}, 0),
     ("any-log-gets-the-vote", {"up-to-date votes"}, 0),
     ("half-of-the-votes", {"voters only"}, 0),
@@ -34,9 +34,9 @@ FOUND = [  # mutant, its judges, the first seed to try: none before it finds the
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("id", "judges", "seed"), FOUND, ids=[id for id, *_ in FOUND])
-def test_the_swarm_finds_it(id: str, judges: set[str], seed: int) -> None:
+def test_swarm_finds_the_mutant(id: str, judges: set[str], seed: int) -> None:
     found = hunt(id, range(seed, seed + SEEDS), 1, STORM_S)
-    assert found.finds, f"not found with {found.seeds} seeds"
+    assert found.finds, f"not found in {found.seeds} seeds"
     assert set(found.judges) <= judges
 
 
@@ -62,5 +62,5 @@ def test_the_swarm_finds_it(id: str, judges: set[str], seed: int) -> None:
         ("cluster-id-from-addresses", 3, 31),
     ],
 )
-def test_the_swarm_finds_a_mistake_of_an_earlier_release(id, storm_s, seed) -> None:
+def test_swarm_finds_bugs_from_earlier_releases(id, storm_s, seed) -> None:
     assert hunt(id, range(seed, seed + 5 * SEEDS), 1, storm_s).finds
