@@ -1,4 +1,4 @@
-"""Runs the commands on every page of docs/ and compares their output with the page."""
+"""Run the examples in the README and the manual, and compare their output with the page."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import PAGES, blocks, is_live, name_of
+from tests.docs.pages import PAGES, REPOSITORY, blocks, is_live, name_of
 from tests.docs.play import differences, needs
 
 # The index, pages that other tests compare with the code, and benchmarks.
@@ -40,6 +40,12 @@ def test_page_with_servers(page: Path, tmp_path: Path) -> None:
 @pytest.mark.parametrize("page", QUIET, ids=name_of)
 def test_page(page: Path, tmp_path: Path) -> None:
     play(page, tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.live
+def test_readme_quick_start(tmp_path: Path) -> None:
+    play(REPOSITORY / "README.md", tmp_path)
 
 
 def test_only_known_pages_have_nothing_to_run() -> None:
