@@ -1,4 +1,4 @@
-"""The kinds of Nomad objects that raftsim doesn't have, such as jobs, and what the API and the CLI say about them."""
+"""Describe the Nomad objects that raftsim doesn't support, such as jobs, and how the API and CLI respond to them."""
 
 from __future__ import annotations
 
@@ -12,17 +12,21 @@ _READ_COMMANDS: Final = ("", "get", "info", "inspect", "list", "policy", "status
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Absent:
-    """A kind of Nomad object that raftsim doesn't have. Paths are under /v1/, and a trailing slash means a subtree."""
+    """A kind of Nomad object that raftsim doesn't support.
+
+    Paths are relative to /v1/. A path with a trailing slash matches its whole subtree.
+    """
 
     name: str
-    commands: tuple[str, ...] = ()  # the first words of Nomad's commands for these objects
+    commands: tuple[str, ...] = ()  # prefixes of the Nomad commands that work with these objects
     list_paths: tuple[str, ...] = ()
     item_paths: tuple[str, ...] = ()
-    singular: str = ""  # what Nomad's errors call one object
-    empty_message: str = ""  # what Nomad's command prints for an empty list
-    not_found_message: str = ""  # what it prints for an unknown name, which replaces {}
-    built_in: Mapping[str, str] = field(default_factory=dict)  # descriptions of the objects that every cluster has
-    index: int = 0  # the index of the last change, as an empty Nomad cluster reports it
+    singular: str = ""  # the singular noun that Nomad uses in error messages
+    empty_message: str = ""  # what the Nomad command prints when the list is empty
+    not_found_message: str = ""  # what the Nomad command prints for an unknown name, with {} as the placeholder
+    # Descriptions of the objects that every Nomad cluster has, keyed by name.
+    built_in: Mapping[str, str] = field(default_factory=dict)
+    index: int = 0  # the index that an empty Nomad cluster reports for the last change
     has_uuids: bool = False  # objects are identified by UUID, so Nomad validates the `prefix` parameter
     list_accepts_writes: bool = False  # Nomad accepts methods other than GET at `list_paths`
     enterprise: bool = False  # only Nomad Enterprise has these objects
@@ -33,11 +37,11 @@ class Absent:
 
 
 class CommandResult(NamedTuple):
-    """What the CLI prints for a Nomad command that raftsim doesn't have."""
+    """The CLI's output for a Nomad command that raftsim doesn't support."""
 
     message: str
     exit_code: int
-    only_on_raftsim: bool  # the message describes raftsim's servers, and may be wrong for a real Nomad cluster
+    only_on_raftsim: bool  # the message is true of raftsim, but may be wrong for a real Nomad cluster
 
 
 ABSENT: Final = (
@@ -197,7 +201,7 @@ ABSENT: Final = (
 
 
 def nomad_command(words: Sequence[str]) -> CommandResult | None:
-    """Return the result of a Nomad command that raftsim doesn't have, or None if Nomad doesn't have it either."""
+    """Return the result of an unsupported Nomad command, or None if `words` isn't a Nomad command."""
     line = " ".join(words)
     for kind in ABSENT:
         for command in kind.commands:

@@ -1,4 +1,4 @@
-"""The permissions that an endpoint can require of an ACL token. The table in `routes.py` assigns one to each route."""
+"""Define the permissions that endpoints require of an ACL token. `routes.py` assigns a requirement to each route."""
 
 from __future__ import annotations
 
@@ -27,9 +27,12 @@ _SELF_PROBLEM: Final = (500, f"ACL token not found or invalid workload identity:
 
 @dataclass(frozen=True, slots=True)
 class Requirement:
-    """`allows` None: no token is needed. `first`: the token is checked before all other parts of the request.
+    """The authorization rules for an endpoint.
 
-    `lenient`: a bad token counts as none. `malformed`, `expired`: status and text of the error for such a token.
+    `allows` decides whether a token may make the request. If it's None, no token is needed. With `first`, the token is
+    checked before anything else in the request. With `lenient`, an invalid token is treated as no token.
+
+    `malformed` and `expired` are the status code and error message to return for a malformed or expired token.
     """
 
     allows: Allows | None
@@ -40,7 +43,7 @@ class Requirement:
 
 
 def by_method(otherwise: Allows, **methods: Allows) -> Requirement:
-    """A requirement for each HTTP method; `otherwise` for all other methods."""
+    """Return a requirement that uses a separate check for each of `methods`, and `otherwise` for any other method."""
 
     def allows(access: Access, request: HttpRequest) -> bool:
         check = methods.get(request.method, otherwise)
@@ -79,13 +82,20 @@ def _own_token(access: Access, request: HttpRequest) -> bool:
 
 
 def _own_policy(access: Access, request: HttpRequest) -> bool:
-    """`self` is the list of the token's policies, and everyone may read the policy for requests without a token."""
+    """Return whether the token may read the requested policy.
+
+    Besides its own policies, any token may read `self`, which lists those policies, and the anonymous policy, which
+    applies to requests without a token.
+    """
     name = request.path.removeprefix("/v1/acl/policy/")
     return access.management or name in (SELF, ANONYMOUS) or name in access.policies
 
 
 def _variable(capability: str) -> Allows:
-    """When writing, the namespace in the body has priority over the one in the query."""
+    """Return a check for `capability` on the requested variable.
+
+    For writes, the namespace in the body takes precedence over the one in the query string.
+    """
 
     def allows(access: Access, request: HttpRequest) -> bool:
         space = namespace(request.query)
@@ -101,7 +111,7 @@ def _namespace(access: Access, request: HttpRequest) -> bool:
 
 
 def _events(access: Access, request: HttpRequest) -> bool:
-    """Every requested topic must be allowed; all topics together need a management token."""
+    """Return whether the token may read every requested topic. Subscribing to `*` requires a management token."""
     topics = [topic.partition(":")[0] for topic in request.query.get("topic", ["*"])]
     allowed: Mapping[str, bool] = {
         "Node": access.node(READ),
@@ -112,9 +122,10 @@ def _events(access: Access, request: HttpRequest) -> bool:
 
 
 NO_TOKEN: Final = Requirement(None)
-ANY_TOKEN: Final = Requirement(_anybody)  # any valid token or none: the endpoint shows only what that may see
+# Accepts any valid token, or none. The endpoint returns only what the caller is allowed to see.
+ANY_TOKEN: Final = Requirement(_anybody)
 MANAGEMENT_ONLY: Final = Requirement(_management)
-OWN_ROLE: Final = by_method(_management, GET=_anybody)  # a token sees its own roles
+OWN_ROLE: Final = by_method(_management, GET=_anybody)  # a token can read its own roles
 OWN_POLICY: Final = by_method(_management, GET=_own_policy)
 OWN_TOKEN: Final = Requirement(by_method(_management, GET=_own_token).allows, malformed=(500, _NO_JWT))
 TOKEN_SELF: Final = Requirement(_anybody, malformed=(500, _NO_JWT), expired=(500, _EXPIRED))
@@ -122,7 +133,8 @@ AGENT: Final = by_method(_agent(WRITE), GET=_agent(READ))
 AGENT_READ: Final = Requirement(_agent(READ))
 AGENT_SELF: Final = Requirement(_agent(READ), malformed=_SELF_PROBLEM)
 FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _NO_JWT), expired=(403, _EXPIRED))
-JOIN: Final = Requirement(_anybody, first=True, lenient=True)  # without the right it only adds a warning
+# A caller without permission can still join, but gets a warning.
+JOIN: Final = Requirement(_anybody, first=True, lenient=True)
 NODE_READ: Final = Requirement(_node_read)
 OPERATOR: Final = by_method(_operator(WRITE), GET=_operator(READ))
 FAULTS: Final = Requirement(_operator(WRITE), first=True)

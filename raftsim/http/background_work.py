@@ -1,7 +1,7 @@
-"""Temporary files and worker threads for slow responses, such as snapshot transfers.
+"""Provide temporary files and worker threads for slow responses, such as snapshot transfers.
 
-Invariants: at most MAX_TRANSFERS tasks have a file, apart from cancelled ones; files are unnamed, so nothing remains
-after a crash; a cancelled task ends only when its thread has finished.
+At most MAX_TRANSFERS tasks hold a file at a time, not counting canceled tasks. The files are unnamed, so a crash leaves
+nothing behind. A canceled task doesn't exit until its thread has finished.
 """
 
 from __future__ import annotations
@@ -20,32 +20,40 @@ from raftsim.server.requests import Outcome, Request
 T = TypeVar("T")
 
 MAX_TRANSFERS: Final = 4
-CLIENT_S: Final = 60.0  # a transfer that has waited for its client for so long may be ended in favour of another one
+# After waiting this long for its client, a transfer may be canceled to free its slot for a new one.
+CLIENT_S: Final = 60.0
 
 
 class BackgroundWork:
-    """Temporary files, and requests to the node. One for each HTTP server; passed to `BackgroundResponse.run`."""
+    """Gives background responses access to temporary files, worker threads, and the node.
+
+    Each HTTP server has one instance, which it passes to `BackgroundResponse.run`.
+    """
 
     def __init__(self, agent: AgentView) -> None:
         self._agent = agent
         self._free = MAX_TRANSFERS
-        self._with_clients: dict[asyncio.Task[Any], float] = {}  # tasks that send or receive, and since when
+        # Tasks that are sending to or receiving from a client, with the time each one started.
+        self._with_clients: dict[asyncio.Task[Any], float] = {}
 
     @contextmanager
     def file(self) -> Iterator[BinaryIO]:
-        """A temporary file for one transfer. Raises HttpError 429 while MAX_TRANSFERS are open, and OSError."""
+        """Open a temporary file for a transfer.
+
+        Raises HttpError 429 if MAX_TRANSFERS files are already open, and OSError if the file can't be created.
+        """
         if self._free <= 0:
             self._end_slow_transfer()
         self._free -= 1
         try:
             with TemporaryFile() as file:
-                yield cast("BinaryIO", file)  # on Windows it is a wrapper
+                yield cast("BinaryIO", file)  # on Windows, TemporaryFile returns a wrapper
         finally:
             self._free += 1
 
     @contextmanager
     def with_client(self) -> Iterator[None]:
-        """For the time in which the client sends or reads the file, as slowly as it likes."""
+        """Mark the current task as waiting on its client, which may upload or download the file arbitrarily slowly."""
         task = asyncio.current_task()
         assert task is not None
         self._with_clients[task] = asyncio.get_running_loop().time()
@@ -55,7 +63,10 @@ class BackgroundWork:
             self._with_clients.pop(task, None)
 
     def _end_slow_transfer(self) -> None:
-        """Cancel the oldest transfer with a client. Raises HttpError 429 if it began less than CLIENT_S ago."""
+        """Cancel the transfer that has been waiting on its client the longest.
+
+        Raises HttpError 429 if no transfer has been waiting for at least CLIENT_S.
+        """
         task, since = next(iter(self._with_clients.items()), (None, 0.0))
         if task is None or asyncio.get_running_loop().time() - since < CLIENT_S:
             raise HttpError(429, f"too busy, nothing was done: {MAX_TRANSFERS} transfers are under way")
@@ -63,24 +74,27 @@ class BackgroundWork:
         task.cancel()
 
     async def ask(self, request: Request) -> Outcome:
-        """Send `request` to the node."""
+        """Send `request` to the node and return the outcome."""
         outcome, done = first_result()
         self._agent.client_request(request, done)
         return await outcome
 
     async def off_loop(self, step: Callable[..., T], *args: Any) -> T:
-        """Call `step` on a thread. If this task is cancelled meanwhile, it ends after `step`."""
+        """Call `function` in a worker thread. If this task is canceled, wait for the call to finish before exiting."""
         working = asyncio.get_running_loop().run_in_executor(None, step, *args)
         try:
             return await asyncio.shield(working)
         except asyncio.CancelledError:
             while not working.done():
-                with suppress(asyncio.CancelledError):  # a stopping server may cancel a task twice
+                with suppress(asyncio.CancelledError):  # the server may cancel a task twice during shutdown
                     await asyncio.wait([working])
             raise
 
     async def in_slices(self, work: Generator[None, None, T]) -> T:
-        """Run the generator on threads, slice by slice, and return its result. Cancelling takes one slice at most."""
+        """Run a generator in worker threads, one slice at a time, and return its result.
+
+        Cancellation takes effect after at most one slice.
+        """
         with closing(work):
             while (end := await self.off_loop(_slice, work)) is None:
                 pass

@@ -1,4 +1,4 @@
-"""Blocking queries: turns the `index` and `wait` parameters into a request that waits for a change."""
+"""Turn the `index` and `wait` parameters into a blocking query, which waits for a change."""
 
 from __future__ import annotations
 
@@ -8,13 +8,14 @@ from typing import Any, Final
 from raftsim.http.params import ReadParams
 from raftsim.server import requests
 
-MAX_WAIT_S: Final = 300.0  # of a blocking query, also when the client gives no time
-_SPREAD: Final = 16  # up to 1/16 of the wait is added at random, so that clients do not all come back at once
+MAX_WAIT_S: Final = 300.0  # the longest a query can block, and the default if the client omits `wait`
+_SPREAD: Final = 16  # add up to 1/16 of the wait as jitter, so that clients don't all retry at the same time
 
 
 def blocking_query(query: tuple[Any, ...], params: ReadParams) -> requests.Query:
-    """The request for `query`. With an `index`, the node answers when the result has a greater one or the wait is over.
+    """Return the node request for `query`.
 
+    If the client passed an `index`, the node responds once the result has a higher index or the wait times out. See
     https://developer.hashicorp.com/nomad/api-docs#blocking-queries
     """
     if params.index == 0:

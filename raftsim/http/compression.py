@@ -1,4 +1,4 @@
-"""Compresses response bodies according to Accept-Encoding, using Nomad's rules, which are simpler than RFC 9110's."""
+"""Compress response bodies based on Accept-Encoding, following Nomad's rules, which are simpler than RFC 9110's."""
 
 from __future__ import annotations
 
@@ -10,19 +10,20 @@ from typing import Final
 from raftsim.http.request_response import HttpResponse
 from raftsim.machine.base import Slices
 
-MAX_CODED_BYTES: Final = 1 << 20  # longer bodies are not compressed
+MAX_CODED_BYTES: Final = 1 << 20  # larger bodies aren't compressed
 SLICE_BYTES: Final = 64 << 10  # about a millisecond of work
-_WINDOWS: Final = {"gzip": 31, "deflate": -15}  # zlib's wbits for each coding; deflate is raw, without a header
-_LEVEL: Final = 1  # the fastest
-# The compressed empty body, as Go writes it. zlib's is three bytes shorter, and some clients check the length.
+_WINDOWS: Final = {"gzip": 31, "deflate": -15}  # zlib's wbits for each encoding; deflate is raw, with no header
+_LEVEL: Final = 1  # fastest compression
+# This is how Go compresses an empty body. zlib's output is three bytes shorter, and some clients check the length.
 _EMPTY_BLOCK: Final = b"\x01\x00\x00\xff\xff"
 _EMPTY: Final = {"gzip": b"\x1f\x8b\x08" + bytes(6) + b"\xff" + _EMPTY_BLOCK + bytes(8), "deflate": _EMPTY_BLOCK}
 
 
 def compressed(response: HttpResponse, headers: Mapping[str, str]) -> Slices[HttpResponse]:
-    """Returns `response`, compressed if the `headers` of the request ask for it; also errors and empty bodies.
+    """Return `response`, compressed if the request's `headers` ask for it.
 
-    The first known coding in Accept-Encoding without a weight is used. A request with Upgrade gets no compression.
+    Errors and empty bodies are compressed too. The encoding is the first supported entry in Accept-Encoding that has no
+    quality value. Responses to requests with an Upgrade header are never compressed.
     """
     accepted = headers.get("accept-encoding")
     if accepted is None or "upgrade" in headers or len(response.body) > MAX_CODED_BYTES:

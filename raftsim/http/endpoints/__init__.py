@@ -1,1 +1,1 @@
-"""The handlers of the operator API, one module per subject. `raftsim.http.routes` maps paths to them."""
+"""Handlers for the operator API, grouped into modules by topic. `raftsim.http.routes` maps paths to them."""

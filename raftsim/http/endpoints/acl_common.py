@@ -1,4 +1,4 @@
-"""Helpers that the endpoints under /v1/acl/ share: checking that ACLs are enabled, and storing changes."""
+"""Shared helpers for the /v1/acl/ endpoints, which check that ACLs are enabled and store changes."""
 
 from __future__ import annotations
 
@@ -16,11 +16,15 @@ from raftsim.machine.acl_commands import add_command, create_command
 from raftsim.machine.acl_records import Token
 from raftsim.server.requests import Command, Outcome, Query, Request
 
-STORED_OBJECTS: Final = Query(("acl-policies",))  # where objects without an effect are stored, too
+# Objects that have no effect in raftsim are stored alongside the policies.
+STORED_OBJECTS: Final = Query(("acl-policies",))
 
 
 def require_acl(request: HttpRequest, facts: ServerInfo) -> AclFacts:
-    """Call it after all other checks of the request. Raises HttpError 400 if ACLs are off."""
+    """Return the server's ACL settings, or raise HttpError 400 if ACLs are disabled.
+
+    Call this after all other validation of the request.
+    """
     check_region(request.query, facts)
     if facts.acl is None:
         raise HttpError(400, "ACL support disabled")
@@ -28,16 +32,17 @@ def require_acl(request: HttpRequest, facts: ServerInfo) -> AclFacts:
 
 
 def invalid(what: str, problem: str) -> HttpError:
-    """The error for an invalid `what` (token or policy), in the format of Go's multierror, which Nomad uses."""
+    """Return the error for an invalid token, policy, or role, in the Go multierror format that Nomad uses."""
     return HttpError(400, f"{what} 0 invalid: {multierror(problem)}")
 
 
 def store(token: Token) -> Generator[Request | Newer, Outcome, dict[str, Any]]:
-    """Store a new token. Returns the result of the command. Raises HttpError if the token was not stored."""
+    """Store a new token and return the command's result. Raises HttpError if the token wasn't stored."""
     older = Command(create_command(token))
     stored: dict[str, Any] = (yield Newer(Command(add_command(token)), older)).value
     if stored["result"] == acl_machine.FULL:
-        # The leader removes expired tokens late, or never if leaders change often. This makes room for the new one.
+        # The leader removes expired tokens after a delay, or never if leadership changes often. The older command
+        # removes them itself, which frees up space for the new token.
         stored = (yield older).value
     if stored["result"] == acl_machine.TAKEN:
         raise HttpError(400, "another token has this accessor or this secret; nothing was done")
@@ -47,12 +52,12 @@ def store(token: Token) -> Generator[Request | Newer, Outcome, dict[str, Any]]:
 
 
 def policies_changed(done: Mapping[str, Any]) -> HttpResponse:
-    """The response for the result of a command that changes policies. Raises HttpError if there was no room."""
+    """Return the response for a command that changes policies. Raises HttpError if the policy limit was reached."""
     if done["result"] == acl_machine.FULL:
         raise HttpError(400, f"there are {acl_machine.MAX_POLICIES} policies and roles, as many as there may be")
     return HttpResponse(200, {"X-Nomad-Index": str(done["index"])})
 
 
 def object_id(kind: str, name: str = "") -> str:
-    """The id under which an object is stored: the same on all servers, and another one for each kind and name."""
+    """Return the ID under which an object is stored. It's unique to the kind and name, and the same on every server."""
     return str(uuid.uuid5(uuid.NAMESPACE_OID, f"{kind}/{name}"))

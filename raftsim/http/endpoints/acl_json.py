@@ -1,4 +1,4 @@
-"""Renders ACL tokens, policies, and roles as Nomad's JSON."""
+"""Render ACL tokens, policies, and roles in Nomad's JSON format."""
 
 from __future__ import annotations
 
@@ -19,18 +19,21 @@ ZERO_TIME: Final = "0001-01-01T00:00:00Z"
 def token_response(
     request: HttpRequest, token: Mapping[str, Any], roles: Mapping[str, str] | None, headers: Mapping[str, str]
 ) -> HttpResponse:
-    """A whole token with its secret."""
+    """Return a response containing the full token, including its secret."""
     return ordered_response(request, whole(token, roles), headers)
 
 
 def whole(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
-    """A token with its secret. The keys have Nomad's order."""
+    """Render a token with its secret, using Nomad's key order."""
     ttl = duration(token["ttl_ns"]) if token["ttl_ns"] else ""
     return {"ExpirationTTL": ttl, "AccessorID": token["accessor"], "SecretID": token["secret"], **stub(token, roles)}
 
 
 def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
-    """A token without its secret, for lists. `roles`: the names of the roles that exist, by id; None if not known."""
+    """Render a token without its secret, for use in lists.
+
+    `roles` maps the IDs of existing roles to their names, or is None if the names aren't known.
+    """
     ids = role_ids(token["policies"])
     if roles is None:
         links = [{"ID": id, "Name": ""} for id in ids]
@@ -52,7 +55,7 @@ def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str,
 
 
 def whole_policy(policy: Mapping[str, Any]) -> dict[str, Any]:
-    """A policy with its rules."""
+    """Render a policy with its rules."""
     return {**policy_stub(policy), "Rules": policy["text"], "RulesJSON": rules_json(policy["text"])}
 
 
@@ -69,7 +72,7 @@ def shown_role(role: Role) -> dict[str, Any]:
 
 
 def policy_stub(policy: Mapping[str, Any]) -> dict[str, Any]:
-    """A policy without its rules."""
+    """Render a policy without its rules."""
     return {
         "CreateIndex": policy["create_index"],
         "Description": policy["description"],
@@ -81,7 +84,7 @@ def policy_stub(policy: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def time(ns: int) -> str | None:
-    """Nanoseconds since 1970 in RFC 3339, without trailing zeros; None for 0, which means no time."""
+    """Format a Unix time in nanoseconds as RFC 3339, without trailing zeros. Returns None for 0, which means unset."""
     if not ns:
         return None
     seconds, fraction = divmod(ns, 10**9)
