@@ -166,7 +166,7 @@ ABSENT: Final = (
     ),
     Absent(name="schedulers", item_paths=("agent/schedulers", "agent/schedulers/config")),
     Absent(name="debug archives", commands=("operator debug",)),
-    Absent(name="profiles of Go", item_paths=("agent/pprof/",)),
+    Absent(name="Go profiles", item_paths=("agent/pprof/",)),
     Absent(name="job files", commands=("fmt",)),
     Absent(
         name="workload identities",
@@ -222,4 +222,6 @@ def _result(kind: Absent, rest: list[str]) -> CommandResult:
     if kind.not_found_message and len(names) <= 1 and only_reads:
         name = names[0] if names else ""
         return CommandResult(kind.not_found_message.format(name), exit_code=1, only_on_raftsim=True)
-    return CommandResult(f"{kind.reason}. See what there is: raftsim help", exit_code=1, only_on_raftsim=False)
+    return CommandResult(
+        f"{kind.reason}. Run 'raftsim help' to list the available commands.", exit_code=1, only_on_raftsim=False
+    )

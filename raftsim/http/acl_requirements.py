@@ -20,7 +20,7 @@ SELF: Final = "self"
 Allows = Callable[[Access, HttpRequest], bool]
 
 DENIED: Final = (403, "Permission denied")
-_NO_JWT: Final = "failed to parse signed token: it has not the form of a token"
+_NO_JWT: Final = "failed to parse signed token: malformed token"
 _EXPIRED: Final = "ACL token expired"
 _SELF_PROBLEM: Final = (500, f"ACL token not found or invalid workload identity: {_NO_JWT}")
 

@@ -69,7 +69,9 @@ class BackgroundWork:
         """
         task, since = next(iter(self._with_clients.items()), (None, 0.0))
         if task is None or asyncio.get_running_loop().time() - since < CLIENT_S:
-            raise HttpError(429, f"too busy, nothing was done: {MAX_TRANSFERS} transfers are under way")
+            raise HttpError(
+                429, f"server is busy, nothing was changed: {MAX_TRANSFERS} transfers are already in progress"
+            )
         del self._with_clients[task]
         task.cancel()
 

@@ -45,16 +45,16 @@ def store(token: Token) -> Generator[Request | Newer, Outcome, dict[str, Any]]:
         # removes them itself, which frees up space for the new token.
         stored = (yield older).value
     if stored["result"] == acl_machine.TAKEN:
-        raise HttpError(400, "another token has this accessor or this secret; nothing was done")
+        raise HttpError(400, "another token already uses this accessor ID or secret ID; nothing was changed")
     if stored["result"] == acl_machine.FULL:
-        raise HttpError(400, f"there are {acl_machine.MAX_TOKENS} tokens, as many as there may be")
+        raise HttpError(400, f"can't create token: the limit of {acl_machine.MAX_TOKENS} tokens has been reached")
     return stored
 
 
 def policies_changed(done: Mapping[str, Any]) -> HttpResponse:
     """Return the response for a command that changes policies. Raises HttpError if the policy limit was reached."""
     if done["result"] == acl_machine.FULL:
-        raise HttpError(400, f"there are {acl_machine.MAX_POLICIES} policies and roles, as many as there may be")
+        raise HttpError(400, f"the limit of {acl_machine.MAX_POLICIES} policies and roles has been reached")
     return HttpResponse(200, {"X-Nomad-Index": str(done["index"])})
 
 
