@@ -98,10 +98,12 @@ def _variable(capability: str) -> Allows:
     """
 
     def allows(access: Access, request: HttpRequest) -> bool:
-        space = namespace(request.query)
+        variable_namespace = namespace(request.query)
         if request.method in ("PUT", "POST"):
-            space = decode_body(request, "structs.VariableDecrypted").get("namespace") or space
-        return access.variable(space, request.path.removeprefix("/v1/var/"), capability)
+            variable_namespace = (
+                decode_body(request, "structs.VariableDecrypted").get("namespace") or variable_namespace
+            )
+        return access.variable(variable_namespace, request.path.removeprefix("/v1/var/"), capability)
 
     return allows
 

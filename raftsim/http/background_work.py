@@ -77,19 +77,19 @@ class BackgroundWork:
 
     async def ask(self, request: Request) -> Outcome:
         """Send `request` to the node and return the outcome."""
-        outcome, done = first_result()
-        self._agent.client_request(request, done)
+        outcome, on_outcome = first_result()
+        self._agent.client_request(request, on_outcome)
         return await outcome
 
-    async def off_loop(self, step: Callable[..., T], *args: Any) -> T:
+    async def off_loop(self, function: Callable[..., T], *args: Any) -> T:
         """Call `function` in a worker thread. If this task is canceled, wait for the call to finish before exiting."""
-        working = asyncio.get_running_loop().run_in_executor(None, step, *args)
+        future = asyncio.get_running_loop().run_in_executor(None, function, *args)
         try:
-            return await asyncio.shield(working)
+            return await asyncio.shield(future)
         except asyncio.CancelledError:
-            while not working.done():
+            while not future.done():
                 with suppress(asyncio.CancelledError):  # the server may cancel a task twice during shutdown
-                    await asyncio.wait([working])
+                    await asyncio.wait([future])
             raise
 
     async def in_slices(self, work: Generator[None, None, T]) -> T:
@@ -98,15 +98,15 @@ class BackgroundWork:
         Cancellation takes effect after at most one slice.
         """
         with closing(work):
-            while (end := await self.off_loop(_slice, work)) is None:
+            while (finished := await self.off_loop(_slice, work)) is None:
                 pass
-        result: T = end[0]
+        result: T = finished[0]
         return result
 
 
 def _slice(work: Generator[None, None, T]) -> tuple[T] | None:
     try:
         next(work)
-    except StopIteration as end:
-        return (end.value,)
+    except StopIteration as stop:
+        return (stop.value,)
     return None

@@ -32,16 +32,16 @@ def compressed(response: HttpResponse, headers: Mapping[str, str]) -> Slices[Htt
     coding = next((name for name in codings if name in _WINDOWS), None)
     if coding is None:
         return response
-    fields = {**response.headers, "Content-Encoding": coding}
+    response_headers = {**response.headers, "Content-Encoding": coding}
     if response.sniffed:
-        del fields["Content-Type"]
+        del response_headers["Content-Type"]
     if response.status == 204:
-        return replace(response, headers=fields)
+        return replace(response, headers=response_headers)
     if not response.body:
-        return replace(response, headers=fields, body=_EMPTY[coding])
-    packer = zlib.compressobj(_LEVEL, wbits=_WINDOWS[coding])
-    packed = []
-    for first in range(0, len(response.body), SLICE_BYTES):
-        packed.append(packer.compress(response.body[first : first + SLICE_BYTES]))
+        return replace(response, headers=response_headers, body=_EMPTY[coding])
+    compressor = zlib.compressobj(_LEVEL, wbits=_WINDOWS[coding])
+    chunks = []
+    for offset in range(0, len(response.body), SLICE_BYTES):
+        chunks.append(compressor.compress(response.body[offset : offset + SLICE_BYTES]))
         yield
-    return replace(response, headers=fields, body=b"".join([*packed, packer.flush()]))
+    return replace(response, headers=response_headers, body=b"".join([*chunks, compressor.flush()]))

@@ -31,31 +31,31 @@ def require_acl(request: HttpRequest, facts: ServerInfo) -> AclFacts:
     return facts.acl
 
 
-def invalid(what: str, problem: str) -> HttpError:
+def invalid(kind: str, problem: str) -> HttpError:
     """Return the error for an invalid token, policy, or role, in the Go multierror format that Nomad uses."""
-    return HttpError(400, f"{what} 0 invalid: {multierror(problem)}")
+    return HttpError(400, f"{kind} 0 invalid: {multierror(problem)}")
 
 
 def store(token: Token) -> Generator[Request | Newer, Outcome, dict[str, Any]]:
     """Store a new token and return the command's result. Raises HttpError if the token wasn't stored."""
-    older = Command(create_command(token))
-    stored: dict[str, Any] = (yield Newer(Command(add_command(token)), older)).value
-    if stored["result"] == acl_machine.FULL:
+    older_command = Command(create_command(token))
+    result: dict[str, Any] = (yield Newer(Command(add_command(token)), older_command)).value
+    if result["result"] == acl_machine.FULL:
         # The leader removes expired tokens after a delay, or never if leadership changes often. The older command
         # removes them itself, which frees up space for the new token.
-        stored = (yield older).value
-    if stored["result"] == acl_machine.TAKEN:
+        result = (yield older_command).value
+    if result["result"] == acl_machine.TAKEN:
         raise HttpError(400, "another token already uses this accessor ID or secret ID; nothing was changed")
-    if stored["result"] == acl_machine.FULL:
+    if result["result"] == acl_machine.FULL:
         raise HttpError(400, f"can't create token: the limit of {acl_machine.MAX_TOKENS} tokens has been reached")
-    return stored
+    return result
 
 
-def policies_changed(done: Mapping[str, Any]) -> HttpResponse:
+def policies_changed(result: Mapping[str, Any]) -> HttpResponse:
     """Return the response for a command that changes policies. Raises HttpError if the policy limit was reached."""
-    if done["result"] == acl_machine.FULL:
+    if result["result"] == acl_machine.FULL:
         raise HttpError(400, f"the limit of {acl_machine.MAX_POLICIES} policies and roles has been reached")
-    return HttpResponse(200, {"X-Nomad-Index": str(done["index"])})
+    return HttpResponse(200, {"X-Nomad-Index": str(result["index"])})
 
 
 def object_id(kind: str, name: str = "") -> str:
