@@ -1,4 +1,4 @@
-"""Parses and validates the body of a request that creates or updates an ACL token."""
+"""Parse and validate the body of a request to create or update an ACL token."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from raftsim.machine.acl_records import CLIENT, MANAGEMENT, Token
 from raftsim.machine.acl_roles import Role
 
 _TOKEN_TYPE: Final = "structs.ACLToken"
-_KINDS: Final = {  # of the fields of a body, in lower case as they are read
+_KINDS: Final = {  # the JSON type of each field, keyed by lowercase name
     "accessorid": "string",
     "secretid": "string",
     "name": "string",
@@ -32,7 +32,7 @@ _KINDS: Final = {  # of the fields of a body, in lower case as they are read
 
 
 def token_body(request: HttpRequest) -> Mapping[str, Any]:
-    """The fields of the body by lower-case name, with checked JSON types. Raises HttpError."""
+    """Return the body's fields, keyed by lowercase name. Raises HttpError if a field has the wrong JSON type."""
     body = decode_body(request, _TOKEN_TYPE)
     check_fields(body, _TOKEN_TYPE, **_KINDS)
     check_texts(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
@@ -40,7 +40,10 @@ def token_body(request: HttpRequest) -> Mapping[str, Any]:
 
 
 def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[str, Any]:
-    """`body` with its roles among its policies, as they are stored. Raises HttpError if one is not in `known`."""
+    """Return `body` with its roles added to its policies, which is how role links are stored.
+
+    Raises HttpError if a role isn't in `existing_roles`.
+    """
     policies = list(body.get("policies") or [])
     for given in body["roles"]:
         link = {name.lower(): value for name, value in given.items()} if isinstance(given, dict) else {}
@@ -57,9 +60,10 @@ def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[st
 
 
 def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Token:
-    """The token that `body` describes, with a new accessor and secret. Only a client token may have own ones in `body`.
+    """Build the token that `body` describes.
 
-    Raises HttpError if it is invalid.
+    The accessor ID and secret are generated unless `body` supplies them, which is allowed only for client tokens.
+    Raises HttpError if the token is invalid.
     """
     accessor = (body.get("accessorid") or "").lower()
     secret = (body.get("secretid") or "").lower()
@@ -75,7 +79,7 @@ def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Toke
 
 
 def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
-    """Raise HttpError if `body` changes the secret or the expiry of the token `old`. Missing fields keep them."""
+    """Raise HttpError if `body` changes the secret or expiration of the token `old`. Omitted fields are unchanged."""
     if (body.get("secretid") or old["secret"]).lower() != old["secret"]:
         raise invalid("token", "cannot update secret ID")
     if _ttl(body) not in (0, old["ttl_ns"]):
@@ -108,7 +112,7 @@ def _token(acl: AclFacts, now_ns: int, body: Mapping[str, Any], accessor: str, s
 
 
 def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...], bool]:
-    """Name, type, policies, and whether the token is global. Raises HttpError if they are invalid."""
+    """Return the token's name, type, policies, and global flag. Raises HttpError if any of them is invalid."""
     name = body.get("name") or ""
     type = body.get("type") or ""
     policies = tuple(dict.fromkeys(body.get("policies") or []))
@@ -126,7 +130,7 @@ def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...]
 
 
 def _ttl(body: Mapping[str, Any]) -> int:
-    """Nanoseconds, given as a number or as a text with units."""
+    """Return the TTL in nanoseconds. The body may specify it as a number or as a duration string."""
     given = body.get("expirationttl") or 0
     if isinstance(given, str):
         given = duration_ns(given)

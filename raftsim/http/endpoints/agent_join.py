@@ -1,4 +1,4 @@
-"""/v1/agent/join and /v1/agent/force-leave: adds servers to the member list, or marks them as gone."""
+"""Handle /v1/agent/join and /v1/agent/force-leave, which add servers to the member list or mark them as left."""
 
 from __future__ import annotations
 
@@ -13,20 +13,23 @@ from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import ContactServers, ForceLeave
 
-MAX_ADDRESSES: Final = 25  # in one request
+MAX_ADDRESSES: Final = 25  # per request
 _DEPRECATED: Final = "anonymous server join is deprecated and will be removed in a future version of Nomad"
 
 
 @asks
 def join(request: HttpRequest, _: ServerInfo) -> Steps:
-    """Contact the servers at the `address` parameters and form one cluster. The status is 200 even if none answers."""
+    """Contact the servers in the `address` parameters and form a cluster with them.
+
+    The status is 200 even if none of them responds.
+    """
     addresses = request.query.get("address", [])
     if not any(addresses):
         raise HttpError(400, "missing address to join")
     if len(addresses) > MAX_ADDRESSES:
         raise HttpError(400, f"more than {MAX_ADDRESSES} addresses to join")
     met = (yield ContactServers(tuple(addresses))).value
-    # Nomad's clients take any error for a failure.
+    # Nomad clients treat any error as a failure, so report errors only if no server was joined.
     error = errors.multierror(*met["errors"]) if met["errors"] and not met["joined"] else ""
     warning = "" if request.access.agent("write") else _DEPRECATED
     return json_response(request, {"error": error, "num_joined": met["joined"], "warning": warning})
@@ -34,7 +37,7 @@ def join(request: HttpRequest, _: ServerInfo) -> Steps:
 
 @asks
 def force_leave(request: HttpRequest, _: ServerInfo) -> Steps:
-    """`node`: the member name of a server that is gone. `prune`: hide it from the list of members."""
+    """Mark the member named by `node` as left. With `prune`, also hide it from the member list."""
     name = request.query.first("node")
     if not name:
         raise HttpError(400, "missing node to force leave")

@@ -1,7 +1,7 @@
-"""/ui/: serves `cluster.html`, a read-only page that shows the cluster and its variables.
+"""Handle /ui/ by serving `cluster.html`, a read-only page that shows the cluster and its variables.
 
-The page queries the API with the token that the user enters. Other sites can't frame it, and it loads nothing from
-them.
+The page queries the API using the token that the user enters. It loads nothing from other sites, and they can't embed
+it in a frame.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from raftsim.http.server_interface import ServerInfo
 
 
 def page(_request: HttpRequest, _facts: ServerInfo) -> HttpResponse:
-    """The same page for all paths below /ui/, because Nomad's command prints links to many of them."""
+    """Serve the same page for every path under /ui/, because the Nomad CLI prints links to many different paths."""
     text, policy = _page()
     return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, text)
 
 
 @cache
 def _page() -> tuple[bytes, str]:
-    """The page, and a policy that allows only its own script and style."""
+    """Return the page and a content security policy that allows only the page's own script and style."""
     text = Path(__file__).with_name("cluster.html").read_bytes()
     sums = {}
     for tag in ("script", "style"):

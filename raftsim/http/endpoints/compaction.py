@@ -1,4 +1,4 @@
-"""/v1/raftsim/compaction: reads and changes the thresholds for taking a snapshot."""
+"""Handle /v1/raftsim/compaction, which reads and changes the thresholds for taking a snapshot."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _POLICY: Final = tuple(field.name for field in fields(SetCompaction))
 
 @asks
 def compaction(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """The thresholds for snapshots. PUT changes the given ones until the server restarts."""
+    """Respond with the snapshot thresholds. PUT overrides the specified thresholds until the server restarts."""
     if request.method == "GET":
         return json_response(request, facts.node.status()["compaction"])
     outcome = yield Attempt(_policy(request))

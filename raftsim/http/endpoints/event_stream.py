@@ -1,6 +1,6 @@
-"""/v1/event/stream: streams the changes to this server's state machine, one JSON line per log entry.
+"""Handle /v1/event/stream, which streams changes to this server's state machine as one JSON line per log entry.
 
-A client sees the changes of a variable only if its token may list it.
+A client sees changes to a variable only if its token is allowed to list that variable.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ HEARTBEAT: Final = b"{}\n"
 
 
 def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
-    """The stream ends if the client is too slow or has missed changes, and if the rights of its token have changed.
+    """Start an event stream.
 
-    The client must then send a new request.
+    The stream ends if the client is too slow, if it has missed changes, or if its token's permissions change. The
+    client must then reconnect.
     """
     index = _index(request.query.first("index") or "0")
     wanted = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
@@ -42,7 +43,7 @@ def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
 
 
 def _index(text: str) -> int:
-    """Parses a signed number, as Go's Atoi does. A negative one becomes a uint64, as by Go's conversion."""
+    """Parse a signed integer like Go's Atoi. Negative values wrap around, as in Go's conversion to uint64."""
     index = parse_int(text, bits=64)
     if isinstance(index, str):
         raise HttpError(400, f"Unable to parse index: strconv.Atoi: parsing {quote(text)}: {index}")
@@ -50,7 +51,7 @@ def _index(text: str) -> int:
 
 
 def _topics(texts: list[str]) -> dict[str, frozenset[str]]:
-    """Keys by topic, from texts `Topic` or `Topic:key`. No texts: all keys of all topics."""
+    """Parse `Topic` or `Topic:key` strings into a set of keys for each topic. An empty list selects everything."""
     topics: dict[str, frozenset[str]] = {}
     for text in texts or [ANY]:
         topic, *keys = text.split(":")
@@ -65,7 +66,7 @@ def _topics(texts: list[str]) -> dict[str, frozenset[str]]:
 async def _event_lines(
     request: HttpRequest, facts: ServerInfo, wanted: Wanted, index: int
 ) -> AsyncGenerator[bytes, None]:
-    access = request.access  # set by now: the stream begins after the authorization
+    access = request.access  # already set, because the stream starts after authorization
     news = asyncio.Event()
     follower = facts.events.follow(wanted, index, news.set)
     rights = Rights(facts, access, news.set)
@@ -84,7 +85,7 @@ async def _event_lines(
             if lines:
                 yield b"".join(lines)
             elif batches:
-                await asyncio.sleep(0)  # other tasks get their turn
+                await asyncio.sleep(0)  # let other tasks run
             else:
                 await heartbeat.wait(news)
     except Gap:
@@ -94,7 +95,7 @@ async def _event_lines(
 
 
 def _visible(batch: Batch, access: Access) -> Batch | None:
-    """The batch without the variables that the token may not list; None if nothing is left."""
+    """Return the batch without the variables that the token can't list, or None if nothing is left."""
     if access.management:
         return batch
     changes = [
@@ -107,9 +108,13 @@ def _visible(batch: Batch, access: Access) -> Batch | None:
     return Batch(batch.index, changes) if changes else None
 
 
-@lru_cache(maxsize=2 * AT_ONCE)  # all followers are at about the same position
+@lru_cache(maxsize=2 * AT_ONCE)  # all subscribers are at roughly the same position
 def _line(batch: Batch, *, locks: bool) -> bytes:
-    """`locks`: with the locks of variables. Their ids are secrets: a client with the id holds the lock."""
+    """Encode a batch as a JSON line.
+
+    Variable locks are included only if `locks` is true. Lock IDs are secret, because any client that knows the ID holds
+    the lock.
+    """
     events = [_event(change, locks=locks) for change in batch.changes]
     return encode_variables({"Events": events, "Index": batch.index}) + b"\n"
 

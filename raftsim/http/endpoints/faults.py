@@ -1,4 +1,4 @@
-"""/v1/raftsim/fault and /v1/raftsim/fault/link: injects faults into a server that was started with `-faults`."""
+"""Handle /v1/raftsim/fault and /v1/raftsim/fault/link, which inject faults into a server started with `-faults`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def link_fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
-    """GET: the blocked peers and the number of dropped messages. PUT replaces the set of blocked peers."""
+    """Report the blocked peers and the number of dropped messages. PUT replaces the set of blocked peers first."""
     faults = _allowed_faults(request, facts).links
     if request.method == "PUT":
         faults.block(_peer_ids(request))
@@ -22,7 +22,7 @@ def link_fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
 
 
 def fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
-    """GET: the effects of the injected faults so far. PUT changes the faults."""
+    """Report the effects of the injected faults so far. PUT changes the faults first."""
     faults = _allowed_faults(request, facts)
     if request.method == "PUT":
         try:

@@ -1,6 +1,7 @@
-"""/v1/operator/keyring/ and /.well-known/jwks.json: a single root key that doesn't encrypt or sign anything.
+"""Handle /v1/operator/keyring/ and /.well-known/jwks.json, using a single root key that's never used for anything.
 
-It exists because operators rehearse key rotation, and because clients wait until there is a public key.
+The key doesn't encrypt or sign any data. It exists because operators rehearse key rotation, and because clients wait
+for a public key to appear.
 """
 
 from __future__ import annotations
@@ -29,7 +30,10 @@ _KEY_BYTES: Final = 256
 
 @asks
 def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """`keys` lists the key, `rotate` replaces it, and `key/ID` can delete no key, because there is no older one."""
+    """List, rotate, or delete the root key.
+
+    `keys` lists the key and `rotate` replaces it. Deleting `key/ID` always fails, because old keys aren't kept.
+    """
     action = (request.method.replace("POST", "PUT"), *request.path.removeprefix(KEYRING).split("/"))
     params = regional_params(request, facts)
     match action:
@@ -53,7 +57,7 @@ def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 
 def _root_key(policies: Sequence[Mapping[str, Any]], facts: ServerInfo) -> dict[str, Any]:
-    """The key of the last rotation. The first one follows from the id of the cluster, and has no time."""
+    """Return the current root key. The initial key is derived from the cluster ID and has no creation time."""
     first = {_ROOT_KEY: str(uuid.uuid5(uuid.NAMESPACE_OID, facts.cluster_id)), "CreateTime": 0, "modify_index": 1}
     [key] = objects(policies, _ROOT_KEY) or [first]
     return {
@@ -69,10 +73,11 @@ def _root_key(policies: Sequence[Mapping[str, Any]], facts: ServerInfo) -> dict[
 
 @asks
 def signing_keys(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """The public keys for Nomad's workload identities. raftsim signs nothing, but clients wait until there is a key.
+    """List the public keys for Nomad's workload identities.
 
-    So there is one key with a valid format, the same on all servers. It is a hash of the cluster id and no product of
-    two known primes, so it has no private key.
+    raftsim doesn't sign anything, but clients wait for a key to appear, so every server reports the same well-formed
+    key. Its modulus is a hash of the cluster ID rather than the product of two known primes, so there's no matching
+    private key.
     """
     params = regional_params(request, facts)
     index = (yield ReadMembership(stale=params.stale)).value["index"]
@@ -81,7 +86,7 @@ def signing_keys(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 def _key(cluster_id: str) -> dict[str, str]:
     drawn = bytearray(shake_256(cluster_id.encode()).digest(_KEY_BYTES))
-    drawn[0] |= 0x80  # full length, and odd like every product of two large primes
+    drawn[0] |= 0x80  # Make the modulus full-length and odd, like any product of two large primes.
     drawn[-1] |= 1
     modulus = urlsafe_b64encode(drawn).rstrip(b"=").decode()
     kid = uuid.uuid5(uuid.NAMESPACE_OID, cluster_id)

@@ -1,4 +1,4 @@
-"""/v1/agent/monitor: streams the log of this server or another one, until the token's permissions change."""
+"""Handle /v1/agent/monitor, which streams any server's log until the token's permissions change."""
 
 from __future__ import annotations
 
@@ -25,15 +25,19 @@ from raftsim.server.failure_detector import LEFT
 from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
 
 LOGGER: Final = logging.getLogger("raftsim.http")
-FRAME_BYTES: Final = 1024  # of lines
+FRAME_BYTES: Final = 1024  # the most log text in a single frame
 _HEARTBEAT: Final = b"{}"
-_HEARTBEAT_WINDOWS: Final = 5  # one every second
+_HEARTBEAT_WINDOWS: Final = 5  # one heartbeat per second
 
-Windows = AsyncGenerator[bytes, None]  # the lines of each WINDOW_S, perhaps none
+Windows = AsyncGenerator[bytes, None]  # yields the lines logged in each WINDOW_S interval, which may be empty
 
 
 def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_response.BackgroundResponse:
-    """Accepts any method. Sends `plain` lines, or JSON objects with lines in base64, without separators."""
+    """Stream a log. Any HTTP method is accepted.
+
+    With `plain`, lines are sent as is. Otherwise, they're base64-encoded and sent in JSON objects with no separator
+    between them.
+    """
     query = request.query
     level = (query.first("log_level") or "INFO").upper()
     if level not in LEVELS:
@@ -66,7 +70,10 @@ def _flag(text: str, name: str) -> bool:
 
 
 def _other_server(query: Query, facts: ServerInfo) -> str:
-    """The address of the server in the query, "" for this one. There are no client nodes."""
+    """Return the address of the server that the query selects, or "" if it selects this server.
+
+    Any `node_id` is an error, because raftsim has no client nodes.
+    """
     node, server = query.first("node_id"), query.first("server_id")
     if node and server:
         raise HttpError(400, "Cannot target node and server simultaneously")
@@ -79,7 +86,7 @@ def _other_server(query: Query, facts: ServerInfo) -> str:
         if not status["leader"]:
             raise HttpError(500, "No cluster leader")
         server = status["leader"]
-    known: dict[str, dict[str, Any]] = {}  # by name and by ID
+    known: dict[str, dict[str, Any]] = {}  # keyed by both name and ID
     for member in facts.node.members():
         if member["status"] != LEFT:
             known[member["name"]] = member
@@ -109,7 +116,7 @@ async def _own(follow: Callable[[], LogTap]) -> Windows:
 async def _relayed(
     address: str, windows: Windows, laid_out: Callable[[Windows], Windows], headers: dict[str, str]
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
-    """The log of the server at `address`, or an error if it cannot be reached."""
+    """Relay the log of the server at `address`, or yield an error if that server is unreachable."""
     async with aclosing(laid_out(windows)) as pieces:
         try:
             await anext(windows)
@@ -146,5 +153,5 @@ async def _frames(windows: Windows) -> AsyncGenerator[bytes, None]:
 
 
 def _frame(text: bytes) -> bytes:
-    # Nomad's key is FileEvent. Earlier releases had File, which stays the last one.
+    # Nomad uses the key FileEvent. Earlier raftsim releases used File, so it's still sent, as the last key.
     return encode({"Data": base64.b64encode(text).decode(), "FileEvent": "log", "File": "log"}, sort_keys=False)

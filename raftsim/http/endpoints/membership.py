@@ -1,4 +1,7 @@
-"""/v1/raftsim/members: reads and changes the voters and non-voters. In Nomad, only the autopilot can change them."""
+"""Handle /v1/raftsim/members, which reads and changes the voters and non-voters.
+
+In Nomad, only autopilot can change them.
+"""
 
 from __future__ import annotations
 
@@ -17,14 +20,14 @@ from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.requests import OK, ChangeMembership, ReadMembership
 
-MAX_CHANGES: Final = 25  # in one request
+MAX_CHANGES: Final = 25  # per request
 _OPS: Final = {"voter": VOTER, "non-voter": LEARNER, "remove": REMOVE}
 _KEYS: Final = ("op", "id", "address")
 
 
 @asks
 def members(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """GET: the members. PUT: apply all changes in the body in one step, and respond when they are committed."""
+    """List the members, or with PUT, apply all the changes in the body atomically and respond once they commit."""
     if request.method == "GET":
         stale = regional_params(request, facts).stale
         return json_response(request, (yield ReadMembership(stale=stale)).value)
@@ -55,9 +58,10 @@ def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
         raise HttpError(400, f'change {number}: "op" must be one of {", ".join(_OPS)}')
     if not isinstance(id, str) or not isinstance(address, str) or not (id or address):
         raise HttpError(400, f'change {number}: "id" or "address" must name the server')
-    is_address = dialect == 2 and not is_uuid(id)  # a UUID: a server with raft protocol 3
+    is_address = dialect == 2 and not is_uuid(id)  # a UUID identifies a server that uses Raft protocol 3
     try:
-        if op != "remove":  # an earlier version may have added a server with a wrong address
+        # Don't validate removals, because an earlier release may have added a server with an invalid address.
+        if op != "remove":
             if address:
                 endpoint(address)
             if id and is_address:

@@ -1,4 +1,4 @@
-"""/v1/metrics: this server's metrics, as JSON or in the Prometheus text format."""
+"""Handle /v1/metrics, which reports this server's metrics as JSON or in the Prometheus text format."""
 
 from __future__ import annotations
 
@@ -44,7 +44,10 @@ def _document(numbers: dict[str, Any], host: str) -> dict[str, Any]:
 
 
 def exposition(numbers: dict[str, Any], host: str) -> str:
-    """Prometheus text: present gauges; counters and summaries since the start of the server."""
+    """Render metrics in the Prometheus text format.
+
+    Gauges show current values. Counters and summaries are cumulative since the server started.
+    """
     escaped = host.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
     labels = f'{{host="{escaped}"}}'
     families = {name: ("gauge", [("", value)]) for name, value in numbers["gauges"].items()}

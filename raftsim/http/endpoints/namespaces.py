@@ -1,6 +1,6 @@
-"""/v1/namespaces and /v1/namespace/: lists, describes, and deletes namespaces.
+"""Handle /v1/namespaces and /v1/namespace/, which list, read, write, and delete namespaces.
 
-A namespace doesn't need an entry to hold variables. An entry only describes it.
+A namespace can hold variables without being created first. Its stored entry contains only descriptive metadata.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from raftsim.server.requests import Command, Query
 
 NAMESPACE: Final = "/v1/namespace/"
 _USED: Final = Query(("list", "*", ""), stale=True)
-_KIND: Final = "Namespace"  # of the stored objects
+_KIND: Final = "Namespace"  # the kind under which namespaces are stored
 _DESCRIBED: Final = ("Capabilities", "Meta")
 _LICENSED: Final = ("ConsulConfiguration", "NodePoolConfiguration", "VaultConfiguration")
 _LIMITS: Final = ("DisabledNetworkModes", "DisabledTaskDrivers", "EnabledNetworkModes", "EnabledTaskDrivers")
@@ -40,7 +40,10 @@ _DEFAULT: Final = "default"
 
 @asks
 def list_namespaces(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """The described namespaces, and all with variables. A token sees those that its policies mention."""
+    """List the namespaces that have a stored entry or contain variables.
+
+    A token sees only the namespaces that its policies mention.
+    """
     params = regional_params(request, facts)
     found = (yield blocking_query(STORED_OBJECTS.query, params)).value
     known = _namespaces(found["policies"], (yield _USED).value["variables"].namespaces())
@@ -52,14 +55,14 @@ def list_namespaces(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 @asks
 def one_namespace(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """PUT and POST describe a namespace, also at /v1/namespace."""
+    """Read, write, or delete a namespace. PUT and POST are also accepted at /v1/namespace."""
     name = request.path.removeprefix(NAMESPACE.rstrip("/")).removeprefix("/")
     if not name and request.path == NAMESPACE:
         raise HttpError(400, "Missing Namespace Name")
     if request.method in ("PUT", "POST"):
         return (yield from _describe(request, facts, name))
     params = regional_params(request, facts)
-    # The token is read like the first query, so a change must not begin with a stale one.
+    # The token is read with the same consistency as the first query, so a write must not start with a stale query.
     query = STORED_OBJECTS if request.method == "DELETE" else blocking_query(STORED_OBJECTS.query, params)
     found = (yield query).value
     used = (yield _USED).value["variables"].namespaces()
@@ -94,7 +97,11 @@ def _describe(request: HttpRequest, facts: ServerInfo, wanted: str) -> Steps:
 
 
 def _namespace_body(request: HttpRequest) -> dict[str, Any]:
-    """Its fields by lower-case name. With one of a wrong type Go's clients could not read the list of namespaces."""
+    """Return the body's fields, keyed by lowercase name.
+
+    The types are checked because storing a field with the wrong type would prevent Go clients from reading the
+    namespace list.
+    """
     go = "structs.Namespace"
     body = decode_body(request, go)
     check_fields(body, go, name="string", description="string", quota="string", meta="object", capabilities="object")
@@ -119,7 +126,7 @@ def _delete(name: str, known: Mapping[str, Any], used: Sequence[str]) -> Steps:
 
 
 def _namespaces(policies: Sequence[Mapping[str, Any]], used: Sequence[str]) -> dict[str, dict[str, Any]]:
-    """The namespaces by name. `used`: the names of those with variables."""
+    """Return the namespaces, keyed by name. `used` names the namespaces that contain variables."""
     plain: dict[str, Any] = dict.fromkeys(_DESCRIBED + _LICENSED)
     plain |= {"CreateIndex": 1, "ModifyIndex": 1, "Description": "", "Quota": ""}
     known = {
