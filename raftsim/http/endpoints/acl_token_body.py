@@ -69,10 +69,10 @@ def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Toke
     secret = (body.get("secretid") or "").lower()
     if not accessor:
         if secret:
-            raise invalid("token", "a secret ID needs an accessor ID")
+            raise invalid("token", "a secret ID requires an accessor ID")
         accessor, secret = facts.new_id(), facts.new_id()
     elif body.get("type") != CLIENT:
-        raise invalid("token", "only a client token can be created with its own ids")
+        raise invalid("token", "only client tokens can be created with a custom accessor ID and secret ID")
     elif not (is_uuid(accessor) and is_uuid(secret)):
         raise invalid("token", "accessor ID and secret ID must be UUIDs")
     return _token(acl, facts.wall_ns(), body, accessor, secret)
@@ -125,7 +125,7 @@ def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...]
     if type not in (CLIENT, MANAGEMENT):
         raise invalid("token", "token type must be client or management")
     if len(policies) > MAX_POLICIES_OF_TOKEN:
-        raise invalid("token", f"a token has at most {MAX_POLICIES_OF_TOKEN} policies")
+        raise invalid("token", f"a token can have at most {MAX_POLICIES_OF_TOKEN} policies")
     return name, type, policies, bool(body.get("global"))
 
 
@@ -151,4 +151,4 @@ def _time(body: Mapping[str, Any]) -> int:
             raise ValueError
         return int(at.timestamp()) * 10**9 + at.microsecond * 1000
     except (ValueError, OverflowError):
-        raise HttpError(400, f'parsing time "{text[:40]}": it is no time in RFC 3339') from None
+        raise HttpError(400, f'parsing time "{text[:40]}": not a valid RFC 3339 timestamp') from None

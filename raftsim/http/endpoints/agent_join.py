@@ -27,7 +27,7 @@ def join(request: HttpRequest, _: ServerInfo) -> Steps:
     if not any(addresses):
         raise HttpError(400, "missing address to join")
     if len(addresses) > MAX_ADDRESSES:
-        raise HttpError(400, f"more than {MAX_ADDRESSES} addresses to join")
+        raise HttpError(400, f"too many addresses to join (the limit is {MAX_ADDRESSES})")
     met = (yield ContactServers(tuple(addresses))).value
     # Nomad clients treat any error as a failure, so report errors only if no server was joined.
     error = errors.multierror(*met["errors"]) if met["errors"] and not met["joined"] else ""

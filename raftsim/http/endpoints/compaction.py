@@ -33,7 +33,7 @@ def _policy(request: HttpRequest) -> SetCompaction:
     given = decode_body(request, "raftsim.Compaction")
     for name, value in given.items():
         if name not in _POLICY:
-            raise HttpError(400, f'"{name}" is no part of the policy: {", ".join(_POLICY)}')
+            raise HttpError(400, f'unknown compaction setting "{name}" (expected one of {", ".join(_POLICY)})')
         if type(value) is not float or not value.is_integer():
-            raise HttpError(400, f'"{name}" must be a whole number')
+            raise HttpError(400, f'"{name}" must be an integer')
     return SetCompaction(**{name: int(value) for name, value in given.items()})

@@ -36,14 +36,14 @@ def _allowed_faults(request: HttpRequest, facts: ServerInfo) -> Faults:
     if facts.faults is None:
         raise HttpError(403, "this server was started without -faults")
     if not is_loopback(request.remote):
-        raise HttpError(403, "faults can be injected from the machine of this server only")
+        raise HttpError(403, "faults can only be injected from the host that this server runs on")
     return facts.faults
 
 
 def _peer_ids(request: HttpRequest) -> list[str]:
     ids = decode_body(request, "raftsim.LinkFault").get("block")
     if not isinstance(ids, list) or not all(isinstance(id, str) for id in ids):
-        raise HttpError(400, '"block" must be a list of server ids')
+        raise HttpError(400, '"block" must be a list of server IDs')
     return ids
 
 

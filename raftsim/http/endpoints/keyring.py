@@ -43,7 +43,11 @@ def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
             return json_response(request, [key], consistency_headers(found["index"], params, facts))
         case ("PUT", "rotate"):
             if request.query.first("publish_time") not in ("", "0"):
-                raise HttpError(501, "raftsim has one root key and publishes none in advance: rotate it now")
+                raise HttpError(
+                    501,
+                    "raftsim has a single root key and can't prepublish a new one; omit publish_time to rotate "
+                    "immediately",
+                )
             content = {_ROOT_KEY: facts.new_id(), "CreateTime": facts.wall_ns()}
             done = (yield Command(put_object_command(object_id(_ROOT_KEY), "", content))).value
             headers = policies_changed(done).headers

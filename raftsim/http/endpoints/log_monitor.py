@@ -56,7 +56,7 @@ def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_respo
 
     def follow() -> LogTap:
         tap = facts.follow_log(level, as_json=as_json, location=location)
-        LOGGER.debug("the log is followed: address=%s level=%s", request.remote, level)
+        LOGGER.debug("streaming logs to a client: address=%s level=%s", request.remote, level)
         return tap
 
     return Streamed(laid_out(_while_allowed(request, facts, _own(follow))), headers=headers, endless=True)
@@ -130,7 +130,7 @@ async def _relayed(
             async for piece in pieces:
                 yield piece
         except (OSError, ProtocolViolation) as error:
-            LOGGER.info("the log of %s ends: %s", address, error or "nothing comes any more")
+            LOGGER.info("log stream from %s ended: %s", address, error or "timed out waiting for data")
 
 
 async def _lines(windows: Windows) -> AsyncGenerator[bytes, None]:

@@ -37,7 +37,7 @@ def members(request: HttpRequest, facts: ServerInfo) -> Steps:
     if outcome.kind == OK:
         return HttpResponse()
     if outcome.reason == requests.INVALID:
-        raise HttpError(400, f"nothing was done: {outcome.detail}")
+        raise HttpError(400, f"nothing was changed: {outcome.detail}")
     if outcome.reason == requests.NOT_FOUND:
         raise HttpError(400, not_found(**outcome.detail))
     return failure(outcome)
@@ -52,12 +52,12 @@ def _changes(request: HttpRequest, facts: ServerInfo) -> tuple[tuple[str, str, s
 
 def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
     if not isinstance(item, dict) or not item.keys() <= set(_KEYS):
-        raise HttpError(400, f"change {number}: it must be an object with {', '.join(_KEYS)}")
+        raise HttpError(400, f"change {number}: expected an object with the keys {', '.join(_KEYS)}")
     op, id, address = (item.get(key, "") for key in _KEYS)
     if not isinstance(op, str) or op not in _OPS:
         raise HttpError(400, f'change {number}: "op" must be one of {", ".join(_OPS)}')
     if not isinstance(id, str) or not isinstance(address, str) or not (id or address):
-        raise HttpError(400, f'change {number}: "id" or "address" must name the server')
+        raise HttpError(400, f'change {number}: specify the server with "id" or "address"')
     is_address = dialect == 2 and not is_uuid(id)  # a UUID identifies a server that uses Raft protocol 3
     try:
         # Don't validate removals, because an earlier release may have added a server with an invalid address.
@@ -70,6 +70,6 @@ def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
         raise HttpError(400, f"change {number}: {error}") from None
     if is_address:
         if id and address and id != address:
-            raise HttpError(400, f"change {number}: with raft_protocol 2 the id of a server is its address")
+            raise HttpError(400, f"change {number}: with raft_protocol 2, a server's ID must match its address")
         id = address = id or address
     return _OPS[op], id, address
