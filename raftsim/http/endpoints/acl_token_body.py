@@ -39,20 +39,20 @@ def token_body(request: HttpRequest) -> Mapping[str, Any]:
     return {**body, "policies": acl_roles.stored_policies(body.get("policies") or [])}
 
 
-def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[str, Any]:
+def with_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role]) -> Mapping[str, Any]:
     """Return `body` with its roles added to its policies, which is how role links are stored.
 
     Raises HttpError if a role isn't in `existing_roles`.
     """
     policies = list(body.get("policies") or [])
-    for given in body["roles"]:
-        link = {name.lower(): value for name, value in given.items()} if isinstance(given, dict) else {}
+    for entry in body["roles"]:
+        link = {name.lower(): value for name, value in entry.items()} if isinstance(entry, dict) else {}
         id = link.get("id")
         name = link.get("name")
         if id:
-            role_ids = [role.id for role in known.values() if role.id == id]
+            role_ids = [role.id for role in existing_roles.values() if role.id == id]
         else:
-            role_ids = [role.id for role in known.values() if role.name == name]
+            role_ids = [role.id for role in existing_roles.values() if role.name == name]
         if not role_ids:
             raise HttpError(400, f"cannot find role {id or name or ''}")
         policies.append(acl_roles.policy_name(role_ids[0]))
@@ -131,14 +131,14 @@ def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...]
 
 def _ttl(body: Mapping[str, Any]) -> int:
     """Return the TTL in nanoseconds. The body may specify it as a number or as a duration string."""
-    given = body.get("expirationttl") or 0
-    if isinstance(given, str):
-        given = duration_ns(given)
-    if not isinstance(given, int | float) or given != int(given):
-        raise HttpError(400, f"json: cannot unmarshal {kind(given)} into Go struct field {_TOKEN_TYPE}.ExpirationTTL")
-    if given < 0:
-        raise invalid("token", f"token expiration TTL '{duration(int(given))}' should not be negative")
-    return int(given)
+    ttl = body.get("expirationttl") or 0
+    if isinstance(ttl, str):
+        ttl = duration_ns(ttl)
+    if not isinstance(ttl, int | float) or ttl != int(ttl):
+        raise HttpError(400, f"json: cannot unmarshal {kind(ttl)} into Go struct field {_TOKEN_TYPE}.ExpirationTTL")
+    if ttl < 0:
+        raise invalid("token", f"token expiration TTL '{duration(int(ttl))}' should not be negative")
+    return int(ttl)
 
 
 def _time(body: Mapping[str, Any]) -> int:
@@ -146,9 +146,9 @@ def _time(body: Mapping[str, Any]) -> int:
     if not text:
         return 0
     try:
-        at = datetime.fromisoformat(text)
-        if at.tzinfo is None:
+        timestamp = datetime.fromisoformat(text)
+        if timestamp.tzinfo is None:
             raise ValueError
-        return int(at.timestamp()) * 10**9 + at.microsecond * 1000
+        return int(timestamp.timestamp()) * 10**9 + timestamp.microsecond * 1000
     except (ValueError, OverflowError):
         raise HttpError(400, f'parsing time "{text[:40]}": not a valid RFC 3339 timestamp') from None

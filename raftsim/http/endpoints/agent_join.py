@@ -28,11 +28,11 @@ def join(request: HttpRequest, _: ServerInfo) -> Steps:
         raise HttpError(400, "missing address to join")
     if len(addresses) > MAX_ADDRESSES:
         raise HttpError(400, f"too many addresses to join (the limit is {MAX_ADDRESSES})")
-    met = (yield ContactServers(tuple(addresses))).value
+    result = (yield ContactServers(tuple(addresses))).value
     # Nomad clients treat any error as a failure, so report errors only if no server was joined.
-    error = errors.multierror(*met["errors"]) if met["errors"] and not met["joined"] else ""
+    error = errors.multierror(*result["errors"]) if result["errors"] and not result["joined"] else ""
     warning = "" if request.access.agent("write") else _DEPRECATED
-    return json_response(request, {"error": error, "num_joined": met["joined"], "warning": warning})
+    return json_response(request, {"error": error, "num_joined": result["joined"], "warning": warning})
 
 
 @asks

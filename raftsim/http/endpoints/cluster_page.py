@@ -17,17 +17,17 @@ from raftsim.http.server_interface import ServerInfo
 
 def page(_request: HttpRequest, _facts: ServerInfo) -> HttpResponse:
     """Serve the same page for every path under /ui/, because the Nomad CLI prints links to many different paths."""
-    text, policy = _page()
-    return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, text)
+    html, policy = _page()
+    return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, html)
 
 
 @cache
 def _page() -> tuple[bytes, str]:
     """Return the page and a content security policy that allows only the page's own script and style."""
-    text = Path(__file__).with_name("cluster.html").read_bytes()
-    sums = {}
+    html = Path(__file__).with_name("cluster.html").read_bytes()
+    hash_directives = {}
     for tag in ("script", "style"):
-        inner = text.partition(f"<{tag}>".encode())[2].partition(f"</{tag}>".encode())[0]
-        sums[tag] = f"{tag}-src 'sha256-{b64encode(sha256(inner).digest()).decode()}'"
-    others = "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
-    return text, f"default-src 'none'; {sums['script']}; {sums['style']}; {others}"
+        inner = html.partition(f"<{tag}>".encode())[2].partition(f"</{tag}>".encode())[0]
+        hash_directives[tag] = f"{tag}-src 'sha256-{b64encode(sha256(inner).digest()).decode()}'"
+    other_directives = "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+    return html, f"default-src 'none'; {hash_directives['script']}; {hash_directives['style']}; {other_directives}"

@@ -30,10 +30,10 @@ def compaction(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 
 def _policy(request: HttpRequest) -> SetCompaction:
-    given = decode_body(request, "raftsim.Compaction")
-    for name, value in given.items():
+    settings = decode_body(request, "raftsim.Compaction")
+    for name, value in settings.items():
         if name not in _POLICY:
             raise HttpError(400, f'unknown compaction setting "{name}" (expected one of {", ".join(_POLICY)})')
         if type(value) is not float or not value.is_integer():
             raise HttpError(400, f'"{name}" must be an integer')
-    return SetCompaction(**{name: int(value) for name, value in given.items()})
+    return SetCompaction(**{name: int(value) for name, value in settings.items()})

@@ -36,10 +36,10 @@ def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
     client must then reconnect.
     """
     index = _index(request.query.first("index") or "0")
-    wanted = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
+    subscription = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
     check_region(request.query, facts)
     headers = {"Content-Type": JSON, "Cache-Control": "no-cache"}
-    return Streamed(_event_lines(request, facts, wanted, index), headers=headers, endless=True)
+    return Streamed(_event_lines(request, facts, subscription, index), headers=headers, endless=True)
 
 
 def _index(text: str) -> int:
@@ -50,32 +50,32 @@ def _index(text: str) -> int:
     return index & MAX_UINT64
 
 
-def _topics(texts: list[str]) -> dict[str, frozenset[str]]:
+def _topics(specs: list[str]) -> dict[str, frozenset[str]]:
     """Parse `Topic` or `Topic:key` strings into a set of keys for each topic. An empty list selects everything."""
     topics: dict[str, frozenset[str]] = {}
-    for text in texts or [ANY]:
-        topic, *keys = text.split(":")
+    for spec in specs or [ANY]:
+        topic, *keys = spec.split(":")
         if len(keys) > 1:
             raise HttpError(
-                400, f"Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: {text}"
+                400, f"Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: {spec}"
             )
         topics[topic] = topics.get(topic, frozenset()) | frozenset(keys or [ANY])
     return topics
 
 
 async def _event_lines(
-    request: HttpRequest, facts: ServerInfo, wanted: Wanted, index: int
+    request: HttpRequest, facts: ServerInfo, subscription: Wanted, index: int
 ) -> AsyncGenerator[bytes, None]:
     access = request.access  # already set, because the stream starts after authorization
-    news = asyncio.Event()
-    follower = facts.events.follow(wanted, index, news.set)
-    rights = Rights(facts, access, news.set)
+    wakeup = asyncio.Event()
+    follower = facts.events.follow(subscription, index, wakeup.set)
+    permissions = Rights(facts, access, wakeup.set)
     heartbeat = Heartbeat(HEARTBEAT_S)
     try:
         yield HEARTBEAT
         while True:
-            news.clear()
-            if rights.changed():
+            wakeup.clear()
+            if permissions.changed():
                 return
             batches = follower.take()
             visible = (_visible(batch, access) for batch in batches)
@@ -87,7 +87,7 @@ async def _event_lines(
             elif batches:
                 await asyncio.sleep(0)  # let other tasks run
             else:
-                await heartbeat.wait(news)
+                await heartbeat.wait(wakeup)
     except Gap:
         return
     finally:

@@ -38,9 +38,9 @@ def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
     params = regional_params(request, facts)
     match action:
         case ("GET", "keys"):
-            found = (yield blocking_query(STORED_OBJECTS.query, params)).value
-            key = _root_key(found["policies"], facts)
-            return json_response(request, [key], consistency_headers(found["index"], params, facts))
+            stored = (yield blocking_query(STORED_OBJECTS.query, params)).value
+            key = _root_key(stored["policies"], facts)
+            return json_response(request, [key], consistency_headers(stored["index"], params, facts))
         case ("PUT", "rotate"):
             if request.query.first("publish_time") not in ("", "0"):
                 raise HttpError(
@@ -49,10 +49,10 @@ def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
                     "immediately",
                 )
             content = {_ROOT_KEY: facts.new_id(), "CreateTime": facts.wall_ns()}
-            done = (yield Command(put_object_command(object_id(_ROOT_KEY), "", content))).value
-            headers = policies_changed(done).headers
+            result = (yield Command(put_object_command(object_id(_ROOT_KEY), "", content))).value
+            headers = policies_changed(result).headers
             key = _root_key((yield STORED_OBJECTS).value["policies"], facts)
-            return json_response(request, {"Index": done["index"], "Key": key}, headers)
+            return json_response(request, {"Index": result["index"], "Key": key}, headers)
         case ("DELETE", "key", id):
             if id == _root_key((yield STORED_OBJECTS).value["policies"], facts)["KeyID"]:
                 raise HttpError(500, "active root key cannot be deleted - call rotate first")
@@ -62,8 +62,8 @@ def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 def _root_key(policies: Sequence[Mapping[str, Any]], facts: ServerInfo) -> dict[str, Any]:
     """Return the current root key. The initial key is derived from the cluster ID and has no creation time."""
-    first = {_ROOT_KEY: str(uuid.uuid5(uuid.NAMESPACE_OID, facts.cluster_id)), "CreateTime": 0, "modify_index": 1}
-    [key] = objects(policies, _ROOT_KEY) or [first]
+    initial_key = {_ROOT_KEY: str(uuid.uuid5(uuid.NAMESPACE_OID, facts.cluster_id)), "CreateTime": 0, "modify_index": 1}
+    [key] = objects(policies, _ROOT_KEY) or [initial_key]
     return {
         "Algorithm": "aes256-gcm",
         "CreateIndex": key["modify_index"],
@@ -89,9 +89,9 @@ def signing_keys(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 
 def _key(cluster_id: str) -> dict[str, str]:
-    drawn = bytearray(shake_256(cluster_id.encode()).digest(_KEY_BYTES))
-    drawn[0] |= 0x80  # Make the modulus full-length and odd, like any product of two large primes.
-    drawn[-1] |= 1
-    modulus = urlsafe_b64encode(drawn).rstrip(b"=").decode()
+    modulus_bytes = bytearray(shake_256(cluster_id.encode()).digest(_KEY_BYTES))
+    modulus_bytes[0] |= 0x80  # Make the modulus full-length and odd, like any product of two large primes.
+    modulus_bytes[-1] |= 1
+    modulus = urlsafe_b64encode(modulus_bytes).rstrip(b"=").decode()
     kid = uuid.uuid5(uuid.NAMESPACE_OID, cluster_id)
     return {"alg": "RS256", "e": "AQAB", "kid": str(kid), "kty": "RSA", "n": modulus, "use": "sig"}

@@ -45,13 +45,15 @@ def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_respo
     as_json = _flag(query.first("log_json"), "log json")
     plain = _flag(query.first("plain"), "plain")
     location = _flag(query.first("log_include_location"), "log_include_location")
-    other = _other_server(query, facts)
-    laid_out = _lines if plain else _frames
+    remote_address = _other_server(query, facts)
+    encode_stream = _lines if plain else _frames
     headers = {"Content-Type": "text/plain" if plain else JSON}
-    if other:
-        windows = _while_allowed(request, facts, facts.follow_log_of(other, level, as_json=as_json, location=location))
+    if remote_address:
+        windows = _while_allowed(
+            request, facts, facts.follow_log_of(remote_address, level, as_json=as_json, location=location)
+        )
         return request_response.BackgroundResponse(
-            lambda _: _relayed(other, windows, laid_out, headers), stale=True, endless=True
+            lambda _: _relayed(remote_address, windows, encode_stream, headers), stale=True, endless=True
         )
 
     def follow() -> LogTap:
@@ -59,7 +61,7 @@ def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_respo
         LOGGER.debug("streaming logs to a client: address=%s level=%s", request.remote, level)
         return tap
 
-    return Streamed(laid_out(_while_allowed(request, facts, _own(follow))), headers=headers, endless=True)
+    return Streamed(encode_stream(_while_allowed(request, facts, _own(follow))), headers=headers, endless=True)
 
 
 def _flag(text: str, name: str) -> bool:
@@ -86,22 +88,22 @@ def _other_server(query: Query, facts: ServerInfo) -> str:
         if not status["leader"]:
             raise HttpError(500, "No cluster leader")
         server = status["leader"]
-    known: dict[str, dict[str, Any]] = {}  # keyed by both name and ID
+    members: dict[str, dict[str, Any]] = {}  # keyed by both name and ID
     for member in facts.node.members():
         if member["status"] != LEFT:
-            known[member["name"]] = member
-            known[member["id"]] = member
-    if server not in known:
+            members[member["name"]] = member
+            members[member["id"]] = member
+    if server not in members:
         raise HttpError(400, f"unknown Nomad server {server}")
-    address: str = known[server]["address"]
-    return "" if known[server]["id"] == status["id"] else address
+    address: str = members[server]["address"]
+    return "" if members[server]["id"] == status["id"] else address
 
 
 async def _while_allowed(request: HttpRequest, facts: ServerInfo, windows: Windows) -> Windows:
-    with closing(Rights(facts, request.access, lambda: None)) as rights, suppress(Gap):
+    with closing(Rights(facts, request.access, lambda: None)) as permissions, suppress(Gap):
         async with aclosing(windows):
             async for text in windows:
-                if rights.changed():
+                if permissions.changed():
                     return
                 yield text
 
@@ -114,10 +116,10 @@ async def _own(follow: Callable[[], LogTap]) -> Windows:
 
 
 async def _relayed(
-    address: str, windows: Windows, laid_out: Callable[[Windows], Windows], headers: dict[str, str]
+    address: str, windows: Windows, encode_stream: Callable[[Windows], Windows], headers: dict[str, str]
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
     """Relay the log of the server at `address`, or yield an error if that server is unreachable."""
-    async with aclosing(laid_out(windows)) as pieces:
+    async with aclosing(encode_stream(windows)) as chunks:
         try:
             await anext(windows)
         except OSError:
@@ -127,8 +129,8 @@ async def _relayed(
             raise HttpError(500, f"rpc error: {error}") from None
         yield ResponseHead(headers)
         try:
-            async for piece in pieces:
-                yield piece
+            async for chunk in chunks:
+                yield chunk
         except (OSError, ProtocolViolation) as error:
             LOGGER.info("log stream from %s ended: %s", address, error or "timed out waiting for data")
 

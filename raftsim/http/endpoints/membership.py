@@ -44,13 +44,13 @@ def members(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 
 def _changes(request: HttpRequest, facts: ServerInfo) -> tuple[tuple[str, str, str], ...]:
-    given = decode_body(request, "raftsim.Changes").get("changes")
-    if not isinstance(given, list) or not 0 < len(given) <= MAX_CHANGES:
+    changes = decode_body(request, "raftsim.Changes").get("changes")
+    if not isinstance(changes, list) or not 0 < len(changes) <= MAX_CHANGES:
         raise HttpError(400, f'"changes" must be a list of 1 to {MAX_CHANGES} objects')
-    return tuple(_change(number, item, facts.raft_protocol) for number, item in enumerate(given, 1))
+    return tuple(_change(number, item, facts.raft_protocol) for number, item in enumerate(changes, 1))
 
 
-def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
+def _change(number: int, item: Any, raft_protocol: int) -> tuple[str, str, str]:
     if not isinstance(item, dict) or not item.keys() <= set(_KEYS):
         raise HttpError(400, f"change {number}: expected an object with the keys {', '.join(_KEYS)}")
     op, id, address = (item.get(key, "") for key in _KEYS)
@@ -58,7 +58,7 @@ def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
         raise HttpError(400, f'change {number}: "op" must be one of {", ".join(_OPS)}')
     if not isinstance(id, str) or not isinstance(address, str) or not (id or address):
         raise HttpError(400, f'change {number}: specify the server with "id" or "address"')
-    is_address = dialect == 2 and not is_uuid(id)  # a UUID identifies a server that uses Raft protocol 3
+    is_address = raft_protocol == 2 and not is_uuid(id)  # a UUID identifies a server that uses Raft protocol 3
     try:
         # Don't validate removals, because an earlier release may have added a server with an invalid address.
         if op != "remove":

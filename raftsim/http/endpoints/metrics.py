@@ -24,14 +24,17 @@ def metrics(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
     return HttpResponse(200, {"Content-Type": _EXPOSITION}, exposition(facts.metrics(), host).encode())
 
 
-def _document(numbers: dict[str, Any], host: str) -> dict[str, Any]:
+def _document(measurements: dict[str, Any], host: str) -> dict[str, Any]:
     labels = {"host": host}
 
     def aggregates(group: str) -> list[dict[str, Any]]:
-        return [{"Name": _PREFIX + name, "Labels": labels, **value} for name, value in sorted(numbers[group].items())]
+        return [
+            {"Name": _PREFIX + name, "Labels": labels, **value} for name, value in sorted(measurements[group].items())
+        ]
 
     gauges = [
-        {"Name": _PREFIX + name, "Labels": labels, "Value": value} for name, value in sorted(numbers["gauges"].items())
+        {"Name": _PREFIX + name, "Labels": labels, "Value": value}
+        for name, value in sorted(measurements["gauges"].items())
     ]
     return {
         "Counters": aggregates("counters"),
@@ -39,24 +42,24 @@ def _document(numbers: dict[str, Any], host: str) -> dict[str, Any]:
         "Points": [],
         "PrecisionGauges": [],
         "Samples": aggregates("samples"),
-        "Timestamp": datetime.fromtimestamp(numbers["began_s"], UTC).strftime("%Y-%m-%d %H:%M:%S +0000 UTC"),
+        "Timestamp": datetime.fromtimestamp(measurements["began_s"], UTC).strftime("%Y-%m-%d %H:%M:%S +0000 UTC"),
     }
 
 
-def exposition(numbers: dict[str, Any], host: str) -> str:
+def exposition(measurements: dict[str, Any], host: str) -> str:
     """Render metrics in the Prometheus text format.
 
     Gauges show current values. Counters and summaries are cumulative since the server started.
     """
     escaped = host.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
     labels = f'{{host="{escaped}"}}'
-    families = {name: ("gauge", [("", value)]) for name, value in numbers["gauges"].items()}
-    families |= {name: ("counter", [("", total)]) for name, total in numbers["counted"].items()}
-    for name, (count, total) in numbers["sampled"].items():
+    families = {name: ("gauge", [("", value)]) for name, value in measurements["gauges"].items()}
+    families |= {name: ("counter", [("", total)]) for name, total in measurements["counted"].items()}
+    for name, (count, total) in measurements["sampled"].items():
         families[name] = ("summary", [("_sum", total), ("_count", count)])
     lines = []
     for name, (kind, values) in sorted(families.items()):
-        flat = (_PREFIX + name).replace(".", "_")
-        lines += [f"# HELP {flat} {flat}", f"# TYPE {flat} {kind}"]
-        lines += [f"{flat}{suffix}{labels} {float(value)!r}" for suffix, value in values]
+        metric_name = (_PREFIX + name).replace(".", "_")
+        lines += [f"# HELP {metric_name} {metric_name}", f"# TYPE {metric_name} {kind}"]
+        lines += [f"{metric_name}{suffix}{labels} {float(value)!r}" for suffix, value in values]
     return "\n".join([*lines, ""])

@@ -45,12 +45,14 @@ def list_namespaces(request: HttpRequest, facts: ServerInfo) -> Steps:
     A token sees only the namespaces that its policies mention.
     """
     params = regional_params(request, facts)
-    found = (yield blocking_query(STORED_OBJECTS.query, params)).value
-    known = _namespaces(found["policies"], (yield _USED).value["variables"].namespaces())
+    result = (yield blocking_query(STORED_OBJECTS.query, params)).value
+    namespaces = _namespaces(result["policies"], (yield _USED).value["variables"].namespaces())
     access = request.access
-    shown = [known[name] for name in sorted(known) if name.startswith(params.prefix) and access.any_variable(name)]
-    headers = consistency_headers(found["index"], params, facts)
-    return list_response(request, shown, params, lambda space: str(space["Name"]), headers)
+    visible = [
+        namespaces[name] for name in sorted(namespaces) if name.startswith(params.prefix) and access.any_variable(name)
+    ]
+    headers = consistency_headers(result["index"], params, facts)
+    return list_response(request, visible, params, lambda namespace: str(namespace["Name"]), headers)
 
 
 @asks
@@ -64,21 +66,21 @@ def one_namespace(request: HttpRequest, facts: ServerInfo) -> Steps:
     params = regional_params(request, facts)
     # The token is read with the same consistency as the first query, so a write must not start with a stale query.
     query = STORED_OBJECTS if request.method == "DELETE" else blocking_query(STORED_OBJECTS.query, params)
-    found = (yield query).value
+    result = (yield query).value
     used = (yield _USED).value["variables"].namespaces()
     if request.method == "DELETE":
-        return (yield from _delete(name, _namespaces(found["policies"], ()), used))
-    headers = consistency_headers(found["index"], params, facts)
-    if (space := _namespaces(found["policies"], used).get(name)) is None:
+        return (yield from _delete(name, _namespaces(result["policies"], ()), used))
+    headers = consistency_headers(result["index"], params, facts)
+    if (namespace := _namespaces(result["policies"], used).get(name)) is None:
         return request_response.text_response(404, "Namespace not found", headers)
-    return json_response(request, space, headers)
+    return json_response(request, namespace, headers)
 
 
-def _describe(request: HttpRequest, facts: ServerInfo, wanted: str) -> Steps:
+def _describe(request: HttpRequest, facts: ServerInfo, path_name: str) -> Steps:
     body = _namespace_body(request)
     name = body.get("name") or ""
     description = body.get("description") or ""
-    if wanted and name != wanted:
+    if path_name and name != path_name:
         raise HttpError(400, "Namespace name does not match request path")
     check_region(request.query, facts)
     problem = f"description longer than {MAX_NAME_CHARS}" if len(description) > MAX_NAME_CHARS else ""
@@ -102,23 +104,25 @@ def _namespace_body(request: HttpRequest) -> dict[str, Any]:
     The types are checked because storing a field with the wrong type would prevent Go clients from reading the
     namespace list.
     """
-    go = "structs.Namespace"
-    body = decode_body(request, go)
-    check_fields(body, go, name="string", description="string", quota="string", meta="object", capabilities="object")
-    given = {key.lower(): words for key, words in (body.get("capabilities") or {}).items()}
-    check_fields(given, f"{go}Capabilities", **dict.fromkeys(_LIMITS, "array"))
-    limits = {key: given.get(key.lower()) for key in _LIMITS}
-    for key, texts in {"Meta": (body.get("meta") or {}).values(), **limits}.items():
-        check_texts(texts or (), f"{go}.{key}")
-    return {**body, "capabilities": limits if given else None}
+    go_type = "structs.Namespace"
+    body = decode_body(request, go_type)
+    check_fields(
+        body, go_type, name="string", description="string", quota="string", meta="object", capabilities="object"
+    )
+    capabilities = {key.lower(): value for key, value in (body.get("capabilities") or {}).items()}
+    check_fields(capabilities, f"{go_type}Capabilities", **dict.fromkeys(_LIMITS, "array"))
+    limits = {key: capabilities.get(key.lower()) for key in _LIMITS}
+    for key, values in {"Meta": (body.get("meta") or {}).values(), **limits}.items():
+        check_texts(values or (), f"{go_type}.{key}")
+    return {**body, "capabilities": limits if capabilities else None}
 
 
-def _delete(name: str, known: Mapping[str, Any], used: Sequence[str]) -> Steps:
+def _delete(name: str, namespaces: Mapping[str, Any], used: Sequence[str]) -> Steps:
     if name == _DEFAULT:
         raise HttpError(500, "can not delete default namespace")
     if name in used:
         raise HttpError(500, multierror(f"namespace {quote(name)} has variables associated with it"))
-    if name not in known:
+    if name not in namespaces:
         raise HttpError(500, "namespace not found")
     return policies_changed(
         (yield Command(acl_commands.delete_policies_command([policy_name(object_id(_KIND, name))]))).value
@@ -127,16 +131,16 @@ def _delete(name: str, known: Mapping[str, Any], used: Sequence[str]) -> Steps:
 
 def _namespaces(policies: Sequence[Mapping[str, Any]], used: Sequence[str]) -> dict[str, dict[str, Any]]:
     """Return the namespaces, keyed by name. `used` names the namespaces that contain variables."""
-    plain: dict[str, Any] = dict.fromkeys(_DESCRIBED + _LICENSED)
-    plain |= {"CreateIndex": 1, "ModifyIndex": 1, "Description": "", "Quota": ""}
-    known = {
-        name: {**plain, "Name": name, "Hash": b64encode(sha256(name.encode()).digest()).decode()}
+    defaults: dict[str, Any] = dict.fromkeys(_DESCRIBED + _LICENSED)
+    defaults |= {"CreateIndex": 1, "ModifyIndex": 1, "Description": "", "Quota": ""}
+    namespaces = {
+        name: {**defaults, "Name": name, "Hash": b64encode(sha256(name.encode()).digest()).decode()}
         for name in (*used, _DEFAULT)
     }
-    known[_DEFAULT]["Description"] = "Default shared namespace"
+    namespaces[_DEFAULT]["Description"] = "Default shared namespace"
     for stored in objects(policies, _KIND):
-        known[stored[_KIND]] = {
-            **plain,
+        namespaces[stored[_KIND]] = {
+            **defaults,
             "Name": stored[_KIND],
             "Description": stored["description"],
             "CreateIndex": stored["create_index"],
@@ -144,4 +148,4 @@ def _namespaces(policies: Sequence[Mapping[str, Any]], used: Sequence[str]) -> d
             "Hash": b64encode(stored["hash"]).decode(),
             **{key: stored[key] for key in _DESCRIBED if key in stored},
         }
-    return known
+    return namespaces
