@@ -1,10 +1,10 @@
-"""The exceptions that handlers raise to respond with an error status and a plain-text message."""
+"""Exceptions that handlers raise to respond with an error status and a plain-text message."""
 
 from __future__ import annotations
 
 
 class HttpError(Exception):
-    """Raised by a handler: the response has this status and this plain text. `closes`: the connection ends with it."""
+    """An error response with a status code and plain-text body. If `closes` is true, the connection is then closed."""
 
     def __init__(self, status: int, text: str, *, closes: bool = False) -> None:
         super().__init__(f"{status} {text}")
@@ -14,18 +14,18 @@ class HttpError(Exception):
 
 
 class ErrorAfterAuthorization(HttpError):
-    """Reported if there is a leader and the request is authorized, as Nomad does with errors that its leader finds.
+    """An error that's reported only if there's a leader and the request is authorized.
 
-    All other errors come before.
+    This matches how Nomad reports errors that its leader detects. All other errors take precedence.
     """
 
 
 def bad_request() -> HttpError:
-    """For a request that is not HTTP, or that two parsers may understand differently."""
+    """Return the error for a request that isn't valid HTTP, or that different parsers might interpret differently."""
     return HttpError(400, "400 Bad Request")
 
 
 def multierror(*errors: str) -> str:
-    """A list of errors in the format of Go's multierror."""
+    """Format a list of errors like Go's multierror package."""
     count = "1 error" if len(errors) == 1 else f"{len(errors)} errors"
     return f"{count} occurred:\n" + "".join(f"\t* {error}\n" for error in errors) + "\n"

@@ -1,12 +1,13 @@
-"""Parses the `filter` parameter of list endpoints: a subset of go-bexpr over strings, numbers, and booleans.
+"""Parse the `filter` parameter of list endpoints, a subset of go-bexpr for strings, numbers, and booleans.
 
     expression = comparison | "not" expression | expression ("and" | "or") expression | "(" expression ")"
     comparison = field ("==" | "!=" | ["not"] ("contains" | "matches")) value | value ["not"] "in" field
                | field "is" ["not"] "empty"
 
-A value is "quoted", `quoted` or a bare word. After `matches` it is a regular expression. Python's take time without
-bound, so only those are accepted that try few ways to match a text.
-https://developer.hashicorp.com/nomad/api-docs#filtering
+A value is "quoted", `quoted`, or a bare word. The value after `matches` is a regular expression. Python's regular
+expressions can take unbounded time, so only patterns with limited backtracking are accepted.
+
+See https://developer.hashicorp.com/nomad/api-docs#filtering
 """
 
 from __future__ import annotations
@@ -19,14 +20,17 @@ from raftsim.http.errors import ErrorAfterAuthorization
 from raftsim.http.go_values import parse_bool, parse_uint, quote
 
 MAX_CHARS: Final = 2048
-MAX_DEPTH: Final = 32  # of parentheses and nots
-MAX_BRANCHES: Final = 3  # in a regular expression: repetitions and alternatives
+MAX_DEPTH: Final = 32  # nesting depth of parentheses and `not`
+MAX_BRANCHES: Final = 3  # the number of repetitions and alternatives in a regular expression
 
 Test = Callable[[Mapping[str, Any]], bool]
 
 
 class Fields(NamedTuple):
-    """The fields that an expression may use. `texts` are texts or lists of texts. `prefix` may precede each name."""
+    """The fields that an expression can refer to.
+
+    Fields in `texts` hold strings or lists of strings. Any field name can optionally start with `prefix`.
+    """
 
     texts: tuple[str, ...]
     numbers: tuple[str, ...]
@@ -37,7 +41,7 @@ class Fields(NamedTuple):
 VARIABLE: Final = Fields(
     texts=("Namespace", "Path"),
     numbers=("CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime"),
-    prefix="VariableMetadata.",  # Nomad wants it, earlier releases had only the bare names
+    prefix="VariableMetadata.",  # Nomad requires the prefix, but earlier raftsim releases accepted only bare names
 )
 _TOKEN: Final = re.compile(r'\s*(?:(==|!=|[()])|"([^"\\]*)"|`([^`]*)`|([\w/.~-]+))', re.ASCII)
 _KIND_OF_GROUP: Final = {1: "mark", 2: "quoted", 3: "quoted", 4: "word"}
@@ -45,7 +49,10 @@ _END: Final = ("", "end")
 
 
 def request_filter(text: str, fields: Fields = VARIABLE) -> Test:
-    """The test for the parameter `filter` of a request; without one every record passes. Raises HttpError."""
+    """Compile a request's `filter` parameter into a predicate. An empty filter matches every record.
+
+    Raises HttpError if the filter is invalid.
+    """
     if not text:
         return lambda _: True
     try:
@@ -56,9 +63,10 @@ def request_filter(text: str, fields: Fields = VARIABLE) -> Test:
 
 
 def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
-    """Compile `text` to a test for records with these fields.
+    """Compile `text` into a predicate for records with the given fields.
 
-    Raises ValueError with a message for the user. The test raises KeyError if a record lacks a field.
+    Raises ValueError with a user-facing message if the expression is invalid. The predicate raises KeyError if a record
+    is missing a field.
     """
     if len(text) > MAX_CHARS:
         raise ValueError(f"the expression is longer than {MAX_CHARS} characters")
@@ -70,7 +78,7 @@ def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
 
 
 class _Parser:
-    """A token is its text and its kind: "mark", "quoted", "word" or "end"."""
+    """A recursive descent parser. Each token is a (text, kind) pair, where kind is mark, quoted, word, or end."""
 
     def __init__(self, text: str, fields: Fields) -> None:
         self._text = text

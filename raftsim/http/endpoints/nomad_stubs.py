@@ -1,6 +1,6 @@
-"""Stub endpoints for Nomad features that raftsim doesn't have, such as jobs and client nodes.
+"""Stub endpoints for Nomad features that raftsim doesn't support, such as jobs and client nodes.
 
-Lists are empty, lookups find nothing, and changes are rejected with the reason.
+Lists are empty, lookups find nothing, and writes are rejected with an explanation.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _NO_FIELDS: Final = Fields(texts=(), numbers=())
 
 
 def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], Answer]]]:
-    """The handlers by path. A slash at the end means a subtree."""
+    """Yield a path and handler for each stub. A path with a trailing slash matches its whole subtree."""
     yield "/v1/search", search
     yield "/v1/search/fuzzy", search
     yield "/v1/agent/keyring/", gossip_keyring
@@ -42,7 +42,10 @@ def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], A
 
 @asks
 def _list(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
-    """An error if there is no leader. A blocking query waits for its whole time, because nothing ever changes."""
+    """List the built-in objects of this kind, if any, or fail if there's no leader.
+
+    A blocking query always waits until it times out, because the list never changes.
+    """
     if request.method != "GET":
         raise _refusal(kind, request)
     params = regional_params(request, facts)
@@ -65,7 +68,7 @@ def _item(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
     yield ReadMembership(stale=params.stale)
     headers = consistency_headers(kind.index, params, facts)
     *parents, name = request.path.split("/")
-    if len(parents) > 3 and any(name in other.list_paths for other in ABSENT):  # such as /v1/job/ID/allocations
+    if len(parents) > 3 and any(name in other.list_paths for other in ABSENT):  # e.g., /v1/job/ID/allocations
         return json_response(request, [], headers)
     if name in kind.built_in:
         return json_response(request, _pool(name, kind.built_in[name]), headers)
@@ -87,7 +90,7 @@ def _pool(name: str, description: str) -> dict[str, Any]:
 
 @asks
 def search(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """`nomad status ID` looks for the ID among all kinds of objects: there are none."""
+    """Respond to a search with no matches. `nomad status ID` uses this to look up an ID across all object types."""
     require_method(request, "PUT", "POST")
     context = decode_body(request, "structs.SearchRequest").get("context") or "all"
     params = regional_params(request, facts)
@@ -99,19 +102,23 @@ def search(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 
 def gossip_keyring(_: HttpRequest, facts: ServerInfo) -> HttpResponse:
-    """As in Nomad without encrypted gossip. The key in `server.encrypt` changes with the configuration only."""
+    """Fail as Nomad does when gossip encryption is off.
+
+    The key in `server.encrypt` can only be changed through the configuration.
+    """
     members = len(facts.node.members())
     raise HttpError(500, f"{members}/{members} nodes reported failure")
 
 
 def nothing_to_do(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
-    """Garbage collection and summaries of jobs: there are no jobs."""
+    """Accept a request to run garbage collection or reconcile job summaries. Both are no-ops, since there are no jobs.
+    """
     check_region(request.query, facts)
     return HttpResponse()
 
 
 def license(request: HttpRequest, _: ServerInfo) -> HttpResponse:
-    """An endpoint of Nomad Enterprise."""
+    """Handle the license endpoint, which only Nomad Enterprise implements."""
     if request.method == "PUT":
         raise HttpError(501, ENTERPRISE)
     return HttpResponse(204)

@@ -1,4 +1,4 @@
-"""/v1/raftsim/openapi.json: serves the OpenAPI 3.1 description, which is written by hand in `openapi.json`."""
+"""Handle /v1/raftsim/openapi.json, which serves the OpenAPI 3.1 description maintained in `openapi.json`."""
 
 from __future__ import annotations
 
@@ -18,6 +18,6 @@ def openapi(_request: HttpRequest, _facts: ServerInfo) -> HttpResponse:
 def _document() -> bytes:
     document = json.loads(Path(__file__).with_name("openapi.json").read_bytes())
     for operations in document["paths"].values():
-        if "post" in operations:  # the file has only what differs from PUT
+        if "post" in operations:  # the file lists only the fields where POST differs from PUT
             operations["post"] = {**operations.get("put", {}), **operations["post"]}
     return json.dumps(document, indent=2).encode()

@@ -1,7 +1,7 @@
-"""/v1/operator/autopilot/: the autopilot configuration and the health of the servers.
+"""Handle /v1/operator/autopilot/, which exposes the autopilot configuration and server health.
 
-Nomad writes the configuration, and each server in the health, with a special encoder: the keys have a fixed order,
-and the JSON is never indented.
+Nomad uses a custom encoder for the configuration and for each server in the health report. Their keys have a fixed
+order, and their JSON is never indented.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.server.requests import Command, Query, ReadStatus
 
-_FIELDS: Final = {  # JSON key, in the order of the response: field of AutopilotConfig, type in Go
+_FIELDS: Final = {  # maps each JSON key, in response order, to its AutopilotConfig field and Go type
     "LastContactThreshold": ("last_contact_threshold_ns", "string"),
     "ServerStabilizationTime": ("server_stabilization_time_ns", "string"),
     "CleanupDeadServers": ("cleanup_dead_servers", "bool"),
@@ -38,7 +38,7 @@ _ZERO: Final[Mapping[str, Any]] = {"string": 0, "bool": False, "uint64": 0, "uin
 
 @asks
 def autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """GET: the configuration. PUT replaces all of it; keys that the body omits become false, zero or 0s."""
+    """Read the configuration, or replace it with PUT. Keys omitted from the body are reset to false, 0, or 0s."""
     if request.method == "PUT":
         return (yield from _set_autopilot(request, facts))
     _require_get(request)
@@ -51,18 +51,18 @@ def autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 @asks
 def health(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """The health of the servers, from the leader; status 429 unless all are healthy."""
+    """Report server health as the leader sees it. The status is 429 unless every server is healthy."""
     _require_get(request)
     regional_params(request, facts)
     leader = (yield ReadStatus(leader=True)).value
-    if not (leader["autopilot"] or {}).get("servers"):  # a linearizable read waits until a new leader is ready
+    if not (leader["autopilot"] or {}).get("servers"):  # Use a linearizable read to wait until a new leader is ready.
         yield Attempt(Query(("autopilot",)))
         leader = (yield ReadStatus(leader=True)).value
     seen = leader["autopilot"]
     members = leader["configuration"]["servers"]
-    if not seen:  # a deposed leader has no health, and a new one has none before it is ready
+    if not seen:  # neither a deposed leader nor a new leader that isn't ready has health data
         seen = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
-    # With 429 Nomad sends JSON as text/plain, because it writes the status before the type.
+    # Nomad sends the 429 response as text/plain, because it writes the status before setting the content type.
     status, type = (200, JSON) if seen["healthy"] else (429, TEXT)
     body = _health(seen, {member["id"] for member in members if member["alive"]}, pretty=is_pretty(request))
     return HttpResponse(status, {"Content-Type": type}, body, sniffed=status != 200)
@@ -84,7 +84,7 @@ def _set_autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 
 def _autopilot_config(body: Mapping[str, Any]) -> AutopilotConfig:
-    """Checks all JSON types first, then the values, as Go does."""
+    """Parse the configuration. Like Go, check all the JSON types before checking any values."""
     given = {key: (body.get(key.lower()), type) for key, (_, type) in _FIELDS.items()}
     for key, (value, type) in given.items():
         if value is not None and not _is_of(value, type):
@@ -114,7 +114,11 @@ def _shown_value(value: Any, type: str) -> Any:
 
 
 def _health(seen: Mapping[str, Any], alive: Collection[str], *, pretty: bool) -> bytes:
-    """`alive`: the ids of the members whose messages arrive. The autopilot counts a silent one as dead much later."""
+    """Encode the health report.
+
+    `alive` holds the IDs of the members that the leader is still hearing from. Autopilot takes much longer to declare a
+    silent member dead.
+    """
     leader = next((server["id"] for server in seen["servers"] if server["leader"]), "")
     servers = [encode(_server(server, alive), sort_keys=False) for server in seen["servers"]]
     document = {
@@ -124,7 +128,7 @@ def _health(seen: Mapping[str, Any], alive: Collection[str], *, pretty: bool) ->
         "Servers": [] if servers else None,
         "Voters": seen["voters"],
     }
-    # The servers have their own encoding, so splice them into the empty list.
+    # The servers are encoded differently from the rest, so splice them into the empty list.
     if pretty:
         key = b'"Servers": '
         items = b"\n        " + b",\n        ".join(servers) + b"\n    "
@@ -142,7 +146,8 @@ def _server(server: Mapping[str, Any], alive: Collection[str]) -> dict[str, Any]
         "Name": server["name"] or "(unknown)",
         "Address": server["address"],
         "SerfStatus": "alive" if server["id"] in alive else "failed",
-        "Version": semantic_version(__version__),  # of this server: the leader's health has no versions
+        # Report this server's version, because the leader's health data doesn't include versions.
+        "Version": semantic_version(__version__),
         "Leader": server["leader"],
         "LastTerm": server["last_term"],
         "LastIndex": server["last_index"],

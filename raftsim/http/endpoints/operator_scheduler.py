@@ -1,4 +1,4 @@
-"""/v1/operator/scheduler/configuration: stores the settings of Nomad's schedulers, which raftsim doesn't have."""
+"""Handle /v1/operator/scheduler/configuration. The settings are stored but unused, since raftsim has no scheduler."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _LIMIT: Final = "NodeLimitForFeasibilityChecks"
 
 @asks
 def scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """GET: the configuration. PUT and POST replace all of it; keys that the body omits become false or zero."""
+    """Read the configuration, or replace it with PUT or POST. Keys omitted from the body are reset to false or 0."""
     if request.method != "GET":
         return (yield from _set_scheduler(request, facts))
     params = regional_params(request, facts)

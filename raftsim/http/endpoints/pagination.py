@@ -1,4 +1,4 @@
-"""Splits a sorted list into pages, according to `per_page` and `next_token`."""
+"""Split a sorted list into pages according to `per_page` and `next_token`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ def list_response(
     token_of: Callable[[dict[str, Any]], str],
     headers: dict[str, str],
 ) -> SlicedResponse:
-    """The page that begins at `params.next_token`. `items` are sorted by token. None: it is not shown."""
+    """Respond with the page that starts at `params.next_token`.
+
+    `items` must be sorted by page token. Items that are None are skipped.
+    """
 
     def body() -> Slices[list[bytes]]:
         listed = []
@@ -40,7 +43,7 @@ def list_response(
 def _page(
     items: list[dict[str, Any]], params: ReadParams, token_of: Callable[[dict[str, Any]], str]
 ) -> tuple[list[dict[str, Any]], str]:
-    """The page, and the token of the next one. A page is found even if its first item was deleted."""
+    """Return the requested page and the next page's token. This works even if the page's first item was deleted."""
 
     def position(item: dict[str, Any]) -> tuple[int, str]:
         return _position(token_of(item))
@@ -48,7 +51,7 @@ def _page(
     start = 0
     wanted = _position(params.next_token)
     if params.next_token and items:
-        if position(items[0]) > position(items[-1]):  # descending
+        if position(items[0]) > position(items[-1]):  # descending order
             start = len(items) - bisect_right(items[::-1], wanted, key=position)
         else:
             start = bisect_left(items, wanted, key=position)
@@ -58,7 +61,7 @@ def _page(
 
 
 def _position(token: str) -> tuple[int, str]:
-    """The sort key of a page token `<index>.<id>` or `<id>`."""
+    """Return the sort key for a page token, which has the form `<index>.<id>` or `<id>`."""
     number, dot, rest = token.partition(".")
     index = parse_uint(number)
     return (index, rest) if dot and isinstance(index, int) else (0, token)

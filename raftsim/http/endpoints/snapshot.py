@@ -1,7 +1,7 @@
-"""/v1/operator/snapshot: saves the state of the cluster as an archive, and restores it from one.
+"""Handle /v1/operator/snapshot, which saves the cluster's state to an archive and restores it from one.
 
-An archive is never held in memory. It is saved to a temporary file first, because its digest is a header of the
-response. An uploaded archive is received and checked completely before the cluster gets any of it.
+Archives are never held in memory. A download is written to a temporary file first, because its digest goes in a
+response header. An upload is fully received and verified before any of it is sent to the cluster.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from raftsim.server.storage.snapshot_archive import archived_state, check_archiv
 
 PATH: Final = "/v1/operator/snapshot"
 UPLOADS: Final = ("PUT", "POST")
-MAX_UPLOAD_BYTES: Final = MAX_BYTES + (4 << 20)  # a state that cannot be compressed, and the rest of the archive
+MAX_UPLOAD_BYTES: Final = MAX_BYTES + (4 << 20)  # enough for an incompressible state plus the rest of the archive
 _SNIFFED: Final = "application/x-gzip"
 _FAILED: Final = "failed to restore from snapshot: "
 
@@ -60,7 +60,7 @@ def _save(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
 async def _written(
     bulk: BackgroundWork, file: BinaryIO, request: ReadState, wall_ns: Callable[[], int]
 ) -> HttpResponse | ResponseHead:
-    """Write the archive to `file`, and return the head of the response, or an error."""
+    """Write the archive to `file`, and return the response headers or an error response."""
     outcome = await bulk.ask(request)
     if outcome.kind != OK:
         return failure(outcome)
@@ -73,7 +73,7 @@ async def _written(
 async def _received(
     request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
-    """Receive the whole body into a file, and yield the response of its restore."""
+    """Save the entire request body to a file, restore from it, and yield the response."""
     try:
         with bulk.file() as file:
             if request.upload is None:
@@ -95,7 +95,7 @@ async def _restore(request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork
         meta.check(size)
         outcome = await _proposed(bulk, file)
     except ArchiveError as error:
-        leader = await bulk.ask(ReadMembership())  # Nomad reports a missing one before a bad archive
+        leader = await bulk.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
         return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure(leader)
     if outcome.kind == OK:
         return HttpResponse()
@@ -105,7 +105,7 @@ async def _restore(request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork
 
 
 async def _proposed(bulk: BackgroundWork, file: BinaryIO) -> Outcome:
-    """Send the state to the cluster, part by part."""
+    """Send the archived state to the cluster, one part at a time."""
     requests = restore_steps(archived_state(file))
     answer: Outcome | None = None
     while True:
@@ -116,7 +116,7 @@ async def _proposed(bulk: BackgroundWork, file: BinaryIO) -> Outcome:
 
 
 def _next(send: Callable[[Outcome | None], RestoreStep], answer: Outcome | None) -> RestoreStep | Outcome:
-    """The next step of the restore, or its outcome."""
+    """Return the next restore step, or the final outcome if the restore is finished."""
     try:
         return send(answer)
     except StopIteration as end:

@@ -1,4 +1,4 @@
-"""Helpers for endless streams: regular heartbeats, and noticing when the token's permissions change."""
+"""Helpers for long-lived streams, which send periodic heartbeats and watch for changes to the token's permissions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from raftsim.server.change_events import ANY, Wanted
 
 
 class Heartbeat:
-    """Tells when to send the next heartbeat: one every `every_s` seconds, whatever else the stream sends."""
+    """Schedules a heartbeat every `interval_s` seconds, regardless of what else the stream sends."""
 
     def __init__(self, every_s: float) -> None:
         self._every_s = every_s
@@ -22,7 +22,7 @@ class Heartbeat:
         self._next_s = self._clock() + every_s
 
     def due(self) -> bool:
-        """Whether to send one now."""
+        """Return whether a heartbeat is due, and if so, schedule the next one."""
         now_s = self._clock()
         if now_s < self._next_s:
             return False
@@ -30,16 +30,16 @@ class Heartbeat:
         return True
 
     async def wait(self, news: asyncio.Event) -> None:
-        """Wait for `news`, but only until the next heartbeat."""
+        """Wait until `wakeup` is set or the next heartbeat is due."""
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._next_s):
                 await news.wait()
 
 
 class Rights:
-    """Follows the changes of tokens and policies that may change the rights of `access`, and its expiry.
+    """Watches for token expiration, and for token, policy, or role changes that could affect `access`.
 
-    A policy that the token names and that does not exist yet may change them, too.
+    This includes policies that the token refers to but that don't exist yet.
     """
 
     def __init__(self, facts: ServerInfo, access: Access, wake: Callable[[], None]) -> None:
@@ -51,10 +51,13 @@ class Rights:
         self._wall_ns = facts.wall_ns
 
     def changed(self) -> bool:
-        """Whether the client must send a new request. Raises `Gap`."""
+        """Return whether the permissions may have changed, in which case the client must reconnect.
+
+        Raises `Gap` if some changes were missed.
+        """
         changed = any(batch.index > self._access.as_of for batch in self._follower.take())
         return changed or 0 < self._access.expires_ns <= self._wall_ns()
 
     def close(self) -> None:
-        """Stop following."""
+        """Stop watching for changes."""
         self._follower.leave()

@@ -1,8 +1,10 @@
-"""/v1/raftsim/events: streams this server's trace records as server-sent events.
+"""Handle /v1/raftsim/events, which streams this server's trace records as server-sent events.
 
-The first event, `begin`, has the header of a trace and the present state of the server. Each later event is one
-record, with the record's number as its id. A client that reconnects in time with its last id misses no record.
-Otherwise it gets a new `begin`, and so does a client that is too slow.
+The first event, `begin`, contains a trace header and the server's current state. Every later event is a single record,
+whose sequence number is the event ID.
+
+A client that reconnects promptly with its last event ID doesn't miss any records. If it reconnects too late or reads
+too slowly, it gets a new `begin` event.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from raftsim.trace.server_event_buffer import Missed
 
 TRACE_HEARTBEAT_S: Final = 15.0
 TRACE_HEARTBEAT: Final = b":\n\n"
-TRACE_WINDOW_S: Final = 0.05  # records of this time are sent together
+TRACE_WINDOW_S: Final = 0.05  # records within this window are sent as a batch
 RECORDS_AT_ONCE: Final = 500
 
 
@@ -34,7 +36,7 @@ def trace_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
 
 
 async def _events(request: HttpRequest, facts: ServerInfo, last: int) -> AsyncGenerator[bytes, None]:
-    """The records after number `last`. The stream ends when the rights of the token have changed."""
+    """Yield the records after sequence number `last_seq`, until the token's permissions change."""
     news = asyncio.Event()
     tape = facts.tape
     tape.follow(news.set, heartbeats=request.query.first("heartbeats") != "false")
@@ -65,7 +67,7 @@ async def _events(request: HttpRequest, facts: ServerInfo, last: int) -> AsyncGe
 
 
 def _begin(facts: ServerInfo) -> str:
-    """The header of a trace, with the present state of the server as `events`."""
+    """Return a trace header whose `events` describe the server's current state."""
     header = Header(file="", scenario="", seed=0, servers={facts.name: facts.node.id}, version=__version__)
     state = [facts.tape.now(kind, subject) for kind, subject in facts.node.state_as_events()]
     return compact({**header.plain(), "events": state})

@@ -1,4 +1,4 @@
-"""Parses a variable from a request body, and renders variables and their locks as Nomad's JSON."""
+"""Parse variables from request bodies, and render variables and their locks in Nomad's JSON format."""
 
 from __future__ import annotations
 
@@ -24,16 +24,20 @@ _KINDS: Final = {
 _LOCK_KINDS: Final = {"id": "string", "ttl": "string number", "lockdelay": "string number"}
 _TYPE: Final = "structs.VariableDecrypted"
 _LOCK_TYPE: Final = "structs.VariableLock"
-# The lock of a variable in encoded JSON. No other text matches: quotes in strings are escaped, and items are strings.
+# Matches a variable's lock in encoded JSON. Nothing else can match, because quotes inside strings are escaped and item
+# values are always strings.
 _LOCK: Final = re.compile(
     rb'"Lock":( ?)\{\s*"ID": ?("(?:[^"\\]|\\.)*"),\s*"LockDelay": ?([0-9]+),\s*"TTL": ?([0-9]+)\s*\}'
 )
 
 
 def decode_variable(request: HttpRequest) -> dict[str, Any]:
-    """The variable in the body, with lower-case keys, also in its `lock`. Raises HttpError 400 with Go's message."""
+    """Return the variable in the request body, with its keys and its lock's keys lowercased.
+
+    Raises HttpError 400 with Go's error message if the body is invalid.
+    """
     body = decode_body(request, _TYPE)
-    if len(body) == 1 and type(body.get("items")) is dict:  # the usual body
+    if len(body) == 1 and type(body.get("items")) is dict:  # fast path for the common case
         return body
     check_fields(body, _TYPE, **_KINDS)
     lock = body.get("lock")
@@ -50,7 +54,7 @@ def items_of(body: Mapping[str, Any]) -> dict[str, str]:
 
 
 def duration_of(lock: Mapping[str, Any], name: str) -> int:
-    """Nanoseconds, given as a number or as a text with units; 0 if missing."""
+    """Return a lock field in nanoseconds, or 0 if it's missing. The field may be a number or a duration string."""
     given = lock.get(name) or 0
     if isinstance(given, str):
         return duration_ns(given)
@@ -60,26 +64,29 @@ def duration_of(lock: Mapping[str, Any], name: str) -> int:
 
 
 def encode_variables(value: object, *, pretty: bool = False) -> bytes:
-    """As `encode`, but locks have Nomad's key order and durations as texts."""
+    """Encode like `encode`, but give locks Nomad's key order and format their durations as strings."""
     encoded = encode(value, pretty=pretty)
     return _LOCK.sub(_in_words, encoded) if b'"Lock":' in encoded else encoded
 
 
 def variable_response(request: HttpRequest, value: object, headers: Mapping[str, str]) -> HttpResponse:
-    """200 with one variable or a list of them."""
+    """Return a 200 response containing a variable or a list of variables."""
     body = encode_variables(value, pretty=is_pretty(request))
     return HttpResponse(200, {"Content-Type": JSON, **headers}, body)
 
 
 def conflict(request: HttpRequest, variable: object, space: str, path: str, headers: Mapping[str, str]) -> HttpResponse:
-    """409 with the present variable: JSON as text/plain, because Nomad writes the status before the type."""
+    """Return a 409 response containing the current variable.
+
+    The JSON is sent as text/plain, because Nomad writes the status before setting the content type.
+    """
     nothing = {"CreateIndex": 0, "CreateTime": 0, "ModifyIndex": 0, "ModifyTime": 0, "Namespace": space, "Path": path}
     body = encode_variables(variable or nothing, pretty=is_pretty(request))
     return HttpResponse(409, {"Content-Type": request_response.TEXT, **headers}, body, sniffed=True)
 
 
 def readable(request: HttpRequest, variable: Mapping[str, Any]) -> Mapping[str, Any]:
-    """A stored variable, without its items if the token of the request may write but not read it."""
+    """Return a stored variable, omitting its items if the request's token can write it but not read it."""
     return (
         variable if request.access.variable(variable["Namespace"], variable["Path"], READ) else without_items(variable)
     )
@@ -96,7 +103,7 @@ def _in_words(match: re.Match[bytes]) -> bytes:
 
 
 def without_secrets(variable: Metadata, access: Access) -> Metadata:
-    """A client with the id of a lock holds the lock, so only management tokens see it in a variable."""
+    """Omit the variable's lock unless the token is a management token. Anyone who knows the lock ID holds the lock."""
     return variable if access.management else {key: field for key, field in variable.items() if key != "Lock"}
 
 

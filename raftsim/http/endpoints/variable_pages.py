@@ -1,7 +1,7 @@
-"""Builds the pages of /v1/vars in parts, so that a long list doesn't hold up other requests.
+"""Build each page of /v1/vars incrementally, so that a long list doesn't block other requests.
 
-The parts of a list never change (machine/variable_table.py), and each keeps its JSON. So equal requests share the
-work, and after a write only the changed part is encoded again.
+A list consists of immutable parts (see machine/variable_table.py), and each part caches its JSON. Identical requests
+therefore share the work, and after a write, only the part that changed is re-encoded.
 """
 
 from __future__ import annotations
@@ -28,7 +28,10 @@ from raftsim.machine.variable_table import BLOCK, VariableList
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """The variables that a client sees, and their form. Equal views of a part have equal JSON."""
+    """Determines which variables a client sees and how they're formatted.
+
+    Equal options produce identical JSON for a given part, so they serve as the cache key.
+    """
 
     access: Access
     filter: str
@@ -37,14 +40,14 @@ class View:
 
 
 class Shown(NamedTuple):
-    """The variables of a part that a client sees."""
+    """The encoded variables from one part that are visible to a client."""
 
     number: int
-    json: bytes  # the items of a list
+    json: bytes  # the list items, without the enclosing brackets
 
 
 class Part(Protocol):
-    """See `variable_table.Part`."""
+    """The interface of `variable_table.Part`."""
 
     def metadata(self) -> list[Metadata]: ...
     def result(self, key: object) -> Any: ...
@@ -54,7 +57,7 @@ class Part(Protocol):
 def page_of_variables(
     listed: Sequence[Metadata], view: View, params: ReadParams, headers: dict[str, str]
 ) -> request_response.SlicedResponse:
-    """The page that begins at the token `<namespace>.<path>`, with the token of the next page."""
+    """Respond with the page that starts at the token `<namespace>.<path>`, along with the next page's token."""
     headers["Content-Type"] = JSON
     return request_response.SlicedResponse(_page(listed, view, params, headers), headers)
 
@@ -68,7 +71,7 @@ def _page(listed: Sequence[Metadata], view: View, params: ReadParams, headers: d
         if not shown:
             seen = yield from _seen(part, view)
             shown = part.keep(view, _encoded(seen, view))
-        if shown.number > left:  # the page ends in this part
+        if shown.number > left:  # the page ends within this part
             seen = yield from _seen(part, view)
             headers["X-Nomad-Nexttoken"] = f"{seen[left]['Namespace']}.{seen[left]['Path']}"
             if left:
@@ -82,7 +85,7 @@ def _page(listed: Sequence[Metadata], view: View, params: ReadParams, headers: d
 
 
 def _seen(part: Part, view: View) -> Slices[list[Metadata]]:
-    """The variables of the part that the client may list and that pass its filter."""
+    """Return the variables in `part` that the client is allowed to list and that match its filter."""
     access = view.access
     if access.management and not view.filter:
         return part.metadata()
@@ -102,7 +105,7 @@ def _encoded(seen: list[Metadata], view: View) -> Shown:
 
 
 class _PlainPart(list[Metadata]):
-    """A part of a list from a machine that has no `VariableList`."""
+    """An uncached part, for state machines that don't return a `VariableList`."""
 
     def metadata(self) -> list[Metadata]:
         return self
@@ -115,7 +118,7 @@ class _PlainPart(list[Metadata]):
 
 
 def _parts(listed: Sequence[Metadata], start: tuple[str, str]) -> Iterable[Part]:
-    """The variables from `start` on, in short parts."""
+    """Return the variables from `start` onward, split into small parts."""
     if isinstance(listed, VariableList):
         return listed.parts(start)
     rest = [metadata for metadata in listed if (metadata["Namespace"], metadata["Path"]) >= start]
