@@ -73,7 +73,7 @@ def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
     parser = _Parser(text, fields)
     test = parser.either(0)
     if parser.next != _END:
-        raise parser.unexpected("and, or, or the end")
+        raise parser.unexpected('"and", "or", or the end of the expression')
     return test
 
 
@@ -88,7 +88,7 @@ class _Parser:
         self._take()
 
     def unexpected(self, wanted: str) -> ValueError:
-        found = "the end" if self.next == _END else quote(self.next[0])
+        found = "the end of the expression" if self.next == _END else quote(self.next[0])
         return ValueError(f"expected {wanted}, found {found}")
 
     def either(self, depth: int) -> Test:
@@ -109,7 +109,7 @@ class _Parser:
 
     def _operand(self, depth: int) -> Test:
         if depth > MAX_DEPTH:
-            raise ValueError(f"the expression is nested deeper than {MAX_DEPTH}")
+            raise ValueError(f"the expression is nested more than {MAX_DEPTH} levels deep")
         if self._skip("not"):
             return _negated(self._operand(depth + 1))
         if self._skip("(", "mark"):
@@ -128,7 +128,7 @@ class _Parser:
         if self._skip("is"):
             negated = self._skip("not")
             if not self._skip("empty"):
-                raise self.unexpected("empty")
+                raise self.unexpected('"empty"')
             return _negated(self._is_empty(first), yes=negated)
         negated = self._skip("not")
         if self._skip("contains"):
@@ -137,7 +137,7 @@ class _Parser:
             return _negated(self._contains(self._value("a field"), first), yes=negated)
         if self._skip("matches"):
             return _negated(self._matches(first, self._value("a regular expression")), yes=negated)
-        raise self.unexpected("==, !=, contains, matches, in or is")
+        raise self.unexpected('"==", "!=", "contains", "matches", "in", or "is"')
 
     def _value(self, wanted: str) -> str:
         text, kind = self.next
@@ -159,7 +159,7 @@ class _Parser:
             group = token.lastindex or 1
             self.next = (token[group], _KIND_OF_GROUP[group])
         elif rest := self._text[self._position :].strip():
-            raise ValueError(f"cannot read {quote(rest[:20])}")
+            raise ValueError(f"invalid syntax at {quote(rest[:20])}")
         else:
             self.next = _END
 
@@ -169,13 +169,13 @@ class _Parser:
         if field in self._fields.booleans:
             flag = parse_bool(value)
             if flag is None:
-                raise ValueError(f"{field} is true or false, and {quote(value)} is neither")
+                raise ValueError(f"{field} must be true or false, got {quote(value)}")
             return lambda record: record[field] is flag
         if field not in self._fields.numbers:
             raise self._no_field(field)
         number = parse_uint(value)
         if isinstance(number, str):
-            raise ValueError(f"{field} is a number, and {quote(value)} is none")
+            raise ValueError(f"{field} must be a number, got {quote(value)}")
         return lambda record: bool(record[field] == number)
 
     def _contains(self, field: str, value: str) -> Test:
@@ -185,12 +185,12 @@ class _Parser:
     def _matches(self, field: str, text: str) -> Test:
         self._check_text(field)
         if re.search(r"\)[*+?{]", text) or len(re.findall(r"[*+?{|]", text)) > MAX_BRANCHES:
-            few = f"at most {MAX_BRANCHES} of * + ? {{ |, none of them after a group"
-            raise ValueError(f"the expression {quote(text)} may take too long: it can have {few}")
+            few = f"use at most {MAX_BRANCHES} of the operators * + ? {{ |, and don't repeat a group"
+            raise ValueError(f"the regular expression {quote(text)} could be too slow: {few}")
         try:
             search = re.compile(text).search
         except (re.error, OverflowError, RecursionError) as error:
-            raise ValueError(f"{quote(text)} is no regular expression: {error}") from None
+            raise ValueError(f"invalid regular expression {quote(text)}: {error}") from None
         return lambda record: any(search(value) for value in _texts(record[field]))
 
     def _is_empty(self, field: str) -> Test:
@@ -199,15 +199,15 @@ class _Parser:
 
     def _check_text(self, field: str) -> None:
         if field in self._fields.numbers:
-            raise ValueError(f"{field} is a number: only == and != are for it")
+            raise ValueError(f"{field} is a number, so it supports only == and !=")
         if field in self._fields.booleans:
-            raise ValueError(f"{field} is true or false: only == and != are for it")
+            raise ValueError(f"{field} is a boolean, so it supports only == and !=")
         if field not in self._fields.texts:
             raise self._no_field(field)
 
     def _no_field(self, field: str) -> ValueError:
         known = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
-        return ValueError(f"there is no field {quote(field)}: use one of {', '.join(known)}")
+        return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(known)})")
 
 
 def _texts(value: str | list[str]) -> list[str]:
