@@ -71,10 +71,10 @@ def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
     if len(text) > MAX_CHARS:
         raise ValueError(f"the expression is longer than {MAX_CHARS} characters")
     parser = _Parser(text, fields)
-    test = parser.either(0)
+    predicate = parser.either(0)
     if parser.next != _END:
         raise parser.unexpected('"and", "or", or the end of the expression')
-    return test
+    return predicate
 
 
 class _Parser:
@@ -87,25 +87,25 @@ class _Parser:
         self.next = _END
         self._take()
 
-    def unexpected(self, wanted: str) -> ValueError:
-        found = "the end of the expression" if self.next == _END else quote(self.next[0])
-        return ValueError(f"expected {wanted}, found {found}")
+    def unexpected(self, expected: str) -> ValueError:
+        actual = "the end of the expression" if self.next == _END else quote(self.next[0])
+        return ValueError(f"expected {expected}, found {actual}")
 
     def either(self, depth: int) -> Test:
-        tests = [self._both(depth)]
+        predicates = [self._both(depth)]
         while self._skip("or"):
-            tests.append(self._both(depth))
-        if len(tests) == 1:
-            return tests[0]
-        return lambda record: any(test(record) for test in tests)
+            predicates.append(self._both(depth))
+        if len(predicates) == 1:
+            return predicates[0]
+        return lambda record: any(predicate(record) for predicate in predicates)
 
     def _both(self, depth: int) -> Test:
-        tests = [self._operand(depth)]
+        predicates = [self._operand(depth)]
         while self._skip("and"):
-            tests.append(self._operand(depth))
-        if len(tests) == 1:
-            return tests[0]
-        return lambda record: all(test(record) for test in tests)
+            predicates.append(self._operand(depth))
+        if len(predicates) == 1:
+            return predicates[0]
+        return lambda record: all(predicate(record) for predicate in predicates)
 
     def _operand(self, depth: int) -> Test:
         if depth > MAX_DEPTH:
@@ -113,10 +113,10 @@ class _Parser:
         if self._skip("not"):
             return _negated(self._operand(depth + 1))
         if self._skip("(", "mark"):
-            test = self.either(depth + 1)
+            predicate = self.either(depth + 1)
             if not self._skip(")", "mark"):
                 raise self.unexpected('")"')
-            return test
+            return predicate
         return self._comparison()
 
     def _comparison(self) -> Test:
@@ -139,10 +139,10 @@ class _Parser:
             return _negated(self._matches(first, self._value("a regular expression")), yes=negated)
         raise self.unexpected('"==", "!=", "contains", "matches", "in", or "is"')
 
-    def _value(self, wanted: str) -> str:
+    def _value(self, expected: str) -> str:
         text, kind = self.next
         if kind not in ("quoted", "word"):
-            raise self.unexpected(wanted)
+            raise self.unexpected(expected)
         self._take()
         return text.removeprefix(self._fields.prefix) if kind == "word" else text
 
@@ -185,8 +185,8 @@ class _Parser:
     def _matches(self, field: str, text: str) -> Test:
         self._check_text(field)
         if re.search(r"\)[*+?{]", text) or len(re.findall(r"[*+?{|]", text)) > MAX_BRANCHES:
-            few = f"use at most {MAX_BRANCHES} of the operators * + ? {{ |, and don't repeat a group"
-            raise ValueError(f"the regular expression {quote(text)} could be too slow: {few}")
+            advice = f"use at most {MAX_BRANCHES} of the operators * + ? {{ |, and don't repeat a group"
+            raise ValueError(f"the regular expression {quote(text)} could be too slow: {advice}")
         try:
             search = re.compile(text).search
         except (re.error, OverflowError, RecursionError) as error:
@@ -206,15 +206,15 @@ class _Parser:
             raise self._no_field(field)
 
     def _no_field(self, field: str) -> ValueError:
-        known = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
-        return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(known)})")
+        field_names = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
+        return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(field_names)})")
 
 
 def _texts(value: str | list[str]) -> list[str]:
     return [value] if isinstance(value, str) else value
 
 
-def _negated(test: Test, *, yes: bool = True) -> Test:
+def _negated(predicate: Test, *, yes: bool = True) -> Test:
     if not yes:
-        return test
-    return lambda record: not test(record)
+        return predicate
+    return lambda record: not predicate(record)

@@ -96,9 +96,9 @@ def search(request: HttpRequest, facts: ServerInfo) -> Steps:
     params = regional_params(request, facts)
     yield ReadMembership(stale=params.stale)
     contexts = [context] if isinstance(context, str) and context != "all" else []
-    answer = {"Index": 0, "KnownLeader": True, "LastContact": 0, "NextToken": ""}
-    found = {"Matches": dict.fromkeys(contexts), "Truncations": dict.fromkeys(contexts, False)}
-    return json_response(request, answer | found, consistency_headers(0, params, facts))
+    metadata = {"Index": 0, "KnownLeader": True, "LastContact": 0, "NextToken": ""}
+    matches = {"Matches": dict.fromkeys(contexts), "Truncations": dict.fromkeys(contexts, False)}
+    return json_response(request, metadata | matches, consistency_headers(0, params, facts))
 
 
 def gossip_keyring(_: HttpRequest, facts: ServerInfo) -> HttpResponse:

@@ -58,14 +58,14 @@ def health(request: HttpRequest, facts: ServerInfo) -> Steps:
     if not (leader["autopilot"] or {}).get("servers"):  # Use a linearizable read to wait until a new leader is ready.
         yield Attempt(Query(("autopilot",)))
         leader = (yield ReadStatus(leader=True)).value
-    seen = leader["autopilot"]
+    report = leader["autopilot"]
     members = leader["configuration"]["servers"]
-    if not seen:  # neither a deposed leader nor a new leader that isn't ready has health data
-        seen = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
+    if not report:  # neither a deposed leader nor a new leader that isn't ready has health data
+        report = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
     # Nomad sends the 429 response as text/plain, because it writes the status before setting the content type.
-    status, type = (200, JSON) if seen["healthy"] else (429, TEXT)
-    body = _health(seen, {member["id"] for member in members if member["alive"]}, pretty=is_pretty(request))
-    return HttpResponse(status, {"Content-Type": type}, body, sniffed=status != 200)
+    status, content_type = (200, JSON) if report["healthy"] else (429, TEXT)
+    body = _health(report, {member["id"] for member in members if member["alive"]}, pretty=is_pretty(request))
+    return HttpResponse(status, {"Content-Type": content_type}, body, sniffed=status != 200)
 
 
 def _require_get(request: HttpRequest) -> None:
@@ -85,14 +85,14 @@ def _set_autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 def _autopilot_config(body: Mapping[str, Any]) -> AutopilotConfig:
     """Parse the configuration. Like Go, check all the JSON types before checking any values."""
-    given = {key: (body.get(key.lower()), type) for key, (_, type) in _FIELDS.items()}
-    for key, (value, type) in given.items():
+    values = {key: (body.get(key.lower()), type) for key, (_, type) in _FIELDS.items()}
+    for key, (value, type) in values.items():
         if value is not None and not _is_of(value, type):
             number = f" {value:g}" if kind(value) == "number" and type.startswith("uint") else ""
             raise HttpError(
                 400, f"json: cannot unmarshal {kind(value)}{number} into Go struct field .{key} of type {type}"
             )
-    return AutopilotConfig(**{_FIELDS[key][0]: _read(value, type) for key, (value, type) in given.items()})
+    return AutopilotConfig(**{_FIELDS[key][0]: _read(value, type) for key, (value, type) in values.items()})
 
 
 def _is_of(value: Any, type: str) -> bool:
@@ -113,20 +113,20 @@ def _shown_value(value: Any, type: str) -> Any:
     return duration(value) if type == "string" else value
 
 
-def _health(seen: Mapping[str, Any], alive: Collection[str], *, pretty: bool) -> bytes:
+def _health(report: Mapping[str, Any], alive: Collection[str], *, pretty: bool) -> bytes:
     """Encode the health report.
 
     `alive` holds the IDs of the members that the leader is still hearing from. Autopilot takes much longer to declare a
     silent member dead.
     """
-    leader = next((server["id"] for server in seen["servers"] if server["leader"]), "")
-    servers = [encode(_server(server, alive), sort_keys=False) for server in seen["servers"]]
+    leader = next((server["id"] for server in report["servers"] if server["leader"]), "")
+    servers = [encode(_server(server, alive), sort_keys=False) for server in report["servers"]]
     document = {
-        "FailureTolerance": seen["failure_tolerance"],
-        "Healthy": seen["healthy"],
+        "FailureTolerance": report["failure_tolerance"],
+        "Healthy": report["healthy"],
         "Leader": leader,
         "Servers": [] if servers else None,
-        "Voters": seen["voters"],
+        "Voters": report["voters"],
     }
     # The servers are encoded differently from the rest, so splice them into the empty list.
     if pretty:

@@ -35,15 +35,15 @@ def scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
         return (yield from _set_scheduler(request, facts))
     params = regional_params(request, facts)
     config = (yield Query((SCHEDULER.name,), params.stale)).value
-    fresh = consistency_headers(config["modify_index"], params, facts)
+    headers = consistency_headers(config["modify_index"], params, facts)
     document = {
         "Index": config["modify_index"],
-        "KnownLeader": fresh["X-Nomad-Knownleader"] == "true",
-        "LastContact": int(fresh["X-Nomad-Lastcontact"]) * 10**6,
+        "KnownLeader": headers["X-Nomad-Knownleader"] == "true",
+        "LastContact": int(headers["X-Nomad-Lastcontact"]) * 10**6,
         "NextToken": "",
         "SchedulerConfig": _shown_scheduler(config),
     }
-    return json_response(request, document, fresh)
+    return json_response(request, document, headers)
 
 
 def _set_scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
@@ -74,10 +74,12 @@ def _scheduler_config(body: Mapping[str, Any]) -> SchedulerConfig:
     )
 
 
-def _field(body: Mapping[str, Any], key: str, wanted: str) -> Any:
+def _field(body: Mapping[str, Any], key: str, expected_kind: str) -> Any:
     value = body.get(key.lower())
-    if value is not None and kind(value) != wanted:
-        raise HttpError(400, f"json: cannot unmarshal {kind(value)} into Go struct field .{key} of type {wanted}")
+    if value is not None and kind(value) != expected_kind:
+        raise HttpError(
+            400, f"json: cannot unmarshal {kind(value)} into Go struct field .{key} of type {expected_kind}"
+        )
     return value
 
 

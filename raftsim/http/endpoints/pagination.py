@@ -17,7 +17,7 @@ def list_response(
     request: HttpRequest,
     items: Iterable[dict[str, Any] | None],
     params: ReadParams,
-    token_of: Callable[[dict[str, Any]], str],
+    page_token: Callable[[dict[str, Any]], str],
     headers: dict[str, str],
 ) -> SlicedResponse:
     """Respond with the page that starts at `params.next_token`.
@@ -26,12 +26,12 @@ def list_response(
     """
 
     def body() -> Slices[list[bytes]]:
-        listed = []
+        visible = []
         for item in items:
             if item is not None:
-                listed.append(item)
+                visible.append(item)
             yield
-        page, next_token = _page(listed, params, token_of)
+        page, next_token = _page(visible, params, page_token)
         if next_token:
             headers["X-Nomad-Nexttoken"] = next_token
         return (yield from list_in_slices(page, pretty=is_pretty(request)))
@@ -41,22 +41,22 @@ def list_response(
 
 
 def _page(
-    items: list[dict[str, Any]], params: ReadParams, token_of: Callable[[dict[str, Any]], str]
+    items: list[dict[str, Any]], params: ReadParams, page_token: Callable[[dict[str, Any]], str]
 ) -> tuple[list[dict[str, Any]], str]:
     """Return the requested page and the next page's token. This works even if the page's first item was deleted."""
 
     def position(item: dict[str, Any]) -> tuple[int, str]:
-        return _position(token_of(item))
+        return _position(page_token(item))
 
     start = 0
-    wanted = _position(params.next_token)
+    start_position = _position(params.next_token)
     if params.next_token and items:
         if position(items[0]) > position(items[-1]):  # descending order
-            start = len(items) - bisect_right(items[::-1], wanted, key=position)
+            start = len(items) - bisect_right(items[::-1], start_position, key=position)
         else:
-            start = bisect_left(items, wanted, key=position)
+            start = bisect_left(items, start_position, key=position)
     end = start + params.per_page if params.per_page > 0 else len(items)
-    next_token = token_of(items[end]) if end < len(items) else ""
+    next_token = page_token(items[end]) if end < len(items) else ""
     return items[start:end], next_token
 
 

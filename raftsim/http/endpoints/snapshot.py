@@ -32,25 +32,25 @@ _FAILED: Final = "failed to restore from snapshot: "
 def snapshot(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
     if request.method == "GET":
         return _save(request, facts)
-    return BackgroundResponse(lambda bulk: _received(request, facts, bulk))
+    return BackgroundResponse(lambda work: _received(request, facts, work))
 
 
 def _save(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
     params = regional_params(request, facts)
 
-    async def run(bulk: BackgroundWork) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
-        begun = False
+    async def run(work: BackgroundWork) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+        headers_sent = False
         try:
-            with bulk.file() as file:
-                opening = await _written(bulk, file, ReadState(params.stale), facts.wall_ns)
-                yield opening
-                if isinstance(opening, ResponseHead):
-                    begun = True
-                    with bulk.with_client():
-                        while piece := await bulk.off_loop(file.read, snapshot_archive.PIECE_BYTES):
-                            yield piece
+            with work.file() as file:
+                head = await _written(work, file, ReadState(params.stale), facts.wall_ns)
+                yield head
+                if isinstance(head, ResponseHead):
+                    headers_sent = True
+                    with work.with_client():
+                        while chunk := await work.off_loop(file.read, snapshot_archive.PIECE_BYTES):
+                            yield chunk
         except OSError as error:
-            if begun:
+            if headers_sent:
                 raise
             raise HttpError(500, f"Raft error when taking snapshot: {error}") from None
 
@@ -58,44 +58,44 @@ def _save(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
 
 
 async def _written(
-    bulk: BackgroundWork, file: BinaryIO, request: ReadState, wall_ns: Callable[[], int]
+    work: BackgroundWork, file: BinaryIO, request: ReadState, wall_ns: Callable[[], int]
 ) -> HttpResponse | ResponseHead:
     """Write the archive to `file`, and return the response headers or an error response."""
-    outcome = await bulk.ask(request)
+    outcome = await work.ask(request)
     if outcome.kind != OK:
         return failure(outcome)
-    taken: StateSnapshot = outcome.value
-    digest = await bulk.in_slices(snapshot_archive.write_archive(file, taken.meta, taken.parts, wall_ns()))
-    await bulk.off_loop(file.seek, 0)
+    state: StateSnapshot = outcome.value
+    digest = await work.in_slices(snapshot_archive.write_archive(file, state.meta, state.parts, wall_ns()))
+    await work.off_loop(file.seek, 0)
     return ResponseHead({"Content-Type": _SNIFFED, "Digest": f"sha-256={base64.b64encode(digest).decode()}"})
 
 
 async def _received(
-    request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork
+    request: HttpRequest, facts: ServerInfo, work: BackgroundWork
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
     """Save the entire request body to a file, restore from it, and yield the response."""
     try:
-        with bulk.file() as file:
+        with work.file() as file:
             if request.upload is None:
-                await bulk.off_loop(file.write, request.body)
+                await work.off_loop(file.write, request.body)
             else:
-                with bulk.with_client():
-                    async for piece in request.upload.pieces():
-                        await bulk.off_loop(file.write, piece)
-            answer = await _restore(request, facts, bulk, file)
+                with work.with_client():
+                    async for chunk in request.upload.pieces():
+                        await work.off_loop(file.write, chunk)
+            response = await _restore(request, facts, work, file)
     except OSError as error:
-        answer = text_response(500, f"{_FAILED}{error}")
-    yield answer
+        response = text_response(500, f"{_FAILED}{error}")
+    yield response
 
 
-async def _restore(request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork, file: BinaryIO) -> HttpResponse:
+async def _restore(request: HttpRequest, facts: ServerInfo, work: BackgroundWork, file: BinaryIO) -> HttpResponse:
     check_region(request.query, facts)
     try:
-        meta, size = await bulk.in_slices(check_archive(file, MAX_BYTES))
+        meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
-        outcome = await _proposed(bulk, file)
+        outcome = await _proposed(work, file)
     except ArchiveError as error:
-        leader = await bulk.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
+        leader = await work.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
         return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure(leader)
     if outcome.kind == OK:
         return HttpResponse()
@@ -104,21 +104,21 @@ async def _restore(request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork
     return failure(outcome)
 
 
-async def _proposed(bulk: BackgroundWork, file: BinaryIO) -> Outcome:
+async def _proposed(work: BackgroundWork, file: BinaryIO) -> Outcome:
     """Send the archived state to the cluster, one part at a time."""
-    requests = restore_steps(archived_state(file))
-    answer: Outcome | None = None
+    steps = restore_steps(archived_state(file))
+    last_outcome: Outcome | None = None
     while True:
-        following = await bulk.off_loop(_next, requests.send, answer)
-        if isinstance(following, Outcome):
-            return following
-        answer = await bulk.ask(following)
+        step = await work.off_loop(_next, steps.send, last_outcome)
+        if isinstance(step, Outcome):
+            return step
+        last_outcome = await work.ask(step)
 
 
-def _next(send: Callable[[Outcome | None], RestoreStep], answer: Outcome | None) -> RestoreStep | Outcome:
+def _next(send: Callable[[Outcome | None], RestoreStep], last_outcome: Outcome | None) -> RestoreStep | Outcome:
     """Return the next restore step, or the final outcome if the restore is finished."""
     try:
-        return send(answer)
-    except StopIteration as end:
-        outcome: Outcome = end.value
+        return send(last_outcome)
+    except StopIteration as stop:
+        outcome: Outcome = stop.value
         return outcome

@@ -16,10 +16,10 @@ from raftsim.server.change_events import ANY, Wanted
 class Heartbeat:
     """Schedules a heartbeat every `interval_s` seconds, regardless of what else the stream sends."""
 
-    def __init__(self, every_s: float) -> None:
-        self._every_s = every_s
+    def __init__(self, interval_s: float) -> None:
+        self._every_s = interval_s
         self._clock = asyncio.get_running_loop().time
-        self._next_s = self._clock() + every_s
+        self._next_s = self._clock() + interval_s
 
     def due(self) -> bool:
         """Return whether a heartbeat is due, and if so, schedule the next one."""
@@ -29,11 +29,11 @@ class Heartbeat:
         self._next_s = now_s + self._every_s
         return True
 
-    async def wait(self, news: asyncio.Event) -> None:
+    async def wait(self, wakeup: asyncio.Event) -> None:
         """Wait until `wakeup` is set or the next heartbeat is due."""
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._next_s):
-                await news.wait()
+                await wakeup.wait()
 
 
 class Rights:
@@ -45,8 +45,8 @@ class Rights:
     def __init__(self, facts: ServerInfo, access: Access, wake: Callable[[], None]) -> None:
         policies = frozenset([*access.policies, *access.missing])
         topics = {TOKENS: frozenset([access.accessor]), POLICIES: policies, ROLES: frozenset(role_ids(policies))}
-        wanted = Wanted(topics, ANY)
-        self._follower = facts.events.follow(wanted, access.as_of + 1, wake)
+        subscription = Wanted(topics, ANY)
+        self._follower = facts.events.follow(subscription, access.as_of + 1, wake)
         self._access = access
         self._wall_ns = facts.wall_ns
 

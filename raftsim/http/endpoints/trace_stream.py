@@ -29,41 +29,43 @@ RECORDS_AT_ONCE: Final = 500
 
 
 def trace_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
-    last = request.headers.get("last-event-id", "")
+    last_event_id = request.headers.get("last-event-id", "")
     headers = {"Content-Type": "text/event-stream", "Cache-Control": "no-cache"}
-    begin = int(last) if last.isascii() and last.isdigit() and len(last) < 16 else -1
-    return Streamed(_events(request, facts, begin), headers=headers, endless=True)
+    last_seq = (
+        int(last_event_id) if last_event_id.isascii() and last_event_id.isdigit() and len(last_event_id) < 16 else -1
+    )
+    return Streamed(_events(request, facts, last_seq), headers=headers, endless=True)
 
 
-async def _events(request: HttpRequest, facts: ServerInfo, last: int) -> AsyncGenerator[bytes, None]:
+async def _events(request: HttpRequest, facts: ServerInfo, last_seq: int) -> AsyncGenerator[bytes, None]:
     """Yield the records after sequence number `last_seq`, until the token's permissions change."""
-    news = asyncio.Event()
-    tape = facts.tape
-    tape.follow(news.set, heartbeats=request.query.first("heartbeats") != "false")
-    rights = Rights(facts, request.access, news.set)
+    wakeup = asyncio.Event()
+    buffer = facts.tape
+    buffer.follow(wakeup.set, heartbeats=request.query.first("heartbeats") != "false")
+    permissions = Rights(facts, request.access, wakeup.set)
     heartbeat = Heartbeat(TRACE_HEARTBEAT_S)
     try:
-        while not rights.changed():
-            news.clear()
+        while not permissions.changed():
+            wakeup.clear()
             try:
-                records = tape.since(last)[:RECORDS_AT_ONCE]
+                records = buffer.since(last_seq)[:RECORDS_AT_ONCE]
             except Missed:
-                last = tape.last
-                yield f"event: begin\nid: {last}\ndata: {_begin(facts)}\n\n".encode()
+                last_seq = buffer.last
+                yield f"event: begin\nid: {last_seq}\ndata: {_begin(facts)}\n\n".encode()
                 continue
             if records:
-                last = records[-1][0]
+                last_seq = records[-1][0]
                 yield "".join(f"id: {seq}\ndata: {line}\n\n" for seq, line in records).encode()
                 await asyncio.sleep(TRACE_WINDOW_S)
             elif heartbeat.due():
                 yield TRACE_HEARTBEAT
             else:
-                await heartbeat.wait(news)
+                await heartbeat.wait(wakeup)
     except Gap:
         return
     finally:
-        rights.close()
-        tape.leave(news.set)
+        permissions.close()
+        buffer.leave(wakeup.set)
 
 
 def _begin(facts: ServerInfo) -> str:

@@ -55,12 +55,12 @@ def items_of(body: Mapping[str, Any]) -> dict[str, str]:
 
 def duration_of(lock: Mapping[str, Any], name: str) -> int:
     """Return a lock field in nanoseconds, or 0 if it's missing. The field may be a number or a duration string."""
-    given = lock.get(name) or 0
-    if isinstance(given, str):
-        return duration_ns(given)
-    if abs(given) > MAX_INT64:
-        raise HttpError(400, f"time: invalid duration {quote(str(given))}")
-    return int(given)
+    value = lock.get(name) or 0
+    if isinstance(value, str):
+        return duration_ns(value)
+    if abs(value) > MAX_INT64:
+        raise HttpError(400, f"time: invalid duration {quote(str(value))}")
+    return int(value)
 
 
 def encode_variables(value: object, *, pretty: bool = False) -> bytes:
@@ -75,13 +75,22 @@ def variable_response(request: HttpRequest, value: object, headers: Mapping[str,
     return HttpResponse(200, {"Content-Type": JSON, **headers}, body)
 
 
-def conflict(request: HttpRequest, variable: object, space: str, path: str, headers: Mapping[str, str]) -> HttpResponse:
+def conflict(
+    request: HttpRequest, variable: object, namespace: str, path: str, headers: Mapping[str, str]
+) -> HttpResponse:
     """Return a 409 response containing the current variable.
 
     The JSON is sent as text/plain, because Nomad writes the status before setting the content type.
     """
-    nothing = {"CreateIndex": 0, "CreateTime": 0, "ModifyIndex": 0, "ModifyTime": 0, "Namespace": space, "Path": path}
-    body = encode_variables(variable or nothing, pretty=is_pretty(request))
+    placeholder = {
+        "CreateIndex": 0,
+        "CreateTime": 0,
+        "ModifyIndex": 0,
+        "ModifyTime": 0,
+        "Namespace": namespace,
+        "Path": path,
+    }
+    body = encode_variables(variable or placeholder, pretty=is_pretty(request))
     return HttpResponse(409, {"Content-Type": request_response.TEXT, **headers}, body, sniffed=True)
 
 
@@ -98,8 +107,8 @@ def without_items(variable: Mapping[str, Any]) -> dict[str, Any]:
 
 def _in_words(match: re.Match[bytes]) -> bytes:
     space, id, delay, ttl = match.groups()
-    words = [duration(int(ns)).encode() if int(ns) else b"" for ns in (ttl, delay)]
-    return b'"Lock":%b{"TTL":"%b","LockDelay":"%b","ID":%b}' % (space, *words, id)
+    durations = [duration(int(ns)).encode() if int(ns) else b"" for ns in (ttl, delay)]
+    return b'"Lock":%b{"TTL":"%b","LockDelay":"%b","ID":%b}' % (space, *durations, id)
 
 
 def without_secrets(variable: Metadata, access: Access) -> Metadata:

@@ -55,53 +55,55 @@ class Part(Protocol):
 
 
 def page_of_variables(
-    listed: Sequence[Metadata], view: View, params: ReadParams, headers: dict[str, str]
+    variables: Sequence[Metadata], options: View, params: ReadParams, headers: dict[str, str]
 ) -> request_response.SlicedResponse:
     """Respond with the page that starts at the token `<namespace>.<path>`, along with the next page's token."""
     headers["Content-Type"] = JSON
-    return request_response.SlicedResponse(_page(listed, view, params, headers), headers)
+    return request_response.SlicedResponse(_page(variables, options, params, headers), headers)
 
 
-def _page(listed: Sequence[Metadata], view: View, params: ReadParams, headers: dict[str, str]) -> Slices[list[bytes]]:
+def _page(
+    variables: Sequence[Metadata], options: View, params: ReadParams, headers: dict[str, str]
+) -> Slices[list[bytes]]:
     namespace, _, path = params.next_token.partition(".")
-    left = params.per_page if params.per_page > 0 else sys.maxsize
-    lists = []
-    for part in _parts(listed, (namespace, path)):
-        shown = part.result(view)
-        if not shown:
-            seen = yield from _seen(part, view)
-            shown = part.keep(view, _encoded(seen, view))
-        if shown.number > left:  # the page ends within this part
-            seen = yield from _seen(part, view)
-            headers["X-Nomad-Nexttoken"] = f"{seen[left]['Namespace']}.{seen[left]['Path']}"
-            if left:
-                lists.append(_encoded(seen[:left], view).json)
+    remaining = params.per_page if params.per_page > 0 else sys.maxsize
+    fragments = []
+    for part in _parts(variables, (namespace, path)):
+        encoded = part.result(options)
+        if not encoded:
+            visible = yield from _seen(part, options)
+            encoded = part.keep(options, _encoded(visible, options))
+        if encoded.number > remaining:  # the page ends within this part
+            visible = yield from _seen(part, options)
+            headers["X-Nomad-Nexttoken"] = f"{visible[remaining]['Namespace']}.{visible[remaining]['Path']}"
+            if remaining:
+                fragments.append(_encoded(visible[:remaining], options).json)
             break
-        if shown.number:
-            lists.append(shown.json)
-        left -= shown.number
+        if encoded.number:
+            fragments.append(encoded.json)
+        remaining -= encoded.number
         yield
-    return go_json.joined(lists, pretty=view.pretty)
+    return go_json.joined(fragments, pretty=options.pretty)
 
 
-def _seen(part: Part, view: View) -> Slices[list[Metadata]]:
+def _seen(part: Part, options: View) -> Slices[list[Metadata]]:
     """Return the variables in `part` that the client is allowed to list and that match its filter."""
-    access = view.access
-    if access.management and not view.filter:
+    access = options.access
+    if access.management and not options.filter:
         return part.metadata()
-    seen = []
+    visible = []
     for metadata in part.metadata():
-        if access.variable(metadata["Namespace"], metadata["Path"], LIST) and view.passes(metadata):
-            seen.append(without_secrets(metadata, access))
+        if access.variable(metadata["Namespace"], metadata["Path"], LIST) and options.passes(metadata):
+            visible.append(without_secrets(metadata, access))
         yield
-    return seen
+    return visible
 
 
-def _encoded(seen: list[Metadata], view: View) -> Shown:
-    pretty = view.pretty
-    if not seen:
+def _encoded(visible: list[Metadata], options: View) -> Shown:
+    pretty = options.pretty
+    if not visible:
         return Shown(0, b"")
-    return Shown(len(seen), go_json.items(encode_variables(seen, pretty=pretty), pretty=pretty))
+    return Shown(len(visible), go_json.items(encode_variables(visible, pretty=pretty), pretty=pretty))
 
 
 class _PlainPart(list[Metadata]):
@@ -117,9 +119,9 @@ class _PlainPart(list[Metadata]):
         return result
 
 
-def _parts(listed: Sequence[Metadata], start: tuple[str, str]) -> Iterable[Part]:
+def _parts(variables: Sequence[Metadata], start: tuple[str, str]) -> Iterable[Part]:
     """Return the variables from `start` onward, split into small parts."""
-    if isinstance(listed, VariableList):
-        return listed.parts(start)
-    rest = [metadata for metadata in listed if (metadata["Namespace"], metadata["Path"]) >= start]
-    return [_PlainPart(rest[first : first + BLOCK]) for first in range(0, len(rest), BLOCK)]
+    if isinstance(variables, VariableList):
+        return variables.parts(start)
+    rest = [metadata for metadata in variables if (metadata["Namespace"], metadata["Path"]) >= start]
+    return [_PlainPart(rest[offset : offset + BLOCK]) for offset in range(0, len(rest), BLOCK)]
