@@ -1,4 +1,4 @@
-"""Formats and parses quoted strings, durations, integers, and booleans the way Go does, with Go's error messages."""
+"""Format and parse quoted strings, durations, integers, and booleans like Go, including its error messages."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from typing import Final
 MAX_UINT64: Final = (1 << 64) - 1
 MAX_INT64: Final = (1 << 63) - 1
 MAX_DURATION_CHARS: Final = 100
-_FRACTION_DIGITS: Final = 13  # enough to give hours to the nanosecond
+_FRACTION_DIGITS: Final = 13  # enough to express fractional hours with nanosecond precision
 _DURATION: Final = re.compile(r"[-+]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+")
 _DURATION_PART: Final = re.compile(r"([0-9]*)(?:\.([0-9]*))?(ns|us|µs|μs|ms|s|m|h)")
 _UNIT_NS: Final = {
     "ns": 1,
     "us": 1_000,
     "µs": 1_000,  # U+00B5, the micro sign
-    "μs": 1_000,  # U+03BC, the Greek letter
+    "μs": 1_000,  # U+03BC, the Greek letter mu
     "ms": 1_000_000,
     "s": 1_000_000_000,
     "m": 60_000_000_000,
@@ -36,12 +36,12 @@ _SHORT: Final = {
 
 
 def quote(text: str) -> str:
-    """`text` in double quotes, with unprintable characters escaped."""
+    """Wrap `text` in double quotes and escape unprintable characters."""
     return '"' + "".join(map(_escape, text)) + '"'
 
 
 def duration(ns: int) -> str:
-    """A duration as `0s`, `1.5ms`, `200ms`, `10s`, `1m30s`, `36h0m0s`."""
+    """Format a duration like Go, for example `0s`, `1.5ms`, `200ms`, `10s`, `1m30s`, or `36h0m0s`."""
     if ns < 0:
         return "-" + duration(-ns)
     for unit, size in (("ns", 1), ("µs", 10**3), ("ms", 10**6)):
@@ -62,7 +62,7 @@ def parse_bool(text: str) -> bool | None:
 
 
 def parse_uint(text: str, maximum: int = MAX_UINT64) -> int | str:
-    """The number, or Go's error message."""
+    """Parse an unsigned integer. Returns Go's error message instead if `text` is invalid."""
     if not re.fullmatch("[0-9]+", text):
         return "invalid syntax"
     significant = text.lstrip("0")
@@ -72,7 +72,7 @@ def parse_uint(text: str, maximum: int = MAX_UINT64) -> int | str:
 
 
 def parse_int(text: str, bits: int) -> int | str:
-    """The signed number that fits into so many bits, or Go's error message."""
+    """Parse a signed integer that fits in `bits` bits. Returns Go's error message instead if `text` is invalid."""
     negative = text.startswith("-")
     limit = 1 << (bits - 1)
     value = parse_uint(_without_sign(text), limit if negative else limit - 1)
@@ -80,7 +80,10 @@ def parse_int(text: str, bits: int) -> int | str:
 
 
 def parse_duration(text: str) -> int | None:
-    """Nanoseconds, or None if `text` is no duration with units (`10s`, `1.5h`, `1m30s`) and not `0`."""
+    """Parse a duration such as `10s`, `1.5h`, or `1m30s` into nanoseconds, or return None if it's invalid.
+
+    Every value except `0` needs a unit.
+    """
     if re.fullmatch(r"[-+]?0", text):
         return 0
     if len(text) > MAX_DURATION_CHARS or not _DURATION.fullmatch(text):
@@ -96,7 +99,7 @@ def parse_duration(text: str) -> int | None:
 
 
 def duration_problem(text: str) -> str:
-    """Go's error message for a `text` that is no duration."""
+    """Return Go's error message for an invalid duration."""
     rest = _without_sign(text)
     while part := re.match(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)([^.0-9]*)", rest):
         if not part[1]:

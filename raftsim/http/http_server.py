@@ -1,4 +1,4 @@
-"""The HTTP server of the operator API on a TCP port: aiohttp, and the limits of its connections."""
+"""Serve the operator API on a TCP port using aiohttp, and enforce connection limits."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from raftsim.network.listening import stop_listening
 from raftsim.network.tls.handshake_errors import TLS_REQUIRED
 from raftsim.network.tls.ports import TlsPorts
 
-STOP_TIMEOUT_S: Final = 1.0  # aiohttp takes up to half of it for each of its two steps
-LINGER_S: Final = 1.0  # the rest of a refused body is read for this long, so that the client gets the response
+STOP_TIMEOUT_S: Final = 1.0  # aiohttp shuts down in two phases, and each can take up to half of this
+LINGER_S: Final = 1.0  # keep reading a rejected body for this long, so that the client receives the response
 BACKLOG: Final = 1024
 NO_CLEARTEXT: Final = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
 _TICK_S: Final = 1.0
@@ -33,13 +33,18 @@ _AIOHTTP.addFilter(is_own_error)
 
 
 class HttpServer:
-    """Serves `agent` on one port of all `hosts`, without TLS if `tls` is None.
+    """Serves the API for `agent` on the same port of every address in `hosts`. TLS is off if `tls` is None.
 
-    `extra_headers` are added to every response below /v1. `names`: the names of this server, if it refuses requests
-    from pages of other sites; None if it answers them. `Access-Control-Allow-Origin` in `extra_headers` can allow a
-    site. `bursts`: requests that come together go through each stage together: reading, handler, node, sending. A stage
-    takes an iteration of the event loop. Code that runs many times in a row is faster, and the kernel wakes the clients
-    less often. Simulated servers do without, since it changes the order of their events.
+    `extra_headers` are added to every response under /v1.
+
+    If `names` is set, it lists this server's hostnames, and cross-origin browser requests are rejected. To allow an
+    origin, set `Access-Control-Allow-Origin` in `extra_headers`. If `names` is None, cross-origin requests are
+    accepted.
+
+    With `bursts`, requests that arrive together move through each stage as a batch: reading the request, calling the
+    handler, querying the node, and sending the response. Each stage takes one event loop iteration. Running the same
+    code many times in a row is faster, and the kernel wakes the clients less often. Simulated servers turn this off
+    because it changes the order of their events.
     """
 
     def __init__(
@@ -54,7 +59,7 @@ class HttpServer:
         names: Collection[str] | None = None,
         bursts: bool = True,
     ) -> None:
-        self.port = port  # if it is 0, the actual one after the start
+        self.port = port  # if 0, start() replaces it with the actual port
         self._hosts = hosts
         self._limits = limits or HttpLimits()
         self._names = names if names is None else tuple(names)
@@ -70,7 +75,7 @@ class HttpServer:
         self._timer: asyncio.TimerHandle | None = None
 
     async def start(self) -> None:
-        """Begin to listen. Raises OSError, for example if the port is in use."""
+        """Start listening. Raises OSError if that fails, for example because the port is in use."""
         loop = asyncio.get_running_loop()
         limits = self._limits
         self._runner = web.AppRunner(
@@ -102,30 +107,30 @@ class HttpServer:
         return len(self._open)
 
     def reload(self, limits: HttpLimits, extra_headers: Mapping[str, str]) -> None:
-        """Replace the settings. Open connections stay, even if they exceed the new limits."""
+        """Apply new settings. Existing connections stay open even if they exceed the new limits."""
         self._limits = limits
         self._set_extra_headers(extra_headers)
 
     def tick(self) -> None:
-        """Called once a second: close connections that have timed out."""
+        """Close connections that have timed out. Called once per second."""
         for connection in list(self._open.values()):
             connection.tick()
 
     async def stop(self) -> None:
-        """Refuse new connections, wait STOP_TIMEOUT_S at most for responses under way, and close all connections."""
+        """Stop listening, wait up to STOP_TIMEOUT_S for in-flight responses, and then close all connections."""
         if self._shut() and self._runner is not None:
             self._responder.end_streams()
             await self._runner.cleanup()
             await self._responder.cancelled()
 
     def abort(self) -> None:
-        """Refuse new connections and break all open ones, as if the process was killed."""
+        """Stop listening and abort all open connections, as if the process had been killed."""
         self._shut()
         for connection in list(self._open.values()):
             connection.transport.abort()
 
     def connect(self) -> asyncio.Protocol:
-        """The protocol for a new connection."""
+        """Create the protocol for a new connection."""
         assert self._aiohttp is not None
         connection = ClientConnection(self._aiohttp(), lambda: self._limits, self._refusal, self._lost)
         if self._tls is None:
@@ -135,7 +140,7 @@ class HttpServer:
         )
 
     def _shut(self) -> bool:
-        """Stop listening; False if the server does not listen."""
+        """Stop listening. Returns False if the server wasn't listening."""
         if self._listener is None or self._timer is None:
             return False
         stop_listening(self._listener)
@@ -144,8 +149,8 @@ class HttpServer:
         return True
 
     def _refusal(self, connection: ClientConnection) -> bytes | None:
-        """Admit a new connection and return None, or return the response that refuses it."""
-        if self._listener is None:  # the event loop accepted it just before the server stopped
+        """Accept a new connection and return None, or return the response to reject it with."""
+        if self._listener is None:  # the event loop accepted the connection just before the server stopped
             return b""
         most = self._limits.max_conns_per_client
         if most and self._of_each_client[connection.address] >= most:
@@ -170,7 +175,7 @@ class HttpServer:
         self._allowed_site = {name.lower(): value for name, value in headers.items()}.get(_ALLOW.lower(), "")
 
     def _refuse_other_sites(self, headers: Mapping[str, str]) -> None:
-        """Raise HttpError for a request from a page of another site that may not use this server."""
+        """Raise HttpError if the request comes from a web page whose origin isn't allowed to use this server."""
         if self._names is None:
             return
         host, origin = headers.get("Host", ""), headers.get("Origin", "")

@@ -1,4 +1,4 @@
-"""Keeps aiohttp from logging a client's malformed request as a server error."""
+"""Keep aiohttp from logging malformed client requests as server errors."""
 
 from __future__ import annotations
 
@@ -8,5 +8,5 @@ from aiohttp.http import HttpProcessingError
 
 
 def is_own_error(record: logging.LogRecord) -> bool:
-    """A filter for the messages of aiohttp: a malformed request is no error of this program."""
+    """Return whether to keep an aiohttp log record. Malformed requests are dropped because they aren't our errors."""
     return not record.exc_info or not isinstance(record.exc_info[1], HttpProcessingError)

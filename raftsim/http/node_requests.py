@@ -1,4 +1,4 @@
-"""Lets a handler send requests to the Raft node, written as a generator: `outcome = yield request`."""
+"""Support handlers written as generators, which query the Raft node with `outcome = yield request`."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from raftsim.server.requests import OK, Outcome, Request
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """A request whose handler gets every outcome, failures too."""
+    """Wraps a request so that the handler receives its outcome even if it fails."""
 
     request: Request
 
 
 @dataclass(frozen=True, slots=True)
 class Newer:
-    """A request that earlier releases do not know, and the one to send while the cluster has such servers."""
+    """A request that earlier releases don't support, with a fallback to send while any server is still running one."""
 
     request: Request
     older: Request
@@ -32,7 +32,10 @@ Steps = Generator[Request | Attempt | Newer, Outcome, Answer]
 
 
 def asks(handler: Callable[..., Steps]) -> Callable[..., Answer]:
-    """Lets a handler ask the node with `outcome = yield request`, as often as it needs, and return its response."""
+    """Turn a generator function into a handler.
+
+    The generator can query the node any number of times with `outcome = yield request`, and then returns its response.
+    """
 
     @wraps(handler)
     def begin(*args: Any) -> Answer:
@@ -56,7 +59,7 @@ def _next(steps: Steps, outcome: Outcome | None) -> Answer:
 
 
 def rendered(asked: NodeRequest, outcome: Outcome) -> Answer:
-    """The next answer to an HTTP request after the node answered with `outcome`."""
+    """Resume a handler with the node's `outcome`, and return its next result."""
     if asked.older is not None and outcome.reason == requests.TOO_OLD:
         return NodeRequest(asked.older, asked.render)
     if asked.renders_failures or outcome.kind == OK:

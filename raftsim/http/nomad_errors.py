@@ -1,4 +1,4 @@
-"""Error texts that Nomad's API fixes, and that raftsim's own commands look for in responses."""
+"""Error messages that Nomad's API defines and that raftsim's own commands look for in responses."""
 
 from typing import Final
 

@@ -1,9 +1,10 @@
-"""Recognizes requests that a browser sends for a page of another site.
+"""Detect requests that a browser sends on behalf of another site.
 
-Every page that a browser shows can send requests to the servers of this machine. The browser puts the page's site
-into `Origin`. It sends none with reads of the page's own site, but a site can give the address of this machine as its
-own (DNS rebinding). Then `Host` has the name of that site. Other programs send no `Origin`, and name the server as
-their user does.
+Any page that's open in a browser can send requests to servers on the same machine. The browser normally identifies the
+page's site in the `Origin` header. It omits that header for same-origin reads, but a site can point its own hostname at
+this machine (DNS rebinding). In that case, the `Host` header contains the site's name.
+
+Other programs don't send `Origin`, and they set `Host` to whatever name their user specified.
 """
 
 from __future__ import annotations
@@ -16,17 +17,18 @@ from urllib.parse import urlsplit
 
 ANY: Final = "*"
 _LOCAL: Final = "localhost"
-_PRIVATE: Final = (".localhost", ".internal")  # no site has such a name; containers know this machine by the second
+# No public site can have these suffixes. Containers reach their host through a name that ends in .internal.
+_PRIVATE: Final = (".localhost", ".internal")
 _PORTS: Final = {"http": 80, "https": 443}
 
 
 @lru_cache(maxsize=64)
 def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (), allowed: str = "") -> str:
-    """The header that shows the other site, for example `Origin: http://a.example`; "" for all other requests.
+    """Return the header that reveals a cross-origin request, such as `Origin: http://a.example`, or "" if none does.
 
-    `host` and `origin` are the headers, "" if they are missing. The server listens on `port`, and is known by `names`.
-    `allowed`: an origin whose pages may use this server, or ANY. Proxies and port forwards may change the port in
-    `host`.
+    `host` and `origin` are the header values, or "" if missing. The server listens on `port` and is known by `names`.
+    `allowed` is an origin whose pages may use this server, or ANY. The port in `host` can differ from `port` because of
+    a proxy or port forwarding.
     """
     if allowed == ANY:
         return ""
@@ -50,7 +52,7 @@ def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (
 
 
 def _place(url: str) -> tuple[str, int]:
-    """The name in a URL without the dot of the root, and its port or 0. Raises ValueError."""
+    """Return a URL's hostname without the trailing dot, and its port or 0. Raises ValueError if the URL is invalid."""
     found = urlsplit(url)
     return (found.hostname or "").rstrip("."), found.port or 0
 
@@ -64,5 +66,5 @@ def _is_address(name: str) -> bool:
 
 
 def _is_private(name: str) -> bool:
-    """A name without a dot is one of this machine or of its network."""
+    """Return whether `name` is private. A name without a dot refers to this machine or its local network."""
     return "." not in name or name.endswith(_PRIVATE)

@@ -1,7 +1,8 @@
-"""Turns a failed outcome into an HTTP error, with the Nomad messages that operators and client libraries know.
+"""Convert a failed outcome to an HTTP error, using the Nomad messages that operators and client libraries expect.
 
-As in Nomad, a text with status 500 has the prefix `rpc error: ` if another server sent the error, or if the
-connection to it failed. The header `X-Raft-Outcome` says `refused` (nothing happened) or `unknown`.
+As in Nomad, the message in a 500 response starts with `rpc error: ` if the error came from another server or the
+connection to that server failed. The `X-Raft-Outcome` header is either `refused` (the request had no effect) or
+`unknown`.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ _ON_THE_WAY: Final = (requests.UNREACHABLE, requests.LINK_LOST, requests.TIMED_O
 
 
 def failure(outcome: Outcome) -> HttpResponse:
-    """The response for an outcome that is refused or unknown."""
+    """Return the error response for a refused or unknown outcome."""
     rollback = requests.rollback_of(outcome)
     text = _TEXTS[outcome.reason](outcome) if rollback is None else _rolled_back(outcome, rollback)
     status = _CODES.get(outcome.reason, 500)

@@ -1,6 +1,6 @@
-"""Checks the parameters that most endpoints share, and builds the consistency headers of reads.
+"""Validate the parameters that most endpoints share, and build the consistency headers for reads.
 
-These are the method, `region`, `namespace`, `cas`, and the read parameters such as `stale` and `per_page`.
+This covers the HTTP method, `region`, `namespace`, `cas`, and read parameters such as `stale` and `per_page`.
 """
 
 from __future__ import annotations
@@ -31,13 +31,20 @@ def is_own_region(query: Query, facts: ServerInfo) -> bool:
 
 
 def check_region(query: Query, facts: ServerInfo) -> None:
-    """Call it after all other checks of parameters and before the node is asked: Nomad reports errors in this order."""
+    """Raise HttpError if the request is for another region.
+
+    To report errors in the same order as Nomad, call this after validating the other parameters and before querying the
+    node.
+    """
     if not is_own_region(query, facts):
         raise HttpError(500, NO_PATH_TO_REGION)
 
 
 def check_and_set(query: Query, problem: str = "Error parsing cas value") -> int | None:
-    """The `cas` parameter: a change needs this present index. None without one. Raises HttpError 400."""
+    """Return the `cas` parameter, or None if it's missing. A write succeeds only if the current index matches it.
+
+    Raises HttpError 400 if the value is invalid.
+    """
     if "cas" not in query:
         return None
     text = query.first("cas")
@@ -47,7 +54,8 @@ def check_and_set(query: Query, problem: str = "Error parsing cas value") -> int
     return cas
 
 
-NEVER_MS: Final = ((1 << 63) - 1) // 1_000_000  # the longest time in Go: this server never heard of a leader
+# Go's maximum duration, which is reported if this server has never heard from a leader.
+NEVER_MS: Final = ((1 << 63) - 1) // 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,13 +64,14 @@ class ReadParams:
     prefix: str
     filter: str
     next_token: str
-    per_page: int  # 0 or less: everything
-    index: int  # the client has seen the state of this index; 0: do not wait
-    wait_s: float  # for a newer state; 0 or less: blocking_queries.MAX_WAIT_S
+    per_page: int  # 0 or less means no limit
+    index: int  # the latest index that the client has seen; 0 means don't block
+    wait_s: float  # how long to wait for a newer state; 0 or less means blocking_queries.MAX_WAIT_S
 
 
 def read_params(query: Query) -> ReadParams:
-    """Raises HttpError 400, for the first mistake in the order of Nomad's checks."""
+    """Parse the read parameters. Raises HttpError 400 for the first invalid one, checking in the same order as Nomad.
+    """
     stale = _stale(query)
     per_page = parse_int(query.first("per_page") or "0", bits=32)
     if isinstance(per_page, str):
@@ -85,14 +94,17 @@ def read_params(query: Query) -> ReadParams:
 
 
 def regional_params(request: HttpRequest, facts: ServerInfo) -> ReadParams:
-    """`read_params` and then `check_region`, for an endpoint with no other check between them."""
+    """Call `read_params` and then `check_region`, for endpoints that have nothing to check in between."""
     params = read_params(request.query)
     check_region(request.query, facts)
     return params
 
 
 def consistency_headers(index: int, params: ReadParams, facts: ServerInfo) -> dict[str, str]:
-    """A read that is not stale was confirmed by the leader, so its last contact is 0 ms ago."""
+    """Return the consistency headers for a read.
+
+    The leader confirms every non-stale read, so those reads report a last contact of 0 ms.
+    """
     known = True
     contact_ms = 0
     if params.stale:

@@ -1,6 +1,6 @@
-"""Parses query strings the way Go's net/url does.
+"""Parse query strings like Go's net/url package.
 
-Escapes that decode to invalid UTF-8 become U+FFFD, so every result can be stored, sent and printed.
+Escapes that decode to invalid UTF-8 are replaced with U+FFFD, so the results are always safe to store, send, and print.
 """
 
 from __future__ import annotations
@@ -13,16 +13,17 @@ _ESCAPE: Final = re.compile(rb"%([0-9A-Fa-f]{2})")
 
 
 class Query(dict[str, list[str]]):
-    """Every value of every key, in order."""
+    """Maps each query parameter to its values, in order."""
 
     def first(self, key: str) -> str:
-        """The first value of `key`, or ""."""
+        """Return the first value for `key`, or "" if there is none."""
         values = self.get(key)
         return values[0] if values else ""
 
 
 def parse_query(text: str) -> Query:
-    """A pair with a `;` or a bad escape is dropped; a key without `=` has an empty value."""
+    """Parse a query string. Pairs with a `;` or an invalid escape are dropped. A key without `=` gets an empty value.
+    """
     query = Query()
     if not text:
         return query
@@ -35,7 +36,7 @@ def parse_query(text: str) -> Query:
 
 
 def unescape(text: str, *, plus: bool = False) -> str | None:
-    """Percent-decode; None for a bad escape. `plus`: a plus sign means a space."""
+    """Percent-decode `text`, or return None if it has an invalid escape. With `plus`, decode `+` as a space."""
     if plus:
         text = text.replace("+", " ")
     if "%" not in text and text.isascii():

@@ -1,7 +1,7 @@
-"""Forwards a request with a `region` parameter to a server in that region.
+"""Forward a request with a `region` parameter to a server in that region.
 
-The header `Via` says that a request was forwarded, so no server forwards it again. Otherwise, the request would
-loop when the servers disagree about their regions.
+Forwarded requests carry a `Via` header and are never forwarded a second time. Otherwise, a request could loop when
+servers disagree about which region they're in.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from aiohttp import ClientResponse, ClientSession
 
 CONNECT_S: Final = 5.0
-_FORWARDED_PREFIXES: Final = (  # all others are about the agent that is asked
+_FORWARDED_PREFIXES: Final = (  # all other paths refer to the agent that receives the request
     "/v1/acl/",
     "/v1/agent/health",
     "/v1/agent/monitor",
@@ -33,7 +33,7 @@ _FORWARDED_PREFIXES: Final = (  # all others are about the agent that is asked
 )
 _VIA: Final = "1.1 raftsim"
 _ENDLESS: Final = ("/v1/agent/monitor", "/v1/event/stream")
-# Headers about one connection or its encoding, and those that each server adds itself.
+# Drop headers that apply to a single connection or its encoding, and headers that each server adds itself.
 _DROPPED_REQUEST_HEADERS: Final = {
     "accept-encoding",
     "connection",
@@ -57,11 +57,12 @@ _DROPPED_RESPONSE_HEADERS: Final = {
 
 
 def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | None:
-    """The response of another region that this server knows; None if the request is not for one."""
+    """Forward the request if it's for another known region, and return that region's response. Otherwise, return None.
+    """
     region = request.query.first("region")
     if region in ("", facts.region) or not request.raw_path.startswith(_FORWARDED_PREFIXES):
         return None
-    if _VIA in request.headers.get("via", ""):  # it was forwarded already
+    if _VIA in request.headers.get("via", ""):  # already forwarded
         return None
     other = facts.regions.get(region)
     if other is None:
@@ -80,7 +81,7 @@ async def _forward(
             response = await _first_response(session, request, region)
             whole = response.status != 200 or "Content-Length" in response.headers
             body = await response.read() if whole else b""
-        except ClientError:  # the connection was lost after the request was sent, so a write may have been done
+        except ClientError:  # The connection was lost after the request was sent, so a write may have taken effect.
             yield failure(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
             return
         async with response:
@@ -96,7 +97,7 @@ async def _forward(
 
 
 async def _first_response(session: ClientSession, request: HttpRequest, region: OtherRegion) -> ClientResponse:
-    """The response of the first server that accepts a connection. Raises HttpError if there is none."""
+    """Return the response from the first server that accepts a connection. Raises HttpError if none does."""
     from aiohttp import ClientConnectorError, ConnectionTimeoutError
     from yarl import URL
 

@@ -1,4 +1,4 @@
-"""Reads the body of an HTTP request, enforcing limits on its size and on how long it takes to arrive."""
+"""Read an HTTP request body, limiting its size and how long it can take to arrive."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ from raftsim.http.errors import HttpError, bad_request
 
 
 class RequestBody:
-    """A body of at most `most` bytes. Its methods raise HttpError if it is too large, malformed, incomplete or late."""
+    """A request body of at most `max_bytes` bytes.
+
+    Its methods raise HttpError if the body is too large, malformed, incomplete, or too slow to arrive.
+    """
 
     def __init__(self, request: web.BaseRequest, connection: ClientConnection, most: int, limit_s: float) -> None:
         self._content = request.content
@@ -24,7 +27,7 @@ class RequestBody:
             raise self._too_large()
 
     async def read(self) -> bytes:
-        """The whole body, which must arrive within `limit_s`."""
+        """Read the entire body, which must arrive within `timeout_s`."""
         if self._content.is_eof() and self._content.total_bytes <= self._most:
             return self._content.read_nowait()
         async with self._arriving():
@@ -36,7 +39,7 @@ class RequestBody:
             return body
 
     async def pieces(self) -> AsyncIterator[bytes]:
-        """The body while it arrives. Each piece may take `limit_s`."""
+        """Yield chunks of the body as they arrive. The `timeout_s` limit applies to each chunk separately."""
         size = 0
         while True:
             async with self._arriving():

@@ -1,4 +1,4 @@
-"""The table that maps each path to its handler, and the matching rules, which follow Go's ServeMux."""
+"""Map each path to its handler, using the same matching rules as Go's ServeMux."""
 
 from __future__ import annotations
 
@@ -48,9 +48,10 @@ Segments = tuple[str | None, ...]
 
 
 class Route(NamedTuple):
-    """An endpoint. `methods` are separated by spaces, and any other method gets status 405.
+    """An endpoint. `methods` is a space-separated list, and any other method gets a 405 response.
 
-    If `methods` is empty, the handler checks the method itself, because Nomad's errors differ between endpoints.
+    If `methods` is empty, the handler checks the method itself, because Nomad's error differs from endpoint to
+    endpoint.
     """
 
     methods: str
@@ -58,10 +59,11 @@ class Route(NamedTuple):
     handler: Handler
 
 
-ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
-    variables.PREFIX: Route("", needs.VARIABLE, variables.one_variable),  # the first subtree is found soonest
+ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its whole subtree
+    # Subtrees are tried in order, so the first one matches fastest.
+    variables.PREFIX: Route("", needs.VARIABLE, variables.one_variable),
     "/v1/vars": Route("GET", needs.ANY_TOKEN, variables.list_variables),
-    "/ui/": Route("GET HEAD", needs.NO_TOKEN, cluster_page.page),  # the requests of the page have a token
+    "/ui/": Route("GET HEAD", needs.NO_TOKEN, cluster_page.page),  # the page's own API requests carry a token
     "/.well-known/jwks.json": Route("GET", needs.NO_TOKEN, keyring.signing_keys),
     "/v1/acl/bootstrap": Route("PUT POST", needs.NO_TOKEN, acl_bootstrap.bootstrap),
     "/v1/acl/policies": Route("GET", needs.ANY_TOKEN, acl_policies.list_policies),
@@ -99,7 +101,7 @@ ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
     "/v1/raftsim/fault": Route("GET PUT", needs.FAULTS, faults.fault),
     "/v1/raftsim/fault/link": Route("GET PUT", needs.FAULTS, faults.link_fault),
     "/v1/raftsim/members": Route("GET PUT", needs.MANAGEMENT_ONLY, membership.members),
-    # These two are needed before the first token exists. They contain no secrets and no variables.
+    # These two are needed before the first token exists. Neither exposes any secrets or variables.
     "/v1/raftsim/openapi.json": Route("GET", needs.NO_TOKEN, openapi.openapi),
     "/v1/raftsim/status": Route("GET", needs.NO_TOKEN, status.status),
     "/v1/regions": Route("GET", needs.NO_TOKEN, status.regions),
@@ -112,17 +114,17 @@ ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
         for path, handler in nomad_stubs.absent_routes()
     },
 }
-# Methods that pages of other sites may use (CORS).
+# The methods that are allowed in cross-origin requests (CORS).
 _CORS_METHODS: Final = {"/v1/vars": ("HEAD", "GET"), variables.PREFIX: ("HEAD", "GET", "PUT", "DELETE")}
 
 
 def _segments(path: str) -> Segments:
-    """Each segment is decoded alone, so an encoded slash never separates segments."""
+    """Split a path and decode each segment separately, so that an encoded slash never acts as a separator."""
     return tuple(unescape(segment) for segment in path.split("/"))
 
 
 def _wrapped_handler(path: str, route: Route) -> Handler:
-    """The handler of `route` with the check of the method, authorization and CORS headers."""
+    """Wrap the route's handler with method checking, authorization, and CORS headers."""
     methods = route.methods.split()
 
     def checked(request: HttpRequest, facts: ServerInfo) -> Answer:
@@ -144,7 +146,7 @@ _SUBTREES: Final = {_segments(prefix.removesuffix("/")): handler for prefix, han
 
 
 def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
-    """Find the handler of `request` and call it."""
+    """Find and call the handler for `request`."""
     handler = _match_plain_path(request.raw_path)
     if handler is None:
         if request.path == "/":
@@ -167,13 +169,14 @@ def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
 
 
 def upload_limit(method: str, target: str) -> int:
-    """The maximum size of an uploaded body, which the handler reads while it arrives; 0: the request is no upload."""
+    """Return the maximum body size for an upload that the handler streams, or 0 if the request isn't an upload."""
     uploads = method in snapshot.UPLOADS and target.partition("?")[0] == snapshot.PATH
     return snapshot.MAX_UPLOAD_BYTES if uploads else 0
 
 
 def _match_plain_path(path: str) -> Handler | None:
-    """The fast way for the usual path, which is clean and not encoded. None: the path needs a closer look."""
+    """Look up the handler for a clean, unencoded path. This is the fast path, and None means a full lookup is needed.
+    """
     if "//" in path or "/." in path or "%" in path:
         return None
     handler = _GUARDED_EXACT.get(path)
@@ -186,7 +189,7 @@ def _match_plain_path(path: str) -> Handler | None:
 
 
 def clean_path(path: str) -> str:
-    """`path` without empty, `.` and `..` segments; a slash at the end stays."""
+    """Remove empty segments from `path`, and resolve `.` and `..`. A trailing slash is preserved."""
     clean: list[str] = []
     for segment in path.split("/"):
         if segment == "..":

@@ -1,4 +1,4 @@
-"""Interfaces between the operator API and its server. Live and simulated agents implement them."""
+"""Interfaces between the operator API and the server behind it. Both live and simulated agents implement them."""
 
 from __future__ import annotations
 
@@ -13,32 +13,41 @@ from raftsim.server.node_view import NodeView
 from raftsim.server.requests import Outcome, Request
 from raftsim.trace.server_event_buffer import ServerEventBuffer
 
-if TYPE_CHECKING:  # simulated servers have none, and start sooner without the module
+if TYPE_CHECKING:  # simulated servers don't use this module, and they start faster without importing it
     from raftsim.network.faults import Faults
 
 
 class AclFacts(Protocol):
-    """ACL settings and files of this server, which are not in the replicated state."""
+    """This server's local ACL settings and files, which aren't part of the replicated state."""
 
     @property
     def owner(self) -> str:
-        """The digest of the owner's token, which has all rights on this server without the cluster; "" for none."""
+        """The digest of the owner's token, or "" if there is none.
+
+        That token has full access to this server, even when the rest of the cluster is unavailable.
+        """
 
     @property
     def min_ttl_ns(self) -> int:
-        """Minimum lifetime of a new token that expires."""
+        """The minimum lifetime of a new token that has an expiration time."""
 
     @property
     def max_ttl_ns(self) -> int: ...
 
     def reset_index(self) -> int:
-        """The index in the reset file, which an operator writes after losing all tokens; 0 without one."""
+        """Return the index in the reset file, or 0 if there is none.
+
+        An operator writes this file after losing all tokens.
+        """
 
 
 @dataclass(frozen=True, slots=True)
 class OtherRegion:
-    """`urls`: the operator APIs of its live servers. `server_name`: the name in their certificates. `tls` makes the
-    context for connections to them."""
+    """The information needed to reach another region.
+
+    `urls` lists the operator APIs of its running servers, and `server_name` is the name in their certificates. `tls`
+    creates the SSL context for connecting to them.
+    """
 
     urls: tuple[str, ...]
     server_name: str
@@ -46,82 +55,97 @@ class OtherRegion:
 
 
 class ServerInfo(Protocol):
-    """Everything that handlers may read."""
+    """Everything that a handler can read about its server."""
 
     @property
     def node(self) -> NodeView:
-        """The facts of the Raft server, such as its status and members. A new one is added to `NodeView` alone."""
+        """A view of the Raft server's state, such as its status and members.
+
+        To expose more state, you only need to add it to `NodeView`.
+        """
 
     @property
     def cluster_id(self) -> str: ...
 
     @property
     def name(self) -> str:
-        """The name without the region: `n1`."""
+        """The server's name without its region, such as `n1`."""
 
     @property
     def region(self) -> str: ...
 
     @property
     def regions(self) -> Mapping[str, OtherRegion]:
-        """The other regions with a live server that this one knows, by name."""
+        """The other regions in which this server knows of a running server, keyed by name."""
 
     @property
     def datacenter(self) -> str: ...
 
     @property
     def raft_protocol(self) -> int:
-        """2 or 3."""
+        """The Raft protocol version, either 2 or 3."""
 
     @property
     def config(self) -> Mapping[str, Any]:
-        """The present configuration for /v1/agent/self: plain data with Go-style keys, without secrets."""
+        """The current configuration for /v1/agent/self, as plain data with Go-style keys and no secrets."""
 
     @property
     def faults(self) -> Faults | None:
-        """None: this server was started without -faults."""
+        """The injected faults, or None if this server was started without -faults."""
 
     @property
     def events(self) -> Events:
-        """Recent changes of this server's machine."""
+        """Recent changes to this server's state machine."""
 
     @property
     def tape(self) -> ServerEventBuffer:
-        """Recent trace records of this server."""
+        """This server's recent trace records."""
 
     def follow_log(self, level: str, *, as_json: bool, location: bool) -> LogTap:
-        """New lines of the log. `level`: `TRACE`, `DEBUG`, `INFO`, `WARN` or `ERROR`; `location`: with file, line."""
+        """Subscribe to new log lines.
+
+        `level` is `TRACE`, `DEBUG`, `INFO`, `WARN`, or `ERROR`. With `location`, each line includes its source file and
+        line number.
+        """
 
     def follow_log_of(self, address: str, level: str, *, as_json: bool, location: bool) -> AsyncGenerator[bytes, None]:
-        """The log of the server at this address: see `remote_log.follow_log`."""
+        """Stream the log of the server at `address`. See `remote_log.follow_log`."""
 
     @property
     def acl(self) -> AclFacts | None:
-        """None: ACLs are off, and every client has all rights."""
+        """The ACL settings, or None if ACLs are disabled and every client has full access."""
 
     def metrics(self) -> dict[str, Any]:
-        """The metrics of this server. Names lack the common prefix; samples are in milliseconds.
+        """Return this server's metrics. Names omit the common prefix, and samples are in milliseconds.
 
-        Of the last complete interval: {"began_s": int (since 1970), "gauges": {name: float}, "counters", "samples":
-        {name: {"Count", "Max", "Mean", "Min", "Rate", "Stddev", "Sum"}}; since the start of the server: "counted":
-        {name: int}, "sampled": {name: (count, sum)}}
+        These keys describe the last complete interval:
+
+            "began_s": int (Unix time)
+            "gauges": {name: float}
+            "counters", "samples": {name: {"Count", "Max", "Mean", "Min", "Rate", "Stddev", "Sum"}}
+
+        These keys are cumulative since the server started:
+
+            "counted": {name: int}
+            "sampled": {name: (count, sum)}
         """
 
     def wall_ns(self) -> int:
-        """Nanoseconds since 1970, for the times of variables and tokens."""
+        """Return the Unix time in nanoseconds, which is used to timestamp variables and tokens."""
 
     def new_id(self) -> str:
-        """A random UUID that cannot be guessed."""
+        """Return a random, unguessable UUID."""
 
 
 class AgentView(ServerInfo, Protocol):
-    """The agent as the HTTP server needs it: facts, and requests to the node."""
+    """What the HTTP server needs from the agent: server information and a way to send requests to the node."""
 
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
-        """Send `request` to the node; `done` gets the outcome in bounded time.
+        """Send `request` to the node, and call `done` with the outcome within a bounded time.
 
-        `done` may be called before this returns, in the middle of a turn of the node, or twice: the first call counts.
+        `done` may be called before this method returns, or in the middle of the node's turn. It may also be called
+        twice, in which case only the first call counts.
         """
 
     def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None:
-        """The clients behind these callbacks, given to `client_request`, are gone."""
+        """Report that the clients waiting on these `client_request` callbacks have disconnected."""
