@@ -181,7 +181,9 @@ class HttpServer:
         host, origin = headers.get("Host", ""), headers.get("Origin", "")
         header = foreign_header(host, origin, self.port, self._names, self._allowed_site)
         if header:
-            raise HttpError(403, f"{header} is of another site. http_api_response_headers can allow it: {_ALLOW}")
+            raise HttpError(
+                403, f"cross-origin request rejected ({header}). To allow it, set {_ALLOW} in http_api_response_headers"
+            )
 
     def _again(self) -> None:
         self.tick()

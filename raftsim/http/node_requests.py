@@ -46,7 +46,7 @@ def asks(handler: Callable[..., Steps]) -> Callable[..., Answer]:
 
 def _next(steps: Steps, outcome: Outcome | None) -> Answer:
     try:
-        asked = steps.send(outcome)  # type: ignore[arg-type]  # None begins a generator
+        asked = steps.send(outcome)  # type: ignore[arg-type]  # None starts the generator
     except StopIteration as end:
         answer: Answer = end.value
         return answer

@@ -23,16 +23,16 @@ _TEXTS: Final[Mapping[str, Callable[[Outcome], str]]] = {
     requests.LINK_LOST: lambda _: "EOF",
     requests.STOPPED: lambda _: "raft is already shutdown",
     requests.INVALID: lambda outcome: f"RPC Error:: 400,{outcome.detail}",
-    requests.BUSY: lambda outcome: f"too busy, nothing was done: {outcome.detail} is reached",
+    requests.BUSY: lambda outcome: f"server is busy, nothing was changed: the {outcome.detail} limit was reached",
     requests.UNREACHABLE: lambda outcome: f"failed to get conn: dial tcp {outcome.detail}: connect: connection refused",
     requests.NOT_FOUND: lambda outcome: not_found(**outcome.detail),
-    requests.LAGGING: lambda outcome: f"refused, nothing was done: {outcome.detail}",
+    requests.LAGGING: lambda outcome: f"request rejected, nothing was changed: {outcome.detail}",
     requests.NOT_A_VOTER: lambda _: _not_handed_over("node is not a voter"),
     requests.TRANSFERRING: lambda _: _not_handed_over("leadership transfer in progress"),
     requests.NOT_TAKEN: lambda outcome: _not_taken(outcome.kind == UNKNOWN),
     requests.LAST_VOTER: lambda outcome: _last_voter(outcome.detail),
     requests.TIMED_OUT: lambda outcome: _timed_out(outcome.kind == UNKNOWN),
-    requests.TOO_LARGE: lambda outcome: f"the answer has {outcome.detail} bytes, more than fit into a message",
+    requests.TOO_LARGE: lambda outcome: f"the response is too large to send between servers ({outcome.detail} bytes)",
     requests.TOO_OLD: lambda outcome: _too_old(**outcome.detail),
 }
 _CODES: Final = {requests.INVALID: 400, requests.BUSY: 429}
@@ -74,7 +74,10 @@ def _last_voter(rest: Sequence[tuple[str, str]]) -> str:
 
 def _too_old(needed: int, servers: Sequence[str]) -> str:
     behind = ", ".join(servers)
-    return f"refused, nothing was done: it takes peer protocol {needed} on every server, not yet on {behind}"
+    return (
+        f"request rejected, nothing was changed: every server must support peer protocol {needed}; upgrade {behind} "
+        "first"
+    )
 
 
 def _not_handed_over(error: str) -> str:
@@ -87,4 +90,4 @@ def _not_taken(unknown: bool) -> str:
 
 def _timed_out(unknown: bool) -> str:
     end = "the outcome is unknown" if unknown else "nothing was changed"
-    return f"timed out waiting for the leader's answer; {end}"
+    return f"timed out waiting for the leader to respond; {end}"
