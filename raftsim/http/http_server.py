@@ -152,14 +152,14 @@ class HttpServer:
         """Accept a new connection and return None, or return the response to reject it with."""
         if self._listener is None:  # the event loop accepted the connection just before the server stopped
             return b""
-        most = self._limits.max_conns_per_client
-        if most and self._of_each_client[connection.address] >= most:
+        per_client_limit = self._limits.max_conns_per_client
+        if per_client_limit and self._of_each_client[connection.address] >= per_client_limit:
             return TOO_MANY_OF_ONE
         if len(self._open) >= self._limits.max_conns:
-            idle = max(self._open.values(), key=lambda other: other.idle_s)
-            if not idle.idle_s:
+            idlest = max(self._open.values(), key=lambda other: other.idle_s)
+            if not idlest.idle_s:
                 return TOO_MANY
-            idle.transport.abort()
+            idlest.transport.abort()
         self._of_each_client[connection.address] += 1
         self._open[connection.http] = connection
         return None

@@ -38,30 +38,30 @@ def asks(handler: Callable[..., Steps]) -> Callable[..., Answer]:
     """
 
     @wraps(handler)
-    def begin(*args: Any) -> Answer:
+    def start(*args: Any) -> Answer:
         return _next(handler(*args), None)
 
-    return begin
+    return start
 
 
 def _next(steps: Steps, outcome: Outcome | None) -> Answer:
     try:
-        asked = steps.send(outcome)  # type: ignore[arg-type]  # None starts the generator
-    except StopIteration as end:
-        answer: Answer = end.value
-        return answer
+        request = steps.send(outcome)  # type: ignore[arg-type]  # None starts the generator
+    except StopIteration as stop:
+        result: Answer = stop.value
+        return result
     resume = partial(_next, steps)
-    if isinstance(asked, Attempt):
-        return NodeRequest(asked.request, resume, renders_failures=True)
-    if isinstance(asked, Newer):
-        return NodeRequest(asked.request, resume, older=asked.older)
-    return NodeRequest(asked, resume)
+    if isinstance(request, Attempt):
+        return NodeRequest(request.request, resume, renders_failures=True)
+    if isinstance(request, Newer):
+        return NodeRequest(request.request, resume, older=request.older)
+    return NodeRequest(request, resume)
 
 
-def rendered(asked: NodeRequest, outcome: Outcome) -> Answer:
+def rendered(pending: NodeRequest, outcome: Outcome) -> Answer:
     """Resume a handler with the node's `outcome`, and return its next result."""
-    if asked.older is not None and outcome.reason == requests.TOO_OLD:
-        return NodeRequest(asked.older, asked.render)
-    if asked.renders_failures or outcome.kind == OK:
-        return asked.render(outcome)
+    if pending.older is not None and outcome.reason == requests.TOO_OLD:
+        return NodeRequest(pending.older, pending.render)
+    if pending.renders_failures or outcome.kind == OK:
+        return pending.render(outcome)
     return failure(outcome)

@@ -38,23 +38,27 @@ def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (
             return f"Host: {host}"
         if origin in ("", allowed):
             return ""
-        page, page_port = _place(origin)
+        origin_host, origin_port = _place(origin)
     except ValueError:
         return f"Host: {host}, Origin: {origin}" if origin else f"Host: {host}"
     default_port = _PORTS.get(urlsplit(origin).scheme, 0)
-    page_port = page_port or default_port
-    matches_host = page == name and page_port == (forwarded_port or default_port)
-    is_this_machine = page == _LOCAL or page in names or (_is_address(page) and ip_address(page).is_loopback)
-    is_this_server = is_this_machine and page_port == port
-    if page and (matches_host or is_this_server):
+    origin_port = origin_port or default_port
+    matches_host = origin_host == name and origin_port == (forwarded_port or default_port)
+    is_this_machine = (
+        origin_host == _LOCAL
+        or origin_host in names
+        or (_is_address(origin_host) and ip_address(origin_host).is_loopback)
+    )
+    is_this_server = is_this_machine and origin_port == port
+    if origin_host and (matches_host or is_this_server):
         return ""
     return f"Origin: {origin}"
 
 
 def _place(url: str) -> tuple[str, int]:
     """Return a URL's hostname without the trailing dot, and its port or 0. Raises ValueError if the URL is invalid."""
-    found = urlsplit(url)
-    return (found.hostname or "").rstrip("."), found.port or 0
+    parts = urlsplit(url)
+    return (parts.hostname or "").rstrip("."), parts.port or 0
 
 
 def _is_address(name: str) -> bool:

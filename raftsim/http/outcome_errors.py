@@ -44,8 +44,8 @@ def failure(outcome: Outcome) -> HttpResponse:
     rollback = requests.rollback_of(outcome)
     text = _TEXTS[outcome.reason](outcome) if rollback is None else _rolled_back(outcome, rollback)
     status = _CODES.get(outcome.reason, 500)
-    failed_on_the_way = outcome.reason in _ON_THE_WAY and rollback is None
-    if status == 500 and (outcome.forwarded or failed_on_the_way):
+    failed_in_transit = outcome.reason in _ON_THE_WAY and rollback is None
+    if status == 500 and (outcome.forwarded or failed_in_transit):
         text = f"rpc error: {text}"
     response = text_response(status, text)
     response.headers["X-Raft-Outcome"] = outcome.kind
@@ -53,8 +53,8 @@ def failure(outcome: Outcome) -> HttpResponse:
 
 
 def not_found(id: str | None = None, address: str | None = None) -> str:
-    wanted = f"address {quote(address)}" if address is not None else f"id {quote(id or '')}"
-    return f"{wanted} was not found in the Raft configuration"
+    server = f"address {quote(address)}" if address is not None else f"id {quote(id or '')}"
+    return f"{server} was not found in the Raft configuration"
 
 
 def _rolled_back(outcome: Outcome, rollback: Mapping[str, Any]) -> str:
@@ -67,15 +67,15 @@ def _rolled_back(outcome: Outcome, rollback: Mapping[str, Any]) -> str:
     )
 
 
-def _last_voter(rest: Sequence[tuple[str, str]]) -> str:
-    remaining = " ".join(f"{{Nonvoter {id} {address}}}" for id, address in rest)
+def _last_voter(non_voters: Sequence[tuple[str, str]]) -> str:
+    remaining = " ".join(f"{{Nonvoter {id} {address}}}" for id, address in non_voters)
     return f"need at least one voter in configuration: {{[{remaining}]}}"
 
 
 def _too_old(needed: int, servers: Sequence[str]) -> str:
-    behind = ", ".join(servers)
+    outdated = ", ".join(servers)
     return (
-        f"request rejected, nothing was changed: every server must support peer protocol {needed}; upgrade {behind} "
+        f"request rejected, nothing was changed: every server must support peer protocol {needed}; upgrade {outdated} "
         "first"
     )
 
@@ -89,5 +89,5 @@ def _not_taken(unknown: bool) -> str:
 
 
 def _timed_out(unknown: bool) -> str:
-    end = "the outcome is unknown" if unknown else "nothing was changed"
-    return f"timed out waiting for the leader to respond; {end}"
+    consequence = "the outcome is unknown" if unknown else "nothing was changed"
+    return f"timed out waiting for the leader to respond; {consequence}"

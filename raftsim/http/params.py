@@ -104,16 +104,16 @@ def consistency_headers(index: int, params: ReadParams, facts: ServerInfo) -> di
 
     The leader confirms every non-stale read, so those reads report a last contact of 0 ms.
     """
-    known = True
+    known_leader = True
     contact_ms = 0
     if params.stale:
         status = facts.node.status()
-        known = status["leader"] is not None
+        known_leader = status["leader"] is not None
         seconds = status["last_contact_s"]
         contact_ms = NEVER_MS if seconds is None else int(seconds * 1000)
     return {
         "X-Nomad-Index": str(index),
-        "X-Nomad-Knownleader": "true" if known else "false",
+        "X-Nomad-Knownleader": "true" if known_leader else "false",
         "X-Nomad-Lastcontact": str(contact_ms),
     }
 

@@ -63,10 +63,12 @@ def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | N
         return None
     if _VIA in request.headers.get("via", ""):  # already forwarded
         return None
-    other = facts.regions.get(region)
-    if other is None:
+    other_region = facts.regions.get(region)
+    if other_region is None:
         return None
-    return BackgroundResponse(lambda _: _forward(request, other), stale=True, endless=request.raw_path in _ENDLESS)
+    return BackgroundResponse(
+        lambda _: _forward(request, other_region), stale=True, endless=request.raw_path in _ENDLESS
+    )
 
 
 async def _forward(
@@ -78,16 +80,16 @@ async def _forward(
     async with ClientSession(timeout=timeout) as session:
         try:
             response = await _first_response(session, request, region)
-            whole = response.status != 200 or "Content-Length" in response.headers
-            body = await response.read() if whole else b""
+            is_buffered = response.status != 200 or "Content-Length" in response.headers
+            body = await response.read() if is_buffered else b""
         except ClientError:  # The connection was lost after the request was sent, so a write may have taken effect.
             yield failure(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
             return
         async with response:
             headers = {
-                name: text for name, text in response.headers.items() if name.lower() not in _DROPPED_RESPONSE_HEADERS
+                name: value for name, value in response.headers.items() if name.lower() not in _DROPPED_RESPONSE_HEADERS
             }
-            if whole:
+            if is_buffered:
                 yield HttpResponse(response.status, headers, body)
                 return
             yield ResponseHead(headers)
@@ -100,11 +102,11 @@ async def _first_response(session: ClientSession, request: HttpRequest, region: 
     from aiohttp import ClientConnectorError, ConnectionTimeoutError
     from yarl import URL
 
-    headers = {name: text for name, text in request.headers.items() if name.lower() not in _DROPPED_REQUEST_HEADERS}
+    headers = {name: value for name, value in request.headers.items() if name.lower() not in _DROPPED_REQUEST_HEADERS}
     headers["Via"] = ", ".join(filter(None, (request.headers.get("via"), _VIA)))
-    reasons = []
+    errors = []
     for url in region.urls:
-        secured = url.startswith("https:")
+        uses_tls = url.startswith("https:")
         try:
             return await session.request(
                 request.method,
@@ -112,9 +114,9 @@ async def _first_response(session: ClientSession, request: HttpRequest, region: 
                 headers=headers,
                 data=request.upload.pieces() if request.upload else request.body or None,
                 allow_redirects=False,
-                ssl=region.tls() if secured else True,
-                server_hostname=region.server_name if secured else None,
+                ssl=region.tls() if uses_tls else True,
+                server_hostname=region.server_name if uses_tls else None,
             )
         except (ClientConnectorError, ConnectionTimeoutError) as error:
-            reasons.append(str(error))
-    raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(reasons)}")
+            errors.append(str(error))
+    raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(errors)}")

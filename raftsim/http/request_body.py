@@ -18,12 +18,14 @@ class RequestBody:
     Its methods raise HttpError if the body is too large, malformed, incomplete, or too slow to arrive.
     """
 
-    def __init__(self, request: web.BaseRequest, connection: ClientConnection, most: int, limit_s: float) -> None:
+    def __init__(
+        self, request: web.BaseRequest, connection: ClientConnection, max_bytes: int, timeout_s: float
+    ) -> None:
         self._content = request.content
         self._connection = connection
-        self._most = most
-        self._limit_s = limit_s
-        if (request.content_length or 0) > most:
+        self._most = max_bytes
+        self._limit_s = timeout_s
+        if (request.content_length or 0) > max_bytes:
             raise self._too_large()
 
     async def read(self) -> bytes:
@@ -32,8 +34,8 @@ class RequestBody:
             return self._content.read_nowait()
         async with self._arriving():
             body = b""
-            async for piece in self._content.iter_any():
-                body += piece
+            async for chunk in self._content.iter_any():
+                body += chunk
                 if len(body) > self._most:
                     raise self._too_large()
             return body
@@ -43,19 +45,19 @@ class RequestBody:
         size = 0
         while True:
             async with self._arriving():
-                piece = await self._content.readany()
-            if not piece:
+                chunk = await self._content.readany()
+            if not chunk:
                 return
-            size += len(piece)
+            size += len(chunk)
             if size > self._most:
                 raise self._too_large()
-            yield piece
+            yield chunk
 
     @asynccontextmanager
     async def _arriving(self) -> AsyncIterator[None]:
         try:
-            async with asyncio.timeout(self._limit_s) as limit:
-                self._connection.when_half_closed(lambda: limit.reschedule(0))
+            async with asyncio.timeout(self._limit_s) as timeout:
+                self._connection.when_half_closed(lambda: timeout.reschedule(0))
                 yield
                 self._connection.when_half_closed(None)
         except TimeoutError:

@@ -170,8 +170,8 @@ def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
 
 def upload_limit(method: str, target: str) -> int:
     """Return the maximum body size for an upload that the handler streams, or 0 if the request isn't an upload."""
-    uploads = method in snapshot.UPLOADS and target.partition("?")[0] == snapshot.PATH
-    return snapshot.MAX_UPLOAD_BYTES if uploads else 0
+    is_upload = method in snapshot.UPLOADS and target.partition("?")[0] == snapshot.PATH
+    return snapshot.MAX_UPLOAD_BYTES if is_upload else 0
 
 
 def _match_plain_path(path: str) -> Handler | None:
