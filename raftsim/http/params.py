@@ -70,7 +70,7 @@ class ReadParams:
 
 
 def read_params(query: Query) -> ReadParams:
-    """Parse the read parameters. Raises HttpError 400 for the first invalid one, checking in the same order as Nomad."""
+    """Parse the read parameters. Raises HttpError 400 for the first invalid one, in the order Nomad checks them."""
     stale = _stale(query)
     per_page = parse_int(query.first("per_page") or "0", bits=32)
     if isinstance(per_page, str):

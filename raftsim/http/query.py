@@ -22,7 +22,7 @@ class Query(dict[str, list[str]]):
 
 
 def parse_query(text: str) -> Query:
-    """Parse a query string. Pairs with a `;` or an invalid escape are dropped. A key without `=` gets an empty value."""
+    """Parse a query string, dropping pairs with a `;` or an invalid escape. A key without `=` gets an empty value."""
     query = Query()
     if not text:
         return query

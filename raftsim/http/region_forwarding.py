@@ -57,7 +57,7 @@ _DROPPED_RESPONSE_HEADERS: Final = {
 
 
 def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | None:
-    """Forward the request if it's for another known region, and return that region's response. Otherwise, return None."""
+    """Forward a request to another known region and return its response, or None if no forwarding applies."""
     region = request.query.first("region")
     if region in ("", facts.region) or not request.raw_path.startswith(_FORWARDED_PREFIXES):
         return None

@@ -175,7 +175,7 @@ def upload_limit(method: str, target: str) -> int:
 
 
 def _match_plain_path(path: str) -> Handler | None:
-    """Look up the handler for a clean, unencoded path. This is the fast path, and None means a full lookup is needed."""
+    """Quickly look up the handler for a clean, unencoded path. Returns None if a full lookup is needed."""
     if "//" in path or "/." in path or "%" in path:
         return None
     handler = _GUARDED_EXACT.get(path)

@@ -111,7 +111,7 @@ def gossip_keyring(_: HttpRequest, facts: ServerInfo) -> HttpResponse:
 
 
 def nothing_to_do(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
-    """Accept a request to run garbage collection or reconcile job summaries. Both are no-ops, since there are no jobs."""
+    """Accept a request to run garbage collection or reconcile job summaries. With no jobs, both are no-ops."""
     check_region(request.query, facts)
     return HttpResponse()
 
