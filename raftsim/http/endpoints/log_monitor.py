@@ -132,7 +132,7 @@ async def _relayed(
             async for chunk in chunks:
                 yield chunk
         except (OSError, ProtocolViolation) as error:
-            LOGGER.info("log stream from %s ended: %s", address, error or "timed out waiting for data")
+            LOGGER.info("log stream from %s ended: %s", address, str(error) or "timed out waiting for data")
 
 
 async def _lines(windows: Windows) -> AsyncGenerator[bytes, None]:

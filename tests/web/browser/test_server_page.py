@@ -28,7 +28,7 @@ def put(address: str, path: str, body: dict[str, object]) -> None:
 async def test_the_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) -> None:
     address = f"http://{cluster.plan.nodes[0].http_address}"
     page = await visit(f"{address}/ui/servers")
-    await expect(page.get_by_role("status")).to_have_text(re.compile(r"n[123]\.global leads\. Term \d+, committed up"))
+    await expect(page.get_by_role("status")).to_have_text(re.compile(r"Leader: n[123]\.global \(term \d+, commit"))
     await expect(page.locator("#servers .leader, #servers .follower")).to_have_count(3)
     put(address, "/v1/var/new", {"Items": {"a": "b"}})
     await expect(page.get_by_role("cell", name="new", exact=True)).to_be_visible()
@@ -36,7 +36,7 @@ async def test_the_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) ->
     await expect(page.locator("#problem")).to_be_empty()
     for number in range(200):
         put(address, f"/v1/var/many/{number}", {"Items": {"a": "b"}})
-    await expect(page.locator("#problem")).to_have_text("These are the first 200 variables, there are more.")
+    await expect(page.locator("#problem")).to_have_text("Showing only the first 200 variables.")
     await expect(page.locator("#variables tr")).to_have_count(200)
 
 
@@ -46,7 +46,7 @@ async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, cluster
     cluster.kill("n2")
     cluster.kill("n3")
     page = await visit(f"{address}/ui/")
-    await expect(page.get_by_role("status")).to_have_text(re.compile("There is no leader"))
+    await expect(page.get_by_role("status")).to_have_text(re.compile("No leader"))
     await expect(page.get_by_role("cell", name="kept", exact=True)).to_be_visible()
 
 
