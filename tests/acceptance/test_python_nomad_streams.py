@@ -54,7 +54,7 @@ def test_the_log_of_a_server_is_followed_until_ctrl_c(shared_cluster: LocalClust
     plan = shared_cluster.select("leader").plan
     env = os.environ | {"NOMAD_ADDR": f"http://127.0.0.1:{plan.http_port}"}
     with running("monitor", "-log-level=debug", env=env) as monitor:
-        monitor.wait_for("the log is followed")
+        monitor.wait_for("streaming logs to a client")
         client(shared_cluster, plan.name).variable.create_variable("app/db", ITEMS)
         assert "[DEBUG] raftsim.http: answered:" in monitor.wait_for("method=PUT path=/v1/var/app/db")
         assert monitor.end(signal.SIGINT) == 130
@@ -65,6 +65,6 @@ def test_a_log_ends_when_its_server_stops(cluster: LocalCluster) -> None:
     plan = cluster.select("leader").plan
     env = os.environ | {"NOMAD_ADDR": f"http://127.0.0.1:{plan.http_port}"}
     with running("monitor", "-log-level=debug", env=env) as monitor:
-        monitor.wait_for("the log is followed")
+        monitor.wait_for("streaming logs to a client")
         cluster.stop()
         assert monitor.wait() == 0

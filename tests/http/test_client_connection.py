@@ -19,7 +19,7 @@ LIMITS = HttpLimits()
 GET = b"GET /v1/regions HTTP/1.1\r\nHost: x\r\n\r\n"
 LEADER = b"GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n"
 PUT = b"PUT /v1/var/a HTTP/1.1\r\nHost: x\r\n"
-LATE = b"the request did not come to its end in time"
+LATE = b"timed out reading the request"
 MANY = 2000
 READ_AT_ONCE = 256 << 10  # the most that an event loop reads in one call
 

@@ -95,14 +95,14 @@ async def test_a_server_can_refuse_other_sites(agent: FakeAgent, request_line: s
     try:
         reply = await exchange(server.port, request_line, headers=[header])
         assert (reply.status, shown(reply)) == ("HTTP/1.1 403 Forbidden", {})
-        assert reply.body.decode().startswith(f"{header} is of another site")
+        assert reply.body.decode().startswith(f"cross-origin request rejected ({header})")
         assert agent.asked == []
         server.reload(HttpLimits(), {"access-control-allow-origin": "*"})
-        assert b"another site" not in (await exchange(server.port, request_line, headers=[header])).body
+        assert b"cross-origin request" not in (await exchange(server.port, request_line, headers=[header])).body
     finally:
         await server.stop()
 
 
 @pytest.mark.parametrize(("request_line", "header"), OTHER_SITES)
 async def test_other_servers_answer_them(server: HttpServer, request_line: str, header: str) -> None:
-    assert b"another site" not in (await exchange(server.port, request_line, headers=[header])).body
+    assert b"cross-origin request" not in (await exchange(server.port, request_line, headers=[header])).body

@@ -18,7 +18,10 @@ RECORD = {
 }
 
 
-_SLOW = 'the expression "{}" may take too long: it can have at most 3 of * + ? {{ |, none of them after a group'
+_SLOW = (
+    'the regular expression "{}" could be too slow: '
+    "use at most 3 of the operators * + ? {{ |, and don't repeat a group"
+)
 
 
 @pytest.mark.parametrize(
@@ -56,28 +59,28 @@ def test_expressions(text: str, expected: bool) -> None:
     ("text", "error"),
     [
         ("==", 'expected a field or a value, found "=="'),
-        ("Path", "expected ==, !=, contains, matches, in or is, found the end"),
-        ("Path ==", "expected a value, found the end"),
-        ("Path == a b", 'expected and, or, or the end, found "b"'),
-        ("(Path == a", 'expected ")", found the end'),
-        ("Path is full", 'expected empty, found "full"'),
-        ("Path == 'a'", "cannot read \"'a'\""),
-        ('Path == "a', 'cannot read "\\"a"'),
+        ("Path", 'expected "==", "!=", "contains", "matches", "in", or "is", found the end of the expression'),
+        ("Path ==", "expected a value, found the end of the expression"),
+        ("Path == a b", 'expected "and", "or", or the end of the expression, found "b"'),
+        ("(Path == a", 'expected ")", found the end of the expression'),
+        ("Path is full", 'expected "empty", found "full"'),
+        ("Path == 'a'", "invalid syntax at \"'a'\""),
+        ('Path == "a', 'invalid syntax at "\\"a"'),
         ("Path matches `(a+)+`", _SLOW.format("(a+)+")),
         ("Path matches `a*a*a*a*`", _SLOW.format("a*a*a*a*")),
         (
             "Path matches `a{99999999999}`",
-            '"a{99999999999}" is no regular expression: the repetition number is too large',
+            'invalid regular expression "a{99999999999}": the repetition number is too large',
         ),
-        ("Path matches `[`", '"[" is no regular expression: unterminated character set at position 0'),
-        ("ModifyIndex == x", 'ModifyIndex is a number, and "x" is none'),
-        ("ModifyIndex contains 9", "ModifyIndex is a number: only == and != are for it"),
+        ("Path matches `[`", 'invalid regular expression "[": unterminated character set at position 0'),
+        ("ModifyIndex == x", 'ModifyIndex must be a number, got "x"'),
+        ("ModifyIndex contains 9", "ModifyIndex is a number, so it supports only == and !="),
         (
             "Items == a",
-            'there is no field "Items": use one of CreateIndex, CreateTime, ModifyIndex, ModifyTime, Namespace, Path',
+            'unknown field "Items" (expected one of CreateIndex, CreateTime, ModifyIndex, ModifyTime, Namespace, Path)',
         ),
-        ("not " * (MAX_DEPTH + 1) + "Path == a", f"the expression is nested deeper than {MAX_DEPTH}"),
-        ("(" * MAX_CHARS, f"the expression is nested deeper than {MAX_DEPTH}"),
+        ("not " * (MAX_DEPTH + 1) + "Path == a", f"the expression is nested more than {MAX_DEPTH} levels deep"),
+        ("(" * MAX_CHARS, f"the expression is nested more than {MAX_DEPTH} levels deep"),
         ("a" * (MAX_CHARS + 1), f"the expression is longer than {MAX_CHARS} characters"),
     ],
 )
@@ -92,9 +95,9 @@ def test_booleans() -> None:
     for text, expected in (("Global == false", True), ("Global != F", False), ("readers in Policies", True)):
         assert parse_filter(text, fields)(record) is expected
     for text, error in (
-        ("Global == no", 'Global is true or false, and "no" is neither'),
-        ("Global is empty", "Global is true or false: only == and != are for it"),
-        ("Name == a", 'there is no field "Name": use one of Global, Policies'),
+        ("Global == no", 'Global must be true or false, got "no"'),
+        ("Global is empty", "Global is a boolean, so it supports only == and !="),
+        ("Name == a", 'unknown field "Name" (expected one of Global, Policies)'),
     ):
         with pytest.raises(ValueError, match=re.escape(error)):
             parse_filter(text, fields)

@@ -189,7 +189,7 @@ async def test_a_bug_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     reply = await exchange(server.port, "GET /v1/status/leader")
     assert (reply.status, reply.body) == (
         "HTTP/1.1 500 Internal Server Error",
-        b"internal error: see the log of this server",
+        b"internal error: see the server log for details",
     )
     assert reply.headers["Connection"] == "close"
     assert [record.levelname for record in caplog.records] == ["ERROR"]

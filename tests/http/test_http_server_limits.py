@@ -111,7 +111,7 @@ async def test_the_limit_of_a_head_holds_for_all_headers_together(server: HttpSe
     client.send(head % (b"a" * (rest // 2), b"b" * (rest - rest // 2 + 1)))
     reply = await client.reply()
     assert reply.status == "HTTP/1.1 400 Bad Request"
-    assert reply.body == b"the request line and the headers are larger than 16384 bytes"
+    assert reply.body == b"the request line and headers are larger than 16384 bytes"
     assert await client.closed() == b""
 
 

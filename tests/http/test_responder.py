@@ -116,7 +116,7 @@ async def test_an_error_cuts_the_body_short(
     source.error = ValueError("broken")
     client = await begun(server)
     assert not (await client.closed()).endswith(b"0\r\n\r\n")
-    assert [record.message for record in caplog.records] == ["an answer was cut short"]
+    assert [record.message for record in caplog.records] == ["failed to finish sending a response"]
     assert source.ends == 1
 
 

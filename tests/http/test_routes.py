@@ -191,7 +191,7 @@ def test_faults_are_not_for_strangers(remote: str, path: str) -> None:
     for method in ("GET", "PUT"):
         response = answer(FakeAgent(faults=faults), method, path, b'{"block":["a"]}', remote)
         assert response.status == 403
-        assert response.body == b"faults can be injected from the machine of this server only"
+        assert response.body == b"faults can only be injected from the host that this server runs on"
     assert faults.blocked == frozenset()
 
 

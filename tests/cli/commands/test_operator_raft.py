@@ -340,7 +340,7 @@ def test_only_members_can_be_replaced(stub: Stub) -> None:
 
 
 def test_lagging_server_is_rejected_with_a_reason(stub: Stub) -> None:
-    why = f"refused, nothing was done: {ADDRESS} is 30 entries behind, and its last contact was 0.010 s ago"
+    why = f"request rejected, nothing was changed: {ADDRESS} is 30 entries behind, and its last contact was 0.010 s ago"
     stub.on("PUT", MEMBERS_PATH, why, status=500)
     told = f"Error promoting peer: Unexpected response code: 500 ({why})\n"
     assert run(*PREFIX, "promote-peer", f"-peer-id={ADDRESS}", NOMAD_ADDR=stub.address) == (1, "", told)

@@ -77,7 +77,10 @@ def test_a_role_is_no_policy(server: AclServer) -> None:
     assert name not in server.ask("GET", "/v1/acl/policies").text
     for method in ("GET", "DELETE"):
         answer = server.ask(method, f"/v1/acl/policy/{name}")
-        assert (answer.status, answer.text) == (400, "this name is reserved for a role: see /v1/acl/role/")
+        assert (answer.status, answer.text) == (
+            400,
+            "this name is reserved for a role; use /v1/acl/role/ to manage roles",
+        )
 
 
 def test_a_policy_shows_its_parsed_rules(server: AclServer) -> None:
@@ -141,10 +144,10 @@ def test_the_log_says_that_there_are_no_jobs(server: AclServer) -> None:
     try:
         log.request("GET", "/v1/agent/monitor?plain=true&log_level=debug", headers={"X-Nomad-Token": server.management})
         lines = log.getresponse()
-        assert b"the log is followed" in lines.readline()
+        assert b"streaming logs to a client" in lines.readline()
         job = {"Namespace": "default", "JobID": "web", "Group": "", "Task": ""}
         assert server.ask("PUT", PATH, {"Name": "for-a-job", "JobACL": job}).status == 200
-        warning = b"policy 'for-a-job': JobACL has no effect, because there are no jobs here"
+        warning = b"policy 'for-a-job': JobACL has no effect because raftsim doesn't run jobs"
         assert any(warning in line for line in lines)
     finally:
         log.close()

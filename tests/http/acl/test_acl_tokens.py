@@ -135,17 +135,17 @@ def test_a_token_follows_its_policies_and_is_nothing_when_it_is_removed(server: 
         ),
         ({"Type": "management", "ExpirationTTL": "5"}, 'time: missing unit in duration "5"'),
         ({"Type": "management", "ExpirationTTL": -1}, invalid("token expiration TTL '-1ns' should not be negative")),
-        ({"Type": "management", "ExpirationTime": "soon"}, 'parsing time "soon": it is no time in RFC 3339'),
+        ({"Type": "management", "ExpirationTime": "soon"}, 'parsing time "soon": not a valid RFC 3339 timestamp'),
         ({"Type": "management", "AccessorID": NOBODY}, f"cannot find token {NOBODY}"),
         (
             {"Type": "management", "AccessorID": NOBODY, "SecretID": NOBODY},
-            invalid("only a client token can be created with its own ids"),
+            invalid("only client tokens can be created with a custom accessor ID and secret ID"),
         ),
         (
             {"Type": "client", "Policies": ["p"], "AccessorID": NOBODY, "SecretID": "x"},
             invalid("accessor ID and secret ID must be UUIDs"),
         ),
-        ({"Type": "client", "Policies": ["p"], "SecretID": NOBODY}, invalid("a secret ID needs an accessor ID")),
+        ({"Type": "client", "Policies": ["p"], "SecretID": NOBODY}, invalid("a secret ID requires an accessor ID")),
         ({"Type": 5}, "json: cannot unmarshal number into Go struct field structs.ACLToken.type"),
         ({"Policies": [5]}, "json: cannot unmarshal number into Go struct field structs.ACLToken.policies"),
     ],
@@ -172,7 +172,7 @@ def test_a_client_token_can_bring_its_ids(server: AclServer) -> None:
     same_secret = server.ask("PUT", "/v1/acl/token", {**made, "AccessorID": NOBODY})
     assert (same_secret.status, same_secret.text) == (
         400,
-        "another token has this accessor or this secret; nothing was done",
+        "another token already uses this accessor ID or secret ID; nothing was changed",
     )
 
 

@@ -44,7 +44,9 @@ def test_writing_an_old_policy_again_opens_no_variable(caplog: pytest.LogCapture
     assert caplog.messages == []
     servers.policy("closed", f"{text} # changed")
     assert servers.ask("GET", "/v1/var/a", token=secret).status == 200
-    assert caplog.messages == ["policy 'closed': from now on, other policies of a token can open paths with deny"]
+    assert caplog.messages == [
+        "policy 'closed': after this update, its deny rules no longer override a token's other policies"
+    ]
 
 
 @pytest.mark.nomad

@@ -184,4 +184,4 @@ the-page-of-a-server:
   at: acl
   status: 200
   has: {Content-Type: text/html; charset=utf-8}
-  like: Asking this server
+  like: Loading cluster status

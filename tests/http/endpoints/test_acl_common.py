@@ -86,7 +86,7 @@ def nobody(**policies: Any) -> Outcome:
             False,
             refused(TIMED_OUT, forwarded=True),
             "500",
-            "rpc error: timed out waiting for the leader's answer; nothing was changed",
+            "rpc error: timed out waiting for the leader to respond; nothing was changed",
         ),
     ],
 )
@@ -124,5 +124,5 @@ def test_the_error_for_too_many_roles_speaks_of_policies_and_roles() -> None:
     assert isinstance(answer, NodeRequest)
     answer = answer.render(Outcome(OK, {"policies": [{"name": "members"}], "index": 1}))
     assert isinstance(answer, NodeRequest)
-    with pytest.raises(HttpError, match="there are 1024 policies and roles, as many as there may be"):
+    with pytest.raises(HttpError, match="the limit of 1024 policies and roles has been reached"):
         answer.render(Outcome(OK, {"result": FULL, "index": 2}))

@@ -32,7 +32,7 @@ CASES = [
     ),
     Case(f"PUT {JOIN}", 400, "missing address to join", TEXT),
     Case(f"PUT {JOIN}?address=", 400, "missing address to join", TEXT),
-    Case(f"PUT {JOIN}?" + "&".join(["address=a"] * 26), 400, "more than 25 addresses to join", TEXT),
+    Case(f"PUT {JOIN}?" + "&".join(["address=a"] * 26), 400, "too many addresses to join (the limit is 25)", TEXT),
     Case(f"GET {JOIN}?address={A}", 405, "Invalid method", TEXT),
     Case(f"POST {LEAVE}?node=nope", 200, asks=ForceLeave("nope")),
     Case(f"PUT {LEAVE}?node=n1.global&prune=1", 200, asks=ForceLeave("n1.global", prune=True)),

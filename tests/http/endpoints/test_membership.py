@@ -38,7 +38,7 @@ SHOWN = json.dumps(VIEW, sort_keys=True, separators=(",", ":"))
 ADD = body({"op": "non-voter", "address": B})
 ADDS = asks((LEARNER, B, B))
 LIST = '"changes" must be a list of 1 to 25 objects'
-OBJECT = "change 1: it must be an object with op, id, address"
+OBJECT = "change 1: expected an object with the keys op, id, address"
 
 MEMBERS_CASES = [
     Case(f"GET {MEMBERS_PATH}", 200, SHOWN, JSON, ReadMembership(), ok(VIEW)),
@@ -57,8 +57,8 @@ MEMBERS_CASES = [
         send=body({"op": "voter", "id": B}, {"op": "remove", "id": A, "address": A}),
     ),
     Case(f"{PUT}?region=mars", 500, "No path to region", TEXT, send=ADD),
-    Case(PUT, 500, "refused, nothing was done: why", REFUSED, ADDS, refused(LAGGING, "why"), ADD),
-    Case(PUT, 400, "nothing was done: why", TEXT, ADDS, refused(INVALID, "why"), ADD),
+    Case(PUT, 500, "request rejected, nothing was changed: why", REFUSED, ADDS, refused(LAGGING, "why"), ADD),
+    Case(PUT, 400, "nothing was changed: why", TEXT, ADDS, refused(INVALID, "why"), ADD),
     Case(PUT, 400, "Request body is empty", TEXT),
     Case(PUT, 400, LIST, TEXT, send="{}"),
     Case(PUT, 400, LIST, TEXT, send=body()),
@@ -69,8 +69,8 @@ MEMBERS_CASES = [
         PUT, 400, 'change 1: "op" must be one of voter, non-voter, remove', TEXT, send=body({"op": "learner", "id": A})
     ),
     Case(PUT, 400, 'change 1: "op" must be one of voter, non-voter, remove', TEXT, send=body({"op": [], "id": A})),
-    Case(PUT, 400, 'change 1: "id" or "address" must name the server', TEXT, send=body({"op": "voter"})),
-    Case(PUT, 400, 'change 1: "id" or "address" must name the server', TEXT, send=body({"op": "voter", "id": 7})),
+    Case(PUT, 400, 'change 1: specify the server with "id" or "address"', TEXT, send=body({"op": "voter"})),
+    Case(PUT, 400, 'change 1: specify the server with "id" or "address"', TEXT, send=body({"op": "voter", "id": 7})),
     Case(
         PUT,
         400,
@@ -82,7 +82,7 @@ MEMBERS_CASES = [
     Case(
         PUT,
         400,
-        "change 1: with raft_protocol 2 the id of a server is its address",
+        "change 1: with raft_protocol 2, a server's ID must match its address",
         TEXT,
         send=body({"op": "voter", "id": A, "address": B}),
     ),

@@ -127,11 +127,16 @@ FAILURES = [
     failing("leadership lost while committing log", UNKNOWN, unknown(LEADERSHIP_LOST)),
     failing("rpc error: leadership lost while committing log", UNKNOWN, unknown(LEADERSHIP_LOST, forwarded=True)),
     failing(
-        "rpc error: timed out waiting for the leader's answer; the outcome is unknown", UNKNOWN, unknown(TIMED_OUT)
+        "rpc error: timed out waiting for the leader to respond; the outcome is unknown", UNKNOWN, unknown(TIMED_OUT)
     ),
-    failing("rpc error: timed out waiting for the leader's answer; nothing was changed", REFUSED, refused(TIMED_OUT)),
+    failing("rpc error: timed out waiting for the leader to respond; nothing was changed", REFUSED, refused(TIMED_OUT)),
     failing("raft is already shutdown", UNKNOWN, unknown(STOPPED)),
-    failing("too busy, nothing was done: max_x is reached", REFUSED, refused(BUSY, "max_x", forwarded=True), 429),
+    failing(
+        "server is busy, nothing was changed: the max_x limit was reached",
+        REFUSED,
+        refused(BUSY, "max_x", forwarded=True),
+        429,
+    ),
     failing("RPC Error:: 400,why", REFUSED, refused(INVALID, "why", forwarded=True), 400),
 ]
 

@@ -45,7 +45,7 @@ CHUNKED = b"Transfer-Encoding: chunked\r\n\r\n"
 META = SnapshotMeta(7, 3, of("a"), 1)
 NO_GZIP = "failed to decompress snapshot: gzip: invalid header"
 FAILED = "failed to restore from snapshot: "
-LATE = "the request did not come to its end in time"
+LATE = "timed out reading the request"
 
 
 def open_files() -> list[str]:
@@ -229,7 +229,10 @@ async def test_so_many_at_a_time(server: HttpServer, agent: FakeAgent) -> None:
     for request in (GET, sized(b"x")):
         one_more = await begun(server, request)
         reply = await one_more.reply()
-        assert (reply.status[9:12], reply.body) == ("429", b"too busy, nothing was done: 4 transfers are under way")
+        assert (reply.status[9:12], reply.body) == (
+            "429",
+            b"server is busy, nothing was changed: 4 transfers are already in progress",
+        )
         await one_more.close()
     for client in clients:
         await client.close()

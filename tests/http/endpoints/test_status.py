@@ -136,7 +136,7 @@ LEADERS = ReadStatus(leader=True)
 POLICY = {"snapshot_threshold_entries": 5, "snapshot_threshold_bytes": 6, "trailing_entries": 7, "trailing_bytes": 8}
 SHOWN = '{"snapshot_threshold_bytes":6,"snapshot_threshold_entries":5,"trailing_bytes":8,"trailing_entries":7}'
 PUT = f"PUT {COMPACTION}"
-NO_NUMBER = '"trailing_entries" must be a whole number'
+NO_NUMBER = '"trailing_entries" must be an integer'
 NAMES = "snapshot_threshold_entries, snapshot_threshold_bytes, trailing_entries, trailing_bytes"
 
 
@@ -159,7 +159,7 @@ CASES = [
     Case(PUT, 400, NO_NUMBER, TEXT, send='{"trailing_entries": 1.5}'),
     Case(PUT, 400, NO_NUMBER, TEXT, send='{"trailing_entries": "1"}'),
     Case(PUT, 400, NO_NUMBER, TEXT, send='{"trailing_entries": 1e999}'),
-    Case(PUT, 400, f'"trailing" is no part of the policy: {NAMES}', TEXT, send='{"trailing": 1}'),
+    Case(PUT, 400, f'unknown compaction setting "trailing" (expected one of {NAMES})', TEXT, send='{"trailing": 1}'),
     Case(PUT, 400, "Request body is empty", TEXT),
     Case(f"DELETE {COMPACTION}", 405, "Invalid method", TEXT),
 ]

@@ -92,7 +92,7 @@ LOCKS = [
     ),
     refusing_lock(
         "lock-acquire",
-        "RPC Error:: 400,the id of a lock has at most 128 characters",
+        "RPC Error:: 400,lock ID can't be longer than 128 characters",
         f'{{"Lock":{{"ID":"{"x" * 129}"}}}}',
     ),
     refusing_lock("lock-acquire&namespace=*", 'RPC Error:: 400,can not target wildcard ("*")namespace'),

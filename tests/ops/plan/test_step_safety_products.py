@@ -111,4 +111,4 @@ def test_a_twin_of_an_earlier_release_is_played_as_its_product(planned: Planned)
 def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cluster: str, step: str) -> None:
     told = planned(cluster, f"stop n3; wait 3s; {step} n2")
     assert "the leader would try it, and writes would stop" in told
-    assert "nothing was done" not in told
+    assert "nothing was changed" not in told

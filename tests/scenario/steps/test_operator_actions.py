@@ -53,7 +53,7 @@ def test_random_selectors_skip_removed_servers() -> None:
             "change: {n1: remove, n2: remove, n3: remove}",
             VIOLATED,
             EXPECTATION,
-            "was rejected: 400 nothing was done: no voters would remain",
+            "was rejected: 400 nothing was changed: no voters would remain",
         ),
         ("transfer: dead", VIOLATED, LIVENESS, "via n1 didn't complete within 10 s"),
         ("transfer: n1\n    via: dead", VIOLATED, EXPECTATION, "via n2 was rejected: connection refused"),
