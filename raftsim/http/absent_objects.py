@@ -11,7 +11,7 @@ _READ_COMMANDS: Final = ("", "get", "info", "inspect", "list", "policy", "status
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Absent:
+class AbsentKind:
     """A kind of Nomad object that raftsim doesn't support.
 
     Paths are relative to /v1/. A path with a trailing slash matches its whole subtree.
@@ -45,7 +45,7 @@ class CommandResult(NamedTuple):
 
 
 ABSENT: Final = (
-    Absent(
+    AbsentKind(
         name="jobs",
         commands=("job", "run", "plan", "stop", "start", "init", "inspect", "validate", "action"),
         list_paths=("jobs", "jobs/statuses"),
@@ -55,7 +55,7 @@ ABSENT: Final = (
         not_found_message='No job(s) with prefix or ID "{}" found',
         list_accepts_writes=True,
     ),
-    Absent(
+    AbsentKind(
         name="evaluations",
         commands=("eval",),
         list_paths=("evaluations",),
@@ -65,7 +65,7 @@ ABSENT: Final = (
         not_found_message='No evaluation(s) with prefix or id "{}" found',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="deployments",
         commands=("deployment",),
         list_paths=("deployments",),
@@ -75,7 +75,7 @@ ABSENT: Final = (
         not_found_message='Error retrieving deployment: Deployment ID "{}" matched no deployments',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="allocations",
         commands=("alloc", "exec", "logs", "fs"),
         list_paths=("allocations",),
@@ -84,7 +84,7 @@ ABSENT: Final = (
         not_found_message='No allocation(s) with prefix or id "{}" found',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="services",
         commands=("service",),
         list_paths=("services",),
@@ -94,7 +94,7 @@ ABSENT: Final = (
         not_found_message='Error listing service registrations: No service registrations with prefix "{}" found',
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="plugins",
         commands=("plugin",),
         list_paths=("plugins",),
@@ -103,7 +103,7 @@ ABSENT: Final = (
         empty_message="Container Storage Interface\nNo CSI plugins",
         not_found_message='Error listing plugins: no plugins with prefix or ID "{}" found',
     ),
-    Absent(
+    AbsentKind(
         name="volumes",
         commands=("volume",),
         list_paths=("volumes",),
@@ -112,7 +112,7 @@ ABSENT: Final = (
         empty_message="Dynamic Host Volumes\nNo dynamic host volumes\n\nContainer Storage Interface\nNo CSI volumes",
         not_found_message='Error listing volumes: no volumes with prefix or ID "{}" found',
     ),
-    Absent(
+    AbsentKind(
         name="node pools",
         commands=("node pool",),
         list_paths=("node/pools",),
@@ -122,7 +122,7 @@ ABSENT: Final = (
         built_in={"all": "Node pool with all nodes in the cluster.", "default": "Default node pool."},
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="client nodes",
         commands=("node", "client-config", "operator client-state"),
         list_paths=("nodes",),
@@ -132,7 +132,7 @@ ABSENT: Final = (
         not_found_message='No node(s) with prefix "{}" found',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="scaling policies",
         commands=("scaling",),
         list_paths=("scaling/policies",),
@@ -141,7 +141,7 @@ ABSENT: Final = (
         empty_message="No policies found",
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="auth methods",
         commands=("acl auth-method",),
         list_paths=("acl/auth-methods",),
@@ -150,7 +150,7 @@ ABSENT: Final = (
         empty_message="No ACL auth methods found",
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="binding rules",
         commands=("acl binding-rule",),
         list_paths=("acl/binding-rules",),
@@ -159,21 +159,21 @@ ABSENT: Final = (
         empty_message="No ACL binding rules found",
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="auth methods",
         commands=("login", "logout"),
         not_found_message="Must specify an auth method name, no default found",
     ),
-    Absent(name="schedulers", item_paths=("agent/schedulers", "agent/schedulers/config")),
-    Absent(name="debug archives", commands=("operator debug",)),
-    Absent(name="Go profiles", item_paths=("agent/pprof/",)),
-    Absent(name="job files", commands=("fmt",)),
-    Absent(
+    AbsentKind(name="schedulers", item_paths=("agent/schedulers", "agent/schedulers/config")),
+    AbsentKind(name="debug archives", commands=("operator debug",)),
+    AbsentKind(name="Go profiles", item_paths=("agent/pprof/",)),
+    AbsentKind(name="job files", commands=("fmt",)),
+    AbsentKind(
         name="workload identities",
         commands=("setup",),
         item_paths=("operator/upgrade-check/",),
     ),
-    Absent(
+    AbsentKind(
         name="Nomad Enterprise features",
         enterprise=True,
         commands=("quota", "sentinel", "recommendation", "operator utilization"),
@@ -191,7 +191,7 @@ ABSENT: Final = (
             "operator/utilization",
         ),
     ),
-    Absent(
+    AbsentKind(
         name="Nomad Enterprise features",
         enterprise=True,
         commands=("license",),
@@ -210,7 +210,7 @@ def nomad_command(words: Sequence[str]) -> CommandResult | None:
     return None
 
 
-def _result(kind: Absent, rest: list[str]) -> CommandResult:
+def _result(kind: AbsentKind, rest: list[str]) -> CommandResult:
     arguments = [word for word in rest if not word.startswith("-")]
     names = [word for word in arguments if word not in _READ_COMMANDS]
     if not names and kind.built_in:

@@ -17,12 +17,12 @@ from raftsim.machine.acl_policy import DESTROY, READ, SNAPSHOT_SAVE, WRITE
 
 SELF: Final = "self"
 
-Allows = Callable[[Access, HttpRequest], bool]
+AccessCheck = Callable[[Access, HttpRequest], bool]
 
 DENIED: Final = (403, "Permission denied")
-_NO_JWT: Final = "failed to parse signed token: malformed token"
+_MALFORMED_JWT: Final = "failed to parse signed token: malformed token"
 _EXPIRED: Final = "ACL token expired"
-_SELF_PROBLEM: Final = (500, f"ACL token not found or invalid workload identity: {_NO_JWT}")
+_AGENT_SELF_ERROR: Final = (500, f"ACL token not found or invalid workload identity: {_MALFORMED_JWT}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,14 +35,14 @@ class Requirement:
     `malformed` and `expired` are the status code and error message to return for a malformed or expired token.
     """
 
-    allows: Allows | None
+    allows: AccessCheck | None
     first: bool = False
     lenient: bool = False
     malformed: tuple[int, str] = DENIED
     expired: tuple[int, str] = DENIED
 
 
-def by_method(otherwise: Allows, **methods: Allows) -> Requirement:
+def by_method(otherwise: AccessCheck, **methods: AccessCheck) -> Requirement:
     """Return a requirement that uses a separate check for each of `methods`, and `otherwise` for any other method."""
 
     def allows(access: Access, request: HttpRequest) -> bool:
@@ -56,15 +56,15 @@ def _management(access: Access, _: HttpRequest) -> bool:
     return access.management
 
 
-def _anybody(_: Access, __: HttpRequest) -> bool:
+def _anyone(_: Access, __: HttpRequest) -> bool:
     return True
 
 
-def _agent(level: str) -> Allows:
+def _agent(level: str) -> AccessCheck:
     return lambda access, _: access.agent(level)
 
 
-def _operator(level: str) -> Allows:
+def _operator(level: str) -> AccessCheck:
     return lambda access, _: access.operator(level)
 
 
@@ -91,7 +91,7 @@ def _own_policy(access: Access, request: HttpRequest) -> bool:
     return access.management or name in (SELF, ANONYMOUS) or name in access.policies
 
 
-def _variable(capability: str) -> Allows:
+def _variable(capability: str) -> AccessCheck:
     """Return a check for `capability` on the requested variable.
 
     For writes, the namespace in the body takes precedence over the one in the query string.
@@ -125,18 +125,18 @@ def _events(access: Access, request: HttpRequest) -> bool:
 
 NO_TOKEN: Final = Requirement(None)
 # Accepts any valid token, or none. The endpoint returns only what the caller is allowed to see.
-ANY_TOKEN: Final = Requirement(_anybody)
+ANY_TOKEN: Final = Requirement(_anyone)
 MANAGEMENT_ONLY: Final = Requirement(_management)
-OWN_ROLE: Final = by_method(_management, GET=_anybody)  # a token can read its own roles
+OWN_ROLE: Final = by_method(_management, GET=_anyone)  # a token can read its own roles
 OWN_POLICY: Final = by_method(_management, GET=_own_policy)
-OWN_TOKEN: Final = Requirement(by_method(_management, GET=_own_token).allows, malformed=(500, _NO_JWT))
-TOKEN_SELF: Final = Requirement(_anybody, malformed=(500, _NO_JWT), expired=(500, _EXPIRED))
+OWN_TOKEN: Final = Requirement(by_method(_management, GET=_own_token).allows, malformed=(500, _MALFORMED_JWT))
+TOKEN_SELF: Final = Requirement(_anyone, malformed=(500, _MALFORMED_JWT), expired=(500, _EXPIRED))
 AGENT: Final = by_method(_agent(WRITE), GET=_agent(READ))
 AGENT_READ: Final = Requirement(_agent(READ))
-AGENT_SELF: Final = Requirement(_agent(READ), malformed=_SELF_PROBLEM)
-FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _NO_JWT), expired=(403, _EXPIRED))
+AGENT_SELF: Final = Requirement(_agent(READ), malformed=_AGENT_SELF_ERROR)
+FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _MALFORMED_JWT), expired=(403, _EXPIRED))
 # A caller without permission can still join, but gets a warning.
-JOIN: Final = Requirement(_anybody, first=True, lenient=True)
+JOIN: Final = Requirement(_anyone, first=True, lenient=True)
 NODE_READ: Final = Requirement(_node_read)
 OPERATOR: Final = by_method(_operator(WRITE), GET=_operator(READ))
 FAULTS: Final = Requirement(_operator(WRITE), first=True)

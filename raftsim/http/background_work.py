@@ -32,9 +32,9 @@ class BackgroundWork:
 
     def __init__(self, agent: AgentView) -> None:
         self._agent = agent
-        self._free = MAX_TRANSFERS
+        self._free_slots = MAX_TRANSFERS
         # Tasks that are sending to or receiving from a client, with the time each one started.
-        self._with_clients: dict[asyncio.Task[Any], float] = {}
+        self._waiting_on_client: dict[asyncio.Task[Any], float] = {}
 
     @contextmanager
     def file(self) -> Iterator[BinaryIO]:
@@ -42,37 +42,37 @@ class BackgroundWork:
 
         Raises HttpError 429 if MAX_TRANSFERS files are already open, and OSError if the file can't be created.
         """
-        if self._free <= 0:
-            self._end_slow_transfer()
-        self._free -= 1
+        if self._free_slots <= 0:
+            self._cancel_slow_transfer()
+        self._free_slots -= 1
         try:
             with TemporaryFile() as file:
                 yield cast("BinaryIO", file)  # on Windows, TemporaryFile returns a wrapper
         finally:
-            self._free += 1
+            self._free_slots += 1
 
     @contextmanager
     def with_client(self) -> Iterator[None]:
         """Mark the current task as waiting on its client, which may upload or download the file arbitrarily slowly."""
         task = asyncio.current_task()
         assert task is not None
-        self._with_clients[task] = asyncio.get_running_loop().time()
+        self._waiting_on_client[task] = asyncio.get_running_loop().time()
         try:
             yield
         finally:
-            self._with_clients.pop(task, None)
+            self._waiting_on_client.pop(task, None)
 
-    def _end_slow_transfer(self) -> None:
+    def _cancel_slow_transfer(self) -> None:
         """Cancel the transfer that has been waiting on its client the longest.
 
         Raises HttpError 429 if no transfer has been waiting for at least CLIENT_S.
         """
-        task, since = next(iter(self._with_clients.items()), (None, 0.0))
+        task, since = next(iter(self._waiting_on_client.items()), (None, 0.0))
         if task is None or asyncio.get_running_loop().time() - since < CLIENT_S:
             raise HttpError(
                 429, f"server is busy, nothing was changed: {MAX_TRANSFERS} transfers are already in progress"
             )
-        del self._with_clients[task]
+        del self._waiting_on_client[task]
         task.cancel()
 
     async def ask(self, request: Request) -> Outcome:

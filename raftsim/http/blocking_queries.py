@@ -9,7 +9,7 @@ from raftsim.http.params import ReadParams
 from raftsim.server import requests
 
 MAX_WAIT_S: Final = 300.0  # the longest a query can block, and the default if the client omits `wait`
-_SPREAD: Final = 16  # add up to 1/16 of the wait as jitter, so that clients don't all retry at the same time
+_JITTER_DIVISOR: Final = 16  # add up to 1/16 of the wait as jitter, so that clients don't all retry at the same time
 
 
 def blocking_query(query: tuple[Any, ...], params: ReadParams) -> requests.Query:
@@ -21,4 +21,4 @@ def blocking_query(query: tuple[Any, ...], params: ReadParams) -> requests.Query
     if params.index == 0:
         return requests.Query(query, params.stale)
     wait_s = min(params.wait_s, MAX_WAIT_S) if params.wait_s > 0 else MAX_WAIT_S
-    return requests.Query(query, params.stale, params.index, wait_s + random.uniform(0, wait_s / _SPREAD))
+    return requests.Query(query, params.stale, params.index, wait_s + random.uniform(0, wait_s / _JITTER_DIVISOR))

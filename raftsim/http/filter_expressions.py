@@ -23,7 +23,7 @@ MAX_CHARS: Final = 2048
 MAX_DEPTH: Final = 32  # nesting depth of parentheses and `not`
 MAX_BRANCHES: Final = 3  # the number of repetitions and alternatives in a regular expression
 
-Test = Callable[[Mapping[str, Any]], bool]
+Predicate = Callable[[Mapping[str, Any]], bool]
 
 
 class Fields(NamedTuple):
@@ -48,7 +48,7 @@ _KIND_OF_GROUP: Final = {1: "mark", 2: "quoted", 3: "quoted", 4: "word"}
 _END: Final = ("", "end")
 
 
-def request_filter(text: str, fields: Fields = VARIABLE) -> Test:
+def request_filter(text: str, fields: Fields = VARIABLE) -> Predicate:
     """Compile a request's `filter` parameter into a predicate. An empty filter matches every record.
 
     Raises HttpError if the filter is invalid.
@@ -62,7 +62,7 @@ def request_filter(text: str, fields: Fields = VARIABLE) -> Test:
         raise ErrorAfterAuthorization(400, problem) from None
 
 
-def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
+def parse_filter(text: str, fields: Fields = VARIABLE) -> Predicate:
     """Compile `text` into a predicate for records with the given fields.
 
     Raises ValueError with a user-facing message if the expression is invalid. The predicate raises KeyError if a record
@@ -71,7 +71,7 @@ def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
     if len(text) > MAX_CHARS:
         raise ValueError(f"the expression is longer than {MAX_CHARS} characters")
     parser = _Parser(text, fields)
-    predicate = parser.either(0)
+    predicate = parser.parse_or(0)
     if parser.next != _END:
         raise parser.unexpected('"and", "or", or the end of the expression')
     return predicate
@@ -85,74 +85,74 @@ class _Parser:
         self._fields = fields
         self._position = 0
         self.next = _END
-        self._take()
+        self._advance()
 
     def unexpected(self, expected: str) -> ValueError:
         actual = "the end of the expression" if self.next == _END else quote(self.next[0])
         return ValueError(f"expected {expected}, found {actual}")
 
-    def either(self, depth: int) -> Test:
-        predicates = [self._both(depth)]
-        while self._skip("or"):
-            predicates.append(self._both(depth))
+    def parse_or(self, depth: int) -> Predicate:
+        predicates = [self._parse_and(depth)]
+        while self._accept("or"):
+            predicates.append(self._parse_and(depth))
         if len(predicates) == 1:
             return predicates[0]
         return lambda record: any(predicate(record) for predicate in predicates)
 
-    def _both(self, depth: int) -> Test:
+    def _parse_and(self, depth: int) -> Predicate:
         predicates = [self._operand(depth)]
-        while self._skip("and"):
+        while self._accept("and"):
             predicates.append(self._operand(depth))
         if len(predicates) == 1:
             return predicates[0]
         return lambda record: all(predicate(record) for predicate in predicates)
 
-    def _operand(self, depth: int) -> Test:
+    def _operand(self, depth: int) -> Predicate:
         if depth > MAX_DEPTH:
             raise ValueError(f"the expression is nested more than {MAX_DEPTH} levels deep")
-        if self._skip("not"):
+        if self._accept("not"):
             return _negated(self._operand(depth + 1))
-        if self._skip("(", "mark"):
-            predicate = self.either(depth + 1)
-            if not self._skip(")", "mark"):
+        if self._accept("(", "mark"):
+            predicate = self.parse_or(depth + 1)
+            if not self._accept(")", "mark"):
                 raise self.unexpected('")"')
             return predicate
         return self._comparison()
 
-    def _comparison(self) -> Test:
+    def _comparison(self) -> Predicate:
         first = self._value("a field or a value")
-        if self._skip("==", "mark"):
+        if self._accept("==", "mark"):
             return self._equals(first, self._value("a value"))
-        if self._skip("!=", "mark"):
+        if self._accept("!=", "mark"):
             return _negated(self._equals(first, self._value("a value")))
-        if self._skip("is"):
-            negated = self._skip("not")
-            if not self._skip("empty"):
+        if self._accept("is"):
+            negated = self._accept("not")
+            if not self._accept("empty"):
                 raise self.unexpected('"empty"')
-            return _negated(self._is_empty(first), yes=negated)
-        negated = self._skip("not")
-        if self._skip("contains"):
-            return _negated(self._contains(first, self._value("a value")), yes=negated)
-        if self._skip("in"):
-            return _negated(self._contains(self._value("a field"), first), yes=negated)
-        if self._skip("matches"):
-            return _negated(self._matches(first, self._value("a regular expression")), yes=negated)
+            return _negated(self._is_empty(first), negate=negated)
+        negated = self._accept("not")
+        if self._accept("contains"):
+            return _negated(self._contains(first, self._value("a value")), negate=negated)
+        if self._accept("in"):
+            return _negated(self._contains(self._value("a field"), first), negate=negated)
+        if self._accept("matches"):
+            return _negated(self._matches(first, self._value("a regular expression")), negate=negated)
         raise self.unexpected('"==", "!=", "contains", "matches", "in", or "is"')
 
     def _value(self, expected: str) -> str:
         text, kind = self.next
         if kind not in ("quoted", "word"):
             raise self.unexpected(expected)
-        self._take()
+        self._advance()
         return text.removeprefix(self._fields.prefix) if kind == "word" else text
 
-    def _skip(self, text: str, kind: str = "word") -> bool:
+    def _accept(self, text: str, kind: str = "word") -> bool:
         if self.next != (text, kind):
             return False
-        self._take()
+        self._advance()
         return True
 
-    def _take(self) -> None:
+    def _advance(self) -> None:
         token = _TOKEN.match(self._text, self._position)
         if token:
             self._position = token.end()
@@ -163,7 +163,7 @@ class _Parser:
         else:
             self.next = _END
 
-    def _equals(self, field: str, value: str) -> Test:
+    def _equals(self, field: str, value: str) -> Predicate:
         if field in self._fields.texts:
             return lambda record: bool(record[field] == value)
         if field in self._fields.booleans:
@@ -172,17 +172,17 @@ class _Parser:
                 raise ValueError(f"{field} must be true or false, got {quote(value)}")
             return lambda record: record[field] is flag
         if field not in self._fields.numbers:
-            raise self._no_field(field)
+            raise self._unknown_field(field)
         number = parse_uint(value)
         if isinstance(number, str):
             raise ValueError(f"{field} must be a number, got {quote(value)}")
         return lambda record: bool(record[field] == number)
 
-    def _contains(self, field: str, value: str) -> Test:
+    def _contains(self, field: str, value: str) -> Predicate:
         self._check_text(field)
         return lambda record: value in record[field]
 
-    def _matches(self, field: str, text: str) -> Test:
+    def _matches(self, field: str, text: str) -> Predicate:
         self._check_text(field)
         if re.search(r"\)[*+?{]", text) or len(re.findall(r"[*+?{|]", text)) > MAX_BRANCHES:
             advice = f"use at most {MAX_BRANCHES} of the operators * + ? {{ |, and don't repeat a group"
@@ -193,7 +193,7 @@ class _Parser:
             raise ValueError(f"invalid regular expression {quote(text)}: {error}") from None
         return lambda record: any(search(value) for value in _texts(record[field]))
 
-    def _is_empty(self, field: str) -> Test:
+    def _is_empty(self, field: str) -> Predicate:
         self._check_text(field)
         return lambda record: not record[field]
 
@@ -203,9 +203,9 @@ class _Parser:
         if field in self._fields.booleans:
             raise ValueError(f"{field} is a boolean, so it supports only == and !=")
         if field not in self._fields.texts:
-            raise self._no_field(field)
+            raise self._unknown_field(field)
 
-    def _no_field(self, field: str) -> ValueError:
+    def _unknown_field(self, field: str) -> ValueError:
         field_names = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
         return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(field_names)})")
 
@@ -214,7 +214,7 @@ def _texts(value: str | list[str]) -> list[str]:
     return [value] if isinstance(value, str) else value
 
 
-def _negated(predicate: Test, *, yes: bool = True) -> Test:
-    if not yes:
+def _negated(predicate: Predicate, *, negate: bool = True) -> Predicate:
+    if not negate:
         return predicate
     return lambda record: not predicate(record)

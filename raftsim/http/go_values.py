@@ -22,7 +22,7 @@ _UNIT_NS: Final = {
     "h": 3_600_000_000_000,
 }
 
-_SHORT: Final = {
+_SHORT_ESCAPES: Final = {
     '"': '\\"',
     "\\": "\\\\",
     "\a": "\\a",
@@ -98,7 +98,7 @@ def parse_duration(text: str) -> int | None:
     return -total if text.startswith("-") else total
 
 
-def duration_problem(text: str) -> str:
+def duration_error(text: str) -> str:
     """Return Go's error message for an invalid duration."""
     rest = _without_sign(text)
     while part := re.match(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)([^.0-9]*)", rest):
@@ -121,8 +121,8 @@ def _decimal(value: int, unit: int) -> str:
 
 
 def _escape(char: str) -> str:
-    if char in _SHORT:
-        return _SHORT[char]
+    if char in _SHORT_ESCAPES:
+        return _SHORT_ESCAPES[char]
     if char.isprintable():
         return char
     code = ord(char)

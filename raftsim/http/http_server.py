@@ -10,7 +10,7 @@ from typing import Final
 
 from aiohttp import web
 
-from raftsim.http.client_connection import TOO_MANY, TOO_MANY_OF_ONE, ClientConnection
+from raftsim.http.client_connection import TOO_MANY, TOO_MANY_FROM_CLIENT, ClientConnection
 from raftsim.http.errors import HttpError
 from raftsim.http.log_filter import is_own_error
 from raftsim.http.origin_check import foreign_header
@@ -64,11 +64,11 @@ class HttpServer:
         self._limits = limits or HttpLimits()
         self._names = names if names is None else tuple(names)
         self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
-        self._responder = Responder(agent, self._open, lambda: self._limits, self._refuse_other_sites, bursts)
+        self._responder = Responder(agent, self._open, lambda: self._limits, self._reject_cross_origin, bursts)
         self._set_extra_headers(extra_headers or {})
         self._tls = tls
         self._warnings = ConnectionWarnings(LOGGER)
-        self._of_each_client: Counter[str] = Counter()
+        self._per_client: Counter[str] = Counter()
         self._runner: web.AppRunner | None = None
         self._aiohttp: web.Server | None = None
         self._listener: asyncio.Server | None = None
@@ -99,7 +99,7 @@ class HttpServer:
             await self._runner.cleanup()
             raise
         self.port = self._listener.sockets[0].getsockname()[1]
-        self._timer = loop.call_later(_TICK_S, self._again)
+        self._timer = loop.call_later(_TICK_S, self._tick_and_reschedule)
 
     @property
     def connections(self) -> int:
@@ -118,28 +118,28 @@ class HttpServer:
 
     async def stop(self) -> None:
         """Stop listening, wait up to STOP_TIMEOUT_S for in-flight responses, and then close all connections."""
-        if self._shut() and self._runner is not None:
+        if self._stop_listening() and self._runner is not None:
             self._responder.end_streams()
             await self._runner.cleanup()
-            await self._responder.cancelled()
+            await self._responder.wait_for_background_tasks()
 
     def abort(self) -> None:
         """Stop listening and abort all open connections, as if the process had been killed."""
-        self._shut()
+        self._stop_listening()
         for connection in list(self._open.values()):
             connection.transport.abort()
 
     def connect(self) -> asyncio.Protocol:
         """Create the protocol for a new connection."""
         assert self._aiohttp is not None
-        connection = ClientConnection(self._aiohttp(), lambda: self._limits, self._refusal, self._lost)
+        connection = ClientConnection(self._aiohttp(), lambda: self._limits, self._admit, self._on_lost)
         if self._tls is None:
             return connection
         return self._tls.accept_client(
             connection, in_the_clear=lambda _: (NO_CLEARTEXT, TLS_REQUIRED), complain=self._warnings.tell
         )
 
-    def _shut(self) -> bool:
+    def _stop_listening(self) -> bool:
         """Stop listening. Returns False if the server wasn't listening."""
         if self._listener is None or self._timer is None:
             return False
@@ -148,43 +148,43 @@ class HttpServer:
         self._listener = self._timer = None
         return True
 
-    def _refusal(self, connection: ClientConnection) -> bytes | None:
+    def _admit(self, connection: ClientConnection) -> bytes | None:
         """Accept a new connection and return None, or return the response to reject it with."""
         if self._listener is None:  # the event loop accepted the connection just before the server stopped
             return b""
         per_client_limit = self._limits.max_conns_per_client
-        if per_client_limit and self._of_each_client[connection.address] >= per_client_limit:
-            return TOO_MANY_OF_ONE
+        if per_client_limit and self._per_client[connection.address] >= per_client_limit:
+            return TOO_MANY_FROM_CLIENT
         if len(self._open) >= self._limits.max_conns:
             idlest = max(self._open.values(), key=lambda other: other.idle_s)
             if not idlest.idle_s:
                 return TOO_MANY
             idlest.transport.abort()
-        self._of_each_client[connection.address] += 1
+        self._per_client[connection.address] += 1
         self._open[connection.http] = connection
         return None
 
-    def _lost(self, connection: ClientConnection) -> None:
+    def _on_lost(self, connection: ClientConnection) -> None:
         del self._open[connection.http]
-        self._of_each_client[connection.address] -= 1
-        if self._of_each_client[connection.address] == 0:
-            del self._of_each_client[connection.address]
+        self._per_client[connection.address] -= 1
+        if self._per_client[connection.address] == 0:
+            del self._per_client[connection.address]
 
     def _set_extra_headers(self, headers: Mapping[str, str]) -> None:
         self._responder.extra_headers = headers
-        self._allowed_site = {name.lower(): value for name, value in headers.items()}.get(_ALLOW.lower(), "")
+        self._allowed_origin = {name.lower(): value for name, value in headers.items()}.get(_ALLOW.lower(), "")
 
-    def _refuse_other_sites(self, headers: Mapping[str, str]) -> None:
+    def _reject_cross_origin(self, headers: Mapping[str, str]) -> None:
         """Raise HttpError if the request comes from a web page whose origin isn't allowed to use this server."""
         if self._names is None:
             return
         host, origin = headers.get("Host", ""), headers.get("Origin", "")
-        header = foreign_header(host, origin, self.port, self._names, self._allowed_site)
+        header = foreign_header(host, origin, self.port, self._names, self._allowed_origin)
         if header:
             raise HttpError(
                 403, f"cross-origin request rejected ({header}). To allow it, set {_ALLOW} in http_api_response_headers"
             )
 
-    def _again(self) -> None:
+    def _tick_and_reschedule(self) -> None:
         self.tick()
-        self._timer = asyncio.get_running_loop().call_later(_TICK_S, self._again)
+        self._timer = asyncio.get_running_loop().call_later(_TICK_S, self._tick_and_reschedule)

@@ -21,17 +21,17 @@ class Attempt:
 
 
 @dataclass(frozen=True, slots=True)
-class Newer:
+class WithFallback:
     """A request that earlier releases don't support, with a fallback to send while any server is still running one."""
 
     request: Request
     older: Request
 
 
-Steps = Generator[Request | Attempt | Newer, Outcome, Answer]
+Steps = Generator[Request | Attempt | WithFallback, Outcome, Answer]
 
 
-def asks(handler: Callable[..., Steps]) -> Callable[..., Answer]:
+def node_handler(handler: Callable[..., Steps]) -> Callable[..., Answer]:
     """Turn a generator function into a handler.
 
     The generator can query the node any number of times with `outcome = yield request`, and then returns its response.
@@ -53,7 +53,7 @@ def _next(steps: Steps, outcome: Outcome | None) -> Answer:
     resume = partial(_next, steps)
     if isinstance(request, Attempt):
         return NodeRequest(request.request, resume, renders_failures=True)
-    if isinstance(request, Newer):
+    if isinstance(request, WithFallback):
         return NodeRequest(request.request, resume, older=request.older)
     return NodeRequest(request, resume)
 

@@ -33,12 +33,12 @@ def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (
     if allowed == ANY:
         return ""
     try:
-        name, forwarded_port = _place(f"//{host}")
-        if host and not (_is_address(name) or _is_private(name) or name in {*names, _place(allowed)[0]}):
+        name, forwarded_port = _host_and_port(f"//{host}")
+        if host and not (_is_address(name) or _is_private(name) or name in {*names, _host_and_port(allowed)[0]}):
             return f"Host: {host}"
         if origin in ("", allowed):
             return ""
-        origin_host, origin_port = _place(origin)
+        origin_host, origin_port = _host_and_port(origin)
     except ValueError:
         return f"Host: {host}, Origin: {origin}" if origin else f"Host: {host}"
     default_port = _PORTS.get(urlsplit(origin).scheme, 0)
@@ -55,7 +55,7 @@ def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (
     return f"Origin: {origin}"
 
 
-def _place(url: str) -> tuple[str, int]:
+def _host_and_port(url: str) -> tuple[str, int]:
     """Return a URL's hostname without the trailing dot, and its port or 0. Raises ValueError if the URL is invalid."""
     parts = urlsplit(url)
     return (parts.hostname or "").rstrip("."), parts.port or 0

@@ -15,7 +15,7 @@ from raftsim.http.request_response import HttpResponse, text_response
 from raftsim.server import requests
 from raftsim.server.requests import UNKNOWN, Outcome
 
-_TEXTS: Final[Mapping[str, Callable[[Outcome], str]]] = {
+_MESSAGES: Final[Mapping[str, Callable[[Outcome], str]]] = {
     requests.NO_LEADER: lambda _: "No cluster leader",
     requests.NOT_READY: lambda _: "Not ready to serve consistent reads",
     requests.NOT_LEADER: lambda _: "node is not the leader",
@@ -27,24 +27,24 @@ _TEXTS: Final[Mapping[str, Callable[[Outcome], str]]] = {
     requests.UNREACHABLE: lambda outcome: f"failed to get conn: dial tcp {outcome.detail}: connect: connection refused",
     requests.NOT_FOUND: lambda outcome: not_found(**outcome.detail),
     requests.LAGGING: lambda outcome: f"request rejected, nothing was changed: {outcome.detail}",
-    requests.NOT_A_VOTER: lambda _: _not_handed_over("node is not a voter"),
-    requests.TRANSFERRING: lambda _: _not_handed_over("leadership transfer in progress"),
-    requests.NOT_TAKEN: lambda outcome: _not_taken(outcome.kind == UNKNOWN),
+    requests.NOT_A_VOTER: lambda _: _transfer_failed("node is not a voter"),
+    requests.TRANSFERRING: lambda _: _transfer_failed("leadership transfer in progress"),
+    requests.NOT_TAKEN: lambda outcome: _transfer_timed_out(outcome.kind == UNKNOWN),
     requests.LAST_VOTER: lambda outcome: _last_voter(outcome.detail),
     requests.TIMED_OUT: lambda outcome: _timed_out(outcome.kind == UNKNOWN),
     requests.TOO_LARGE: lambda outcome: f"the response is too large to send between servers ({outcome.detail} bytes)",
     requests.TOO_OLD: lambda outcome: _too_old(**outcome.detail),
 }
 _CODES: Final = {requests.INVALID: 400, requests.BUSY: 429}
-_ON_THE_WAY: Final = (requests.UNREACHABLE, requests.LINK_LOST, requests.TIMED_OUT)
+_TRANSIT_FAILURES: Final = (requests.UNREACHABLE, requests.LINK_LOST, requests.TIMED_OUT)
 
 
 def failure(outcome: Outcome) -> HttpResponse:
     """Return the error response for a refused or unknown outcome."""
     rollback = requests.rollback_of(outcome)
-    text = _TEXTS[outcome.reason](outcome) if rollback is None else _rolled_back(outcome, rollback)
+    text = _MESSAGES[outcome.reason](outcome) if rollback is None else _rolled_back(outcome, rollback)
     status = _CODES.get(outcome.reason, 500)
-    failed_in_transit = outcome.reason in _ON_THE_WAY and rollback is None
+    failed_in_transit = outcome.reason in _TRANSIT_FAILURES and rollback is None
     if status == 500 and (outcome.forwarded or failed_in_transit):
         text = f"rpc error: {text}"
     response = text_response(status, text)
@@ -62,7 +62,7 @@ def _rolled_back(outcome: Outcome, rollback: Mapping[str, Any]) -> str:
     if rollback["committed"]:
         return f"membership change rolled back: {cause}. The previous configuration is in effect"
     return (
-        f"{_TEXTS[outcome.reason](outcome)}. The membership change was rolled back because {cause},"
+        f"{_MESSAGES[outcome.reason](outcome)}. The membership change was rolled back because {cause},"
         " but the rollback isn't committed. Check the configuration once there is a leader"
     )
 
@@ -80,12 +80,12 @@ def _too_old(needed: int, servers: Sequence[str]) -> str:
     )
 
 
-def _not_handed_over(error: str) -> str:
+def _transfer_failed(error: str) -> str:
     return f"failed to transfer leadership in 3 attempts. last error: {error}"
 
 
-def _not_taken(unknown: bool) -> str:
-    return _not_handed_over("leadership transfer timeout") + ("; the target may still take over" if unknown else "")
+def _transfer_timed_out(unknown: bool) -> str:
+    return _transfer_failed("leadership transfer timeout") + ("; the target may still take over" if unknown else "")
 
 
 def _timed_out(unknown: bool) -> str:

@@ -26,17 +26,17 @@ def namespace(query: Query) -> str:
     return query.first("namespace") or "default"
 
 
-def is_own_region(query: Query, facts: ServerInfo) -> bool:
-    return query.first("region") in ("", facts.region)
+def is_own_region(query: Query, info: ServerInfo) -> bool:
+    return query.first("region") in ("", info.region)
 
 
-def check_region(query: Query, facts: ServerInfo) -> None:
+def check_region(query: Query, info: ServerInfo) -> None:
     """Raise HttpError if the request is for another region.
 
     To report errors in the same order as Nomad, call this after validating the other parameters and before querying the
     node.
     """
-    if not is_own_region(query, facts):
+    if not is_own_region(query, info):
         raise HttpError(500, NO_PATH_TO_REGION)
 
 
@@ -92,14 +92,14 @@ def read_params(query: Query) -> ReadParams:
     )
 
 
-def regional_params(request: HttpRequest, facts: ServerInfo) -> ReadParams:
+def regional_params(request: HttpRequest, info: ServerInfo) -> ReadParams:
     """Call `read_params` and then `check_region`, for endpoints that have nothing to check in between."""
     params = read_params(request.query)
-    check_region(request.query, facts)
+    check_region(request.query, info)
     return params
 
 
-def consistency_headers(index: int, params: ReadParams, facts: ServerInfo) -> dict[str, str]:
+def consistency_headers(index: int, params: ReadParams, info: ServerInfo) -> dict[str, str]:
     """Return the consistency headers for a read.
 
     The leader confirms every non-stale read, so those reads report a last contact of 0 ms.
@@ -107,7 +107,7 @@ def consistency_headers(index: int, params: ReadParams, facts: ServerInfo) -> di
     known_leader = True
     contact_ms = 0
     if params.stale:
-        status = facts.node.status()
+        status = info.node.status()
         known_leader = status["leader"] is not None
         seconds = status["last_contact_s"]
         contact_ms = NEVER_MS if seconds is None else int(seconds * 1000)

@@ -56,14 +56,14 @@ _DROPPED_RESPONSE_HEADERS: Final = {
 }
 
 
-def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | None:
+def forwarded(request: HttpRequest, info: ServerInfo) -> BackgroundResponse | None:
     """Forward a request to another known region and return its response, or None if no forwarding applies."""
     region = request.query.first("region")
-    if region in ("", facts.region) or not request.raw_path.startswith(_FORWARDED_PREFIXES):
+    if region in ("", info.region) or not request.raw_path.startswith(_FORWARDED_PREFIXES):
         return None
     if _VIA in request.headers.get("via", ""):  # already forwarded
         return None
-    other_region = facts.regions.get(region)
+    other_region = info.regions.get(region)
     if other_region is None:
         return None
     return BackgroundResponse(

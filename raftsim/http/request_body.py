@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 
 from aiohttp import web
 
-from raftsim.http.client_connection import LATE, ClientConnection
+from raftsim.http.client_connection import REQUEST_TIMEOUT, ClientConnection
 from raftsim.http.errors import HttpError, bad_request
 
 
@@ -23,20 +23,20 @@ class RequestBody:
     ) -> None:
         self._content = request.content
         self._connection = connection
-        self._most = max_bytes
-        self._limit_s = timeout_s
+        self._max_bytes = max_bytes
+        self._timeout_s = timeout_s
         if (request.content_length or 0) > max_bytes:
             raise self._too_large()
 
     async def read(self) -> bytes:
         """Read the entire body, which must arrive within `timeout_s`."""
-        if self._content.is_eof() and self._content.total_bytes <= self._most:
+        if self._content.is_eof() and self._content.total_bytes <= self._max_bytes:
             return self._content.read_nowait()
-        async with self._arriving():
+        async with self._read_timeout():
             body = b""
             async for chunk in self._content.iter_any():
                 body += chunk
-                if len(body) > self._most:
+                if len(body) > self._max_bytes:
                     raise self._too_large()
             return body
 
@@ -44,28 +44,28 @@ class RequestBody:
         """Yield chunks of the body as they arrive. The `timeout_s` limit applies to each chunk separately."""
         size = 0
         while True:
-            async with self._arriving():
+            async with self._read_timeout():
                 chunk = await self._content.readany()
             if not chunk:
                 return
             size += len(chunk)
-            if size > self._most:
+            if size > self._max_bytes:
                 raise self._too_large()
             yield chunk
 
     @asynccontextmanager
-    async def _arriving(self) -> AsyncIterator[None]:
+    async def _read_timeout(self) -> AsyncIterator[None]:
         try:
-            async with asyncio.timeout(self._limit_s) as timeout:
+            async with asyncio.timeout(self._timeout_s) as timeout:
                 self._connection.when_half_closed(lambda: timeout.reschedule(0))
                 yield
                 self._connection.when_half_closed(None)
         except TimeoutError:
             if self._connection.half_closed:
                 raise HttpError(400, "failed to read stream: unexpected EOF") from None
-            raise HttpError(408, LATE, closes=True) from None
+            raise HttpError(408, REQUEST_TIMEOUT, closes=True) from None
         except web.RequestPayloadError:
             raise bad_request() from None
 
     def _too_large(self) -> HttpError:
-        return HttpError(413, f"the request body is larger than {self._most} bytes", closes=True)
+        return HttpError(413, f"the request body is larger than {self._max_bytes} bytes", closes=True)

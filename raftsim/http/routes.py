@@ -61,33 +61,33 @@ class Route(NamedTuple):
 
 ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its whole subtree
     # Subtrees are tried in order, so the first one matches fastest.
-    variables.PREFIX: Route("", needs.VARIABLE, variables.one_variable),
+    variables.PREFIX: Route("", needs.VARIABLE, variables.handle_variable),
     "/v1/vars": Route("GET", needs.ANY_TOKEN, variables.list_variables),
     "/ui/": Route("GET HEAD", needs.NO_TOKEN, cluster_page.page),  # the page's own API requests carry a token
     "/.well-known/jwks.json": Route("GET", needs.NO_TOKEN, keyring.signing_keys),
     "/v1/acl/bootstrap": Route("PUT POST", needs.NO_TOKEN, acl_bootstrap.bootstrap),
     "/v1/acl/policies": Route("GET", needs.ANY_TOKEN, acl_policies.list_policies),
-    acl_policies.PREFIX: Route("", needs.OWN_POLICY, acl_policies.one_policy),
+    acl_policies.PREFIX: Route("", needs.OWN_POLICY, acl_policies.handle_policy),
     "/v1/acl/role": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_roles.create_role),
-    acl_roles.ROLE_PREFIX: Route("", needs.OWN_ROLE, acl_roles.one_role),
+    acl_roles.ROLE_PREFIX: Route("", needs.OWN_ROLE, acl_roles.handle_role),
     "/v1/acl/roles": Route("GET", needs.ANY_TOKEN, acl_roles.list_roles),
     "/v1/acl/token": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_tokens.create),
-    acl_tokens.PREFIX: Route("", needs.OWN_TOKEN, acl_tokens.one_token),
+    acl_tokens.PREFIX: Route("", needs.OWN_TOKEN, acl_tokens.handle_token),
     "/v1/acl/token/onetime": Route("PUT POST", needs.ANY_TOKEN, acl_one_time_tokens.create_one_time),
     "/v1/acl/token/onetime/exchange": Route("PUT POST", needs.NO_TOKEN, acl_one_time_tokens.exchange),
-    "/v1/acl/token/self": Route("GET", needs.TOKEN_SELF, acl_tokens.own),
+    "/v1/acl/token/self": Route("GET", needs.TOKEN_SELF, acl_tokens.token_self),
     "/v1/acl/tokens": Route("GET", needs.MANAGEMENT_ONLY, acl_tokens.list_tokens),
     "/v1/agent/force-leave": Route("PUT POST", needs.FORCE_LEAVE, agent_join.force_leave),
     "/v1/agent/health": Route("GET", needs.NO_TOKEN, agent.health),
     "/v1/agent/join": Route("PUT POST", needs.JOIN, agent_join.join),
     "/v1/agent/members": Route("GET", needs.NODE_READ, agent.members),
     "/v1/agent/monitor": Route("", needs.AGENT_READ, log_monitor.monitor),
-    "/v1/agent/self": Route("GET", needs.AGENT_SELF, agent.about_self),
+    "/v1/agent/self": Route("GET", needs.AGENT_SELF, agent.agent_self),
     "/v1/agent/servers": Route("GET PUT POST", needs.AGENT, agent.servers),
     "/v1/event/stream": Route("GET", needs.EVENTS, event_stream.event_stream),
     "/v1/metrics": Route("GET", needs.NO_TOKEN, metrics.metrics),
-    "/v1/namespace": Route("PUT POST", needs.MANAGEMENT_ONLY, namespaces.one_namespace),
-    namespaces.NAMESPACE: Route("GET PUT POST DELETE", needs.NAMESPACE, namespaces.one_namespace),
+    "/v1/namespace": Route("PUT POST", needs.MANAGEMENT_ONLY, namespaces.handle_namespace),
+    namespaces.NAMESPACE: Route("GET PUT POST DELETE", needs.NAMESPACE, namespaces.handle_namespace),
     "/v1/namespaces": Route("GET", needs.ANY_TOKEN, namespaces.list_namespaces),
     "/v1/operator/autopilot/configuration": Route("", needs.OPERATOR, operator_autopilot.autopilot),
     "/v1/operator/autopilot/health": Route("", needs.OPERATOR, operator_autopilot.health),
@@ -107,8 +107,8 @@ ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its 
     "/v1/regions": Route("GET", needs.NO_TOKEN, status.regions),
     "/v1/status/leader": Route("GET", needs.NO_TOKEN, status.leader),
     "/v1/status/peers": Route("GET", needs.NO_TOKEN, status.peers),
-    "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.nothing_to_do),
-    "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.nothing_to_do),
+    "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.no_op),
+    "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.no_op),
     **{
         path: Route("", needs.NODE_READ if path == "/v1/nodes" else needs.MANAGEMENT_ONLY, handler)
         for path, handler in nomad_stubs.absent_routes()
@@ -127,9 +127,9 @@ def _wrapped_handler(path: str, route: Route) -> Handler:
     """Wrap the route's handler with method checking, authorization, and CORS headers."""
     methods = route.methods.split()
 
-    def checked(request: HttpRequest, facts: ServerInfo) -> Answer:
+    def checked(request: HttpRequest, info: ServerInfo) -> Answer:
         require_method(request, *methods)
-        return route.handler(request, facts)
+        return route.handler(request, info)
 
     handler = guarded(route.requirement, checked if methods else route.handler)
     return with_cors(handler, *_CORS_METHODS[path]) if path in _CORS_METHODS else handler
@@ -145,7 +145,7 @@ _EXACT: Final = {_segments(path): handler for path, handler in _GUARDED_EXACT.it
 _SUBTREES: Final = {_segments(prefix.removesuffix("/")): handler for prefix, handler in _GUARDED_SUBTREES}
 
 
-def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
+def handle(request: HttpRequest, info: ServerInfo) -> Answer:
     """Find and call the handler for `request`."""
     handler = _match_plain_path(request.raw_path)
     if handler is None:
@@ -161,9 +161,9 @@ def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
     if handler is None:
         return HttpResponse(404)
     try:
-        if request.query and (response := forwarded(request, facts)):
+        if request.query and (response := forwarded(request, info)):
             return response
-        return handler(request, facts)
+        return handler(request, info)
     except HttpError as error:
         return text_response(error.status, error.text)
 

@@ -7,7 +7,7 @@ from collections.abc import Generator, Mapping
 from typing import Any, Final
 
 from raftsim.http.errors import HttpError, multierror
-from raftsim.http.node_requests import Newer
+from raftsim.http.node_requests import WithFallback
 from raftsim.http.params import check_region
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import AclFacts, ServerInfo
@@ -20,15 +20,15 @@ from raftsim.server.requests import Command, Outcome, Query, Request
 STORED_OBJECTS: Final = Query(("acl-policies",))
 
 
-def require_acl(request: HttpRequest, facts: ServerInfo) -> AclFacts:
+def require_acl(request: HttpRequest, info: ServerInfo) -> AclFacts:
     """Return the server's ACL settings, or raise HttpError 400 if ACLs are disabled.
 
     Call this after all other validation of the request.
     """
-    check_region(request.query, facts)
-    if facts.acl is None:
+    check_region(request.query, info)
+    if info.acl is None:
         raise HttpError(400, "ACL support disabled")
-    return facts.acl
+    return info.acl
 
 
 def invalid(kind: str, problem: str) -> HttpError:
@@ -36,10 +36,10 @@ def invalid(kind: str, problem: str) -> HttpError:
     return HttpError(400, f"{kind} 0 invalid: {multierror(problem)}")
 
 
-def store(token: Token) -> Generator[Request | Newer, Outcome, dict[str, Any]]:
+def store(token: Token) -> Generator[Request | WithFallback, Outcome, dict[str, Any]]:
     """Store a new token and return the command's result. Raises HttpError if the token wasn't stored."""
     older_command = Command(create_command(token))
-    result: dict[str, Any] = (yield Newer(Command(add_command(token)), older_command)).value
+    result: dict[str, Any] = (yield WithFallback(Command(add_command(token)), older_command)).value
     if result["result"] == acl_machine.FULL:
         # The leader removes expired tokens after a delay, or never if leadership changes often. The older command
         # removes them itself, which frees up space for the new token.
@@ -51,7 +51,7 @@ def store(token: Token) -> Generator[Request | Newer, Outcome, dict[str, Any]]:
     return result
 
 
-def policies_changed(result: Mapping[str, Any]) -> HttpResponse:
+def policy_change_response(result: Mapping[str, Any]) -> HttpResponse:
     """Return the response for a command that changes policies. Raises HttpError if the policy limit was reached."""
     if result["result"] == acl_machine.FULL:
         raise HttpError(400, f"the limit of {acl_machine.MAX_POLICIES} policies and roles has been reached")

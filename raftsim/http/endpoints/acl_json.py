@@ -20,16 +20,21 @@ def token_response(
     request: HttpRequest, token: Mapping[str, Any], roles: Mapping[str, str] | None, headers: Mapping[str, str]
 ) -> HttpResponse:
     """Return a response containing the full token, including its secret."""
-    return ordered_response(request, whole(token, roles), headers)
+    return ordered_response(request, render_token(token, roles), headers)
 
 
-def whole(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
+def render_token(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
     """Render a token with its secret, using Nomad's key order."""
     ttl = duration(token["ttl_ns"]) if token["ttl_ns"] else ""
-    return {"ExpirationTTL": ttl, "AccessorID": token["accessor"], "SecretID": token["secret"], **stub(token, roles)}
+    return {
+        "ExpirationTTL": ttl,
+        "AccessorID": token["accessor"],
+        "SecretID": token["secret"],
+        **token_stub(token, roles),
+    }
 
 
-def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
+def token_stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
     """Render a token without its secret, for use in lists.
 
     `roles` maps the IDs of existing roles to their names, or is None if the names aren't known.
@@ -47,19 +52,19 @@ def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str,
         "Roles": links or None,
         "Global": token["is_global"],
         "Hash": _hash(token),
-        "CreateTime": time(token["create_ns"]) or ZERO_TIME,
-        "ExpirationTime": time(token["expires_ns"]),
+        "CreateTime": format_time(token["create_ns"]) or ZERO_TIME,
+        "ExpirationTime": format_time(token["expires_ns"]),
         "CreateIndex": token["create_index"],
         "ModifyIndex": token["modify_index"],
     }
 
 
-def whole_policy(policy: Mapping[str, Any]) -> dict[str, Any]:
+def render_policy(policy: Mapping[str, Any]) -> dict[str, Any]:
     """Render a policy with its rules."""
     return {**policy_stub(policy), "Rules": policy["text"], "RulesJSON": rules_json(policy["text"])}
 
 
-def shown_role(role: Role) -> dict[str, Any]:
+def render_role(role: Role) -> dict[str, Any]:
     return {
         "CreateIndex": role.create_index,
         "Description": role.description,
@@ -83,7 +88,7 @@ def policy_stub(policy: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def time(ns: int) -> str | None:
+def format_time(ns: int) -> str | None:
     """Format a Unix time in nanoseconds as RFC 3339, without trailing zeros. Returns None for 0, which means unset."""
     if not ns:
         return None

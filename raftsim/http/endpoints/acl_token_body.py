@@ -9,7 +9,7 @@ from typing import Any, Final
 from raftsim.http.endpoints import acl_json
 from raftsim.http.endpoints.acl_common import invalid
 from raftsim.http.errors import HttpError
-from raftsim.http.go_json import check_fields, check_texts, decode_body, duration_ns, kind
+from raftsim.http.go_json import check_fields, check_strings, decode_body, duration_ns, kind
 from raftsim.http.go_values import duration
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import AclFacts, ServerInfo
@@ -35,11 +35,11 @@ def token_body(request: HttpRequest) -> Mapping[str, Any]:
     """Return the body's fields, keyed by lowercase name. Raises HttpError if a field has the wrong JSON type."""
     body = decode_body(request, _TOKEN_TYPE)
     check_fields(body, _TOKEN_TYPE, **_KINDS)
-    check_texts(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
+    check_strings(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
     return {**body, "policies": acl_roles.stored_policies(body.get("policies") or [])}
 
 
-def with_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role]) -> Mapping[str, Any]:
+def with_role_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role]) -> Mapping[str, Any]:
     """Return `body` with its roles added to its policies, which is how role links are stored.
 
     Raises HttpError if a role isn't in `existing_roles`.
@@ -59,7 +59,7 @@ def with_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role]) -> M
     return {**body, "policies": policies}
 
 
-def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Token:
+def new_token(acl: AclFacts, info: ServerInfo, body: Mapping[str, Any]) -> Token:
     """Build the token that `body` describes.
 
     The accessor ID and secret are generated unless `body` supplies them, which is allowed only for client tokens.
@@ -70,12 +70,12 @@ def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Toke
     if not accessor:
         if secret:
             raise invalid("token", "a secret ID requires an accessor ID")
-        accessor, secret = facts.new_id(), facts.new_id()
+        accessor, secret = info.new_id(), info.new_id()
     elif body.get("type") != CLIENT:
         raise invalid("token", "only client tokens can be created with a custom accessor ID and secret ID")
     elif not (is_uuid(accessor) and is_uuid(secret)):
         raise invalid("token", "accessor ID and secret ID must be UUIDs")
-    return _token(acl, facts.wall_ns(), body, accessor, secret)
+    return _token(acl, info.wall_ns(), body, accessor, secret)
 
 
 def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
@@ -84,7 +84,7 @@ def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
         raise invalid("token", "cannot update secret ID")
     if _ttl(body) not in (0, old["ttl_ns"]):
         raise invalid("token", "cannot update expiration TTL")
-    if _time(body) not in (0, _time({"expirationtime": acl_json.time(old["expires_ns"])})):
+    if _time(body) not in (0, _time({"expirationtime": acl_json.format_time(old["expires_ns"])})):
         raise invalid("token", "cannot update expiration time")
 
 

@@ -8,7 +8,7 @@ from raftsim.http import errors
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import json_response
 from raftsim.http.go_values import parse_bool
-from raftsim.http.node_requests import Steps, asks
+from raftsim.http.node_requests import Steps, node_handler
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import ContactServers, ForceLeave
@@ -17,7 +17,7 @@ MAX_ADDRESSES: Final = 25  # per request
 _DEPRECATED: Final = "anonymous server join is deprecated and will be removed in a future version of Nomad"
 
 
-@asks
+@node_handler
 def join(request: HttpRequest, _: ServerInfo) -> Steps:
     """Contact the servers in the `address` parameters and form a cluster with them.
 
@@ -35,7 +35,7 @@ def join(request: HttpRequest, _: ServerInfo) -> Steps:
     return json_response(request, {"error": error, "num_joined": result["joined"], "warning": warning})
 
 
-@asks
+@node_handler
 def force_leave(request: HttpRequest, _: ServerInfo) -> Steps:
     """Mark the member named by `node` as left. With `prune`, also hide it from the member list."""
     name = request.query.first("node")

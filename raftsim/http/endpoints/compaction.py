@@ -7,7 +7,7 @@ from typing import Final
 
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
-from raftsim.http.node_requests import Attempt, Steps, asks
+from raftsim.http.node_requests import Attempt, Steps, node_handler
 from raftsim.http.outcome_errors import failure
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
@@ -16,11 +16,11 @@ from raftsim.server.requests import INVALID, OK, SetCompaction
 _POLICY: Final = tuple(field.name for field in fields(SetCompaction))
 
 
-@asks
-def compaction(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def compaction(request: HttpRequest, info: ServerInfo) -> Steps:
     """Respond with the snapshot thresholds. PUT overrides the specified thresholds until the server restarts."""
     if request.method == "GET":
-        return json_response(request, facts.node.status()["compaction"])
+        return json_response(request, info.node.status()["compaction"])
     outcome = yield Attempt(_policy(request))
     if outcome.kind == OK:
         return json_response(request, outcome.value)

@@ -10,8 +10,8 @@ from collections.abc import AsyncGenerator, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from raftsim.http.endpoints.acl_json import shown_role, whole, whole_policy
-from raftsim.http.endpoints.stream_common import Heartbeat, Rights
+from raftsim.http.endpoints.acl_json import render_policy, render_role, render_token
+from raftsim.http.endpoints.stream_common import Heartbeat, PermissionWatcher
 from raftsim.http.endpoints.variable_json import encode_variables
 from raftsim.http.errors import HttpError
 from raftsim.http.go_values import MAX_UINT64, parse_int, quote
@@ -29,7 +29,7 @@ HEARTBEAT_S: Final = 30.0
 HEARTBEAT: Final = b"{}\n"
 
 
-def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
+def event_stream(request: HttpRequest, info: ServerInfo) -> Streamed:
     """Start an event stream.
 
     The stream ends if the client is too slow, if it has missed changes, or if its token's permissions change. The
@@ -37,9 +37,9 @@ def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
     """
     index = _index(request.query.first("index") or "0")
     subscription = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
-    check_region(request.query, facts)
+    check_region(request.query, info)
     headers = {"Content-Type": JSON, "Cache-Control": "no-cache"}
-    return Streamed(_event_lines(request, facts, subscription, index), headers=headers, endless=True)
+    return Streamed(_event_lines(request, info, subscription, index), headers=headers, endless=True)
 
 
 def _index(text: str) -> int:
@@ -64,12 +64,12 @@ def _topics(specs: list[str]) -> dict[str, frozenset[str]]:
 
 
 async def _event_lines(
-    request: HttpRequest, facts: ServerInfo, subscription: Wanted, index: int
+    request: HttpRequest, info: ServerInfo, subscription: Wanted, index: int
 ) -> AsyncGenerator[bytes, None]:
     access = request.access  # already set, because the stream starts after authorization
     wakeup = asyncio.Event()
-    follower = facts.events.follow(subscription, index, wakeup.set)
-    permissions = Rights(facts, access, wakeup.set)
+    follower = info.events.follow(subscription, index, wakeup.set)
+    permissions = PermissionWatcher(info, access, wakeup.set)
     heartbeat = Heartbeat(HEARTBEAT_S)
     try:
         yield HEARTBEAT
@@ -133,11 +133,11 @@ def _event(change: Change, *, locks: bool) -> dict[str, Any]:
 
 def _payload(change: Change, *, locks: bool) -> Mapping[str, Any]:
     if change.topic == TOKENS:
-        return {TOKENS: whole(change.payload[TOKENS], {})}
+        return {TOKENS: render_token(change.payload[TOKENS], {})}
     if change.topic == POLICIES:
-        return {POLICIES: whole_policy(change.payload[POLICIES]) | {"RulesJSON": None}}
+        return {POLICIES: render_policy(change.payload[POLICIES]) | {"RulesJSON": None}}
     if change.topic == ROLES:
-        return {ROLES: shown_role(change.payload[ROLES])}
+        return {ROLES: render_role(change.payload[ROLES])}
     return change.payload if locks else _without_lock(change.payload)
 
 

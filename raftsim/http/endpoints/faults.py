@@ -13,17 +13,17 @@ if TYPE_CHECKING:
     from raftsim.network.faults import Faults
 
 
-def link_fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
+def link_fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Report the blocked peers and the number of dropped messages. PUT replaces the set of blocked peers first."""
-    faults = _allowed_faults(request, facts).links
+    faults = _allowed_faults(request, info).links
     if request.method == "PUT":
         faults.block(_peer_ids(request))
     return json_response(request, {"blocked": sorted(faults.blocked), "dropped": faults.dropped})
 
 
-def fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
+def fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Report the effects of the injected faults so far. PUT changes the faults first."""
-    faults = _allowed_faults(request, facts)
+    faults = _allowed_faults(request, info)
     if request.method == "PUT":
         try:
             faults.change(decode_body(request, "raftsim.Fault"))
@@ -32,12 +32,12 @@ def fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
     return json_response(request, faults.report())
 
 
-def _allowed_faults(request: HttpRequest, facts: ServerInfo) -> Faults:
-    if facts.faults is None:
+def _allowed_faults(request: HttpRequest, info: ServerInfo) -> Faults:
+    if info.faults is None:
         raise HttpError(403, "this server was started without -faults")
     if not is_loopback(request.remote):
         raise HttpError(403, "faults can only be injected from the host that this server runs on")
-    return facts.faults
+    return info.faults
 
 
 def _peer_ids(request: HttpRequest) -> list[str]:

@@ -10,7 +10,7 @@ from contextlib import aclosing, closing, suppress
 from typing import Any, Final
 
 from raftsim.http import request_response
-from raftsim.http.endpoints.stream_common import Rights
+from raftsim.http.endpoints.stream_common import PermissionWatcher
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import encode
 from raftsim.http.go_values import parse_bool, quote
@@ -32,7 +32,7 @@ _HEARTBEAT_WINDOWS: Final = 5  # one heartbeat per second
 Windows = AsyncGenerator[bytes, None]  # yields the lines logged in each WINDOW_S interval, which may be empty
 
 
-def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_response.BackgroundResponse:
+def monitor(request: HttpRequest, info: ServerInfo) -> Streamed | request_response.BackgroundResponse:
     """Stream a log. Any HTTP method is accepted.
 
     With `plain`, lines are sent as is. Otherwise, they're base64-encoded and sent in JSON objects with no separator
@@ -45,23 +45,23 @@ def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_respo
     as_json = _flag(query.first("log_json"), "log json")
     plain = _flag(query.first("plain"), "plain")
     location = _flag(query.first("log_include_location"), "log_include_location")
-    remote_address = _other_server(query, facts)
+    remote_address = _other_server(query, info)
     encode_stream = _lines if plain else _frames
     headers = {"Content-Type": "text/plain" if plain else JSON}
     if remote_address:
         windows = _while_allowed(
-            request, facts, facts.follow_log_of(remote_address, level, as_json=as_json, location=location)
+            request, info, info.follow_log_of(remote_address, level, as_json=as_json, location=location)
         )
         return request_response.BackgroundResponse(
-            lambda _: _relayed(remote_address, windows, encode_stream, headers), stale=True, endless=True
+            lambda _: _relay(remote_address, windows, encode_stream, headers), stale=True, endless=True
         )
 
     def follow() -> LogTap:
-        tap = facts.follow_log(level, as_json=as_json, location=location)
+        tap = info.follow_log(level, as_json=as_json, location=location)
         LOGGER.debug("streaming logs to a client: address=%s level=%s", request.remote, level)
         return tap
 
-    return Streamed(encode_stream(_while_allowed(request, facts, _own(follow))), headers=headers, endless=True)
+    return Streamed(encode_stream(_while_allowed(request, info, _local_windows(follow))), headers=headers, endless=True)
 
 
 def _flag(text: str, name: str) -> bool:
@@ -71,7 +71,7 @@ def _flag(text: str, name: str) -> bool:
     return flag
 
 
-def _other_server(query: Query, facts: ServerInfo) -> str:
+def _other_server(query: Query, info: ServerInfo) -> str:
     """Return the address of the server that the query selects, or "" if it selects this server.
 
     Any `node_id` is an error, because raftsim has no client nodes.
@@ -83,13 +83,13 @@ def _other_server(query: Query, facts: ServerInfo) -> str:
         raise HttpError(400, f"Unknown node {node}")
     if not server:
         return ""
-    status = facts.node.status()
+    status = info.node.status()
     if server == "leader":
         if not status["leader"]:
             raise HttpError(500, "No cluster leader")
         server = status["leader"]
     members: dict[str, dict[str, Any]] = {}  # keyed by both name and ID
-    for member in facts.node.members():
+    for member in info.node.members():
         if member["status"] != LEFT:
             members[member["name"]] = member
             members[member["id"]] = member
@@ -99,8 +99,8 @@ def _other_server(query: Query, facts: ServerInfo) -> str:
     return "" if members[server]["id"] == status["id"] else address
 
 
-async def _while_allowed(request: HttpRequest, facts: ServerInfo, windows: Windows) -> Windows:
-    with closing(Rights(facts, request.access, lambda: None)) as permissions, suppress(Gap):
+async def _while_allowed(request: HttpRequest, info: ServerInfo, windows: Windows) -> Windows:
+    with closing(PermissionWatcher(info, request.access, lambda: None)) as permissions, suppress(Gap):
         async with aclosing(windows):
             async for text in windows:
                 if permissions.changed():
@@ -108,14 +108,14 @@ async def _while_allowed(request: HttpRequest, facts: ServerInfo, windows: Windo
                 yield text
 
 
-async def _own(follow: Callable[[], LogTap]) -> Windows:
+async def _local_windows(follow: Callable[[], LogTap]) -> Windows:
     with closing(follow()) as tap:
         while True:
             await asyncio.sleep(WINDOW_S)
             yield tap.take()
 
 
-async def _relayed(
+async def _relay(
     address: str, windows: Windows, encode_stream: Callable[[Windows], Windows], headers: dict[str, str]
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
     """Relay the log of the server at `address`, or yield an error if that server is unreachable."""

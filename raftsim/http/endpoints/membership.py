@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
-from raftsim.http.node_requests import Attempt, Steps, asks
+from raftsim.http.node_requests import Attempt, Steps, node_handler
 from raftsim.http.outcome_errors import failure, not_found
 from raftsim.http.params import check_region, regional_params
 from raftsim.http.request_response import HttpRequest, HttpResponse
@@ -25,14 +25,14 @@ _OPS: Final = {"voter": VOTER, "non-voter": LEARNER, "remove": REMOVE}
 _KEYS: Final = ("op", "id", "address")
 
 
-@asks
-def members(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def members(request: HttpRequest, info: ServerInfo) -> Steps:
     """List the members, or with PUT, apply all the changes in the body atomically and respond once they commit."""
     if request.method == "GET":
-        stale = regional_params(request, facts).stale
+        stale = regional_params(request, info).stale
         return json_response(request, (yield ReadMembership(stale=stale)).value)
-    changes = _changes(request, facts)
-    check_region(request.query, facts)
+    changes = _changes(request, info)
+    check_region(request.query, info)
     outcome = yield Attempt(ChangeMembership(changes))
     if outcome.kind == OK:
         return HttpResponse()
@@ -43,11 +43,11 @@ def members(request: HttpRequest, facts: ServerInfo) -> Steps:
     return failure(outcome)
 
 
-def _changes(request: HttpRequest, facts: ServerInfo) -> tuple[tuple[str, str, str], ...]:
+def _changes(request: HttpRequest, info: ServerInfo) -> tuple[tuple[str, str, str], ...]:
     changes = decode_body(request, "raftsim.Changes").get("changes")
     if not isinstance(changes, list) or not 0 < len(changes) <= MAX_CHANGES:
         raise HttpError(400, f'"changes" must be a list of 1 to {MAX_CHANGES} objects')
-    return tuple(_change(number, item, facts.raft_protocol) for number, item in enumerate(changes, 1))
+    return tuple(_change(number, item, info.raft_protocol) for number, item in enumerate(changes, 1))
 
 
 def _change(number: int, item: Any, raft_protocol: int) -> tuple[str, str, str]:

@@ -15,13 +15,13 @@ _PREFIX: Final = "nomad."
 _EXPOSITION: Final = "text/plain; version=0.0.4; charset=utf-8"
 
 
-def metrics(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
+def metrics(request: HttpRequest, info: ServerInfo) -> HttpResponse:
     host = socket.gethostname()
     if request.query.first("format") != "prometheus":
-        return json_response(request, _document(facts.metrics(), host))
-    if not facts.config["Telemetry"]["PrometheusMetrics"]:
+        return json_response(request, _document(info.metrics(), host))
+    if not info.config["Telemetry"]["PrometheusMetrics"]:
         raise HttpError(415, "Prometheus is not enabled")
-    return HttpResponse(200, {"Content-Type": _EXPOSITION}, exposition(facts.metrics(), host).encode())
+    return HttpResponse(200, {"Content-Type": _EXPOSITION}, exposition(info.metrics(), host).encode())
 
 
 def _document(measurements: dict[str, Any], host: str) -> dict[str, Any]:

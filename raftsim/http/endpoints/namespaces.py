@@ -14,12 +14,12 @@ from typing import Any, Final
 from raftsim.http import request_response
 from raftsim.http.absent_objects import ENTERPRISE
 from raftsim.http.blocking_queries import blocking_query
-from raftsim.http.endpoints.acl_common import STORED_OBJECTS, object_id, policies_changed
+from raftsim.http.endpoints.acl_common import STORED_OBJECTS, object_id, policy_change_response
 from raftsim.http.endpoints.pagination import list_response
 from raftsim.http.errors import HttpError, multierror
-from raftsim.http.go_json import check_fields, check_texts, decode_body, json_response
+from raftsim.http.go_json import check_fields, check_strings, decode_body, json_response
 from raftsim.http.go_values import quote
-from raftsim.http.node_requests import Steps, asks
+from raftsim.http.node_requests import Steps, node_handler
 from raftsim.http.params import check_region, consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
@@ -30,72 +30,74 @@ from raftsim.machine.acl_roles import objects, policy_name, put_object_command
 from raftsim.server.requests import Command, Query
 
 NAMESPACE: Final = "/v1/namespace/"
-_USED: Final = Query(("list", "*", ""), stale=True)
+_ALL_VARIABLES: Final = Query(("list", "*", ""), stale=True)
 _KIND: Final = "Namespace"  # the kind under which namespaces are stored
-_DESCRIBED: Final = ("Capabilities", "Meta")
-_LICENSED: Final = ("ConsulConfiguration", "NodePoolConfiguration", "VaultConfiguration")
-_LIMITS: Final = ("DisabledNetworkModes", "DisabledTaskDrivers", "EnabledNetworkModes", "EnabledTaskDrivers")
+_STORED_FIELDS: Final = ("Capabilities", "Meta")
+_ENTERPRISE_FIELDS: Final = ("ConsulConfiguration", "NodePoolConfiguration", "VaultConfiguration")
+_CAPABILITY_FIELDS: Final = ("DisabledNetworkModes", "DisabledTaskDrivers", "EnabledNetworkModes", "EnabledTaskDrivers")
 _DEFAULT: Final = "default"
 
 
-@asks
-def list_namespaces(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def list_namespaces(request: HttpRequest, info: ServerInfo) -> Steps:
     """List the namespaces that have a stored entry or contain variables.
 
     A token sees only the namespaces that its policies mention.
     """
-    params = regional_params(request, facts)
+    params = regional_params(request, info)
     result = (yield blocking_query(STORED_OBJECTS.query, params)).value
-    namespaces = _namespaces(result["policies"], (yield _USED).value["variables"].namespaces())
+    namespaces = _namespaces(result["policies"], (yield _ALL_VARIABLES).value["variables"].namespaces())
     access = request.access
     visible = [
         namespaces[name] for name in sorted(namespaces) if name.startswith(params.prefix) and access.any_variable(name)
     ]
-    headers = consistency_headers(result["index"], params, facts)
+    headers = consistency_headers(result["index"], params, info)
     return list_response(request, visible, params, lambda namespace: str(namespace["Name"]), headers)
 
 
-@asks
-def one_namespace(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def handle_namespace(request: HttpRequest, info: ServerInfo) -> Steps:
     """Read, write, or delete a namespace. PUT and POST are also accepted at /v1/namespace."""
     name = request.path.removeprefix(NAMESPACE.rstrip("/")).removeprefix("/")
     if not name and request.path == NAMESPACE:
         raise HttpError(400, "Missing Namespace Name")
     if request.method in ("PUT", "POST"):
-        return (yield from _describe(request, facts, name))
-    params = regional_params(request, facts)
+        return (yield from _put(request, info, name))
+    params = regional_params(request, info)
     # The token is read with the same consistency as the first query, so a write must not start with a stale query.
     query = STORED_OBJECTS if request.method == "DELETE" else blocking_query(STORED_OBJECTS.query, params)
     result = (yield query).value
-    used = (yield _USED).value["variables"].namespaces()
+    used = (yield _ALL_VARIABLES).value["variables"].namespaces()
     if request.method == "DELETE":
         return (yield from _delete(name, _namespaces(result["policies"], ()), used))
-    headers = consistency_headers(result["index"], params, facts)
+    headers = consistency_headers(result["index"], params, info)
     if (namespace := _namespaces(result["policies"], used).get(name)) is None:
         return request_response.text_response(404, "Namespace not found", headers)
     return json_response(request, namespace, headers)
 
 
-def _describe(request: HttpRequest, facts: ServerInfo, path_name: str) -> Steps:
+def _put(request: HttpRequest, info: ServerInfo, path_name: str) -> Steps:
     body = _namespace_body(request)
     name = body.get("name") or ""
     description = body.get("description") or ""
     if path_name and name != path_name:
         raise HttpError(400, "Namespace name does not match request path")
-    check_region(request.query, facts)
+    check_region(request.query, info)
     problem = f"description longer than {MAX_NAME_CHARS}" if len(description) > MAX_NAME_CHARS else ""
     if not acl_commands.is_policy_name(name):
         problem = f"invalid name {quote(name)}. Must match regex ^[a-zA-Z0-9-]{{1,128}}$"
-    if any(body.get(key.lower()) for key in _LICENSED):
-        problem = f"{' or '.join(_LICENSED)}: {ENTERPRISE}"
-    content = {_KIND: name, **{key: body[key.lower()] for key in _DESCRIBED if body.get(key.lower())}}
+    if any(body.get(key.lower()) for key in _ENTERPRISE_FIELDS):
+        problem = f"{' or '.join(_ENTERPRISE_FIELDS)}: {ENTERPRISE}"
+    content = {_KIND: name, **{key: body[key.lower()] for key in _STORED_FIELDS if body.get(key.lower())}}
     if len(json.dumps(content)) > MAX_RULES_BYTES:
         problem = f"longer than {MAX_RULES_BYTES} bytes"
     if problem:
         raise HttpError(500, f"Invalid namespace {quote(name)}: {multierror(problem)}")
     if quota := body.get("quota"):
         raise HttpError(500, f"namespace {quote(name)} using non-existent quota {quote(quota)}")
-    return policies_changed((yield Command(put_object_command(object_id(_KIND, name), description, content))).value)
+    return policy_change_response(
+        (yield Command(put_object_command(object_id(_KIND, name), description, content))).value
+    )
 
 
 def _namespace_body(request: HttpRequest) -> dict[str, Any]:
@@ -110,10 +112,10 @@ def _namespace_body(request: HttpRequest) -> dict[str, Any]:
         body, go_type, name="string", description="string", quota="string", meta="object", capabilities="object"
     )
     capabilities = {key.lower(): value for key, value in (body.get("capabilities") or {}).items()}
-    check_fields(capabilities, f"{go_type}Capabilities", **dict.fromkeys(_LIMITS, "array"))
-    limits = {key: capabilities.get(key.lower()) for key in _LIMITS}
+    check_fields(capabilities, f"{go_type}Capabilities", **dict.fromkeys(_CAPABILITY_FIELDS, "array"))
+    limits = {key: capabilities.get(key.lower()) for key in _CAPABILITY_FIELDS}
     for key, values in {"Meta": (body.get("meta") or {}).values(), **limits}.items():
-        check_texts(values or (), f"{go_type}.{key}")
+        check_strings(values or (), f"{go_type}.{key}")
     return {**body, "capabilities": limits if capabilities else None}
 
 
@@ -124,14 +126,14 @@ def _delete(name: str, namespaces: Mapping[str, Any], used: Sequence[str]) -> St
         raise HttpError(500, multierror(f"namespace {quote(name)} has variables associated with it"))
     if name not in namespaces:
         raise HttpError(500, "namespace not found")
-    return policies_changed(
+    return policy_change_response(
         (yield Command(acl_commands.delete_policies_command([policy_name(object_id(_KIND, name))]))).value
     )
 
 
 def _namespaces(policies: Sequence[Mapping[str, Any]], used: Sequence[str]) -> dict[str, dict[str, Any]]:
     """Return the namespaces, keyed by name. `used` names the namespaces that contain variables."""
-    defaults: dict[str, Any] = dict.fromkeys(_DESCRIBED + _LICENSED)
+    defaults: dict[str, Any] = dict.fromkeys(_STORED_FIELDS + _ENTERPRISE_FIELDS)
     defaults |= {"CreateIndex": 1, "ModifyIndex": 1, "Description": "", "Quota": ""}
     namespaces = {
         name: {**defaults, "Name": name, "Hash": b64encode(sha256(name.encode()).digest()).decode()}
@@ -146,6 +148,6 @@ def _namespaces(policies: Sequence[Mapping[str, Any]], used: Sequence[str]) -> d
             "CreateIndex": stored["create_index"],
             "ModifyIndex": stored["modify_index"],
             "Hash": b64encode(stored["hash"]).decode(),
-            **{key: stored[key] for key in _DESCRIBED if key in stored},
+            **{key: stored[key] for key in _STORED_FIELDS if key in stored},
         }
     return namespaces

@@ -12,14 +12,14 @@ from functools import partial
 from typing import Any, Final
 
 from raftsim.http import request_response
-from raftsim.http.absent_objects import ABSENT, ENTERPRISE, Absent
+from raftsim.http.absent_objects import ABSENT, ENTERPRISE, AbsentKind
 from raftsim.http.blocking_queries import blocking_query
 from raftsim.http.endpoints.acl_common import require_acl
 from raftsim.http.errors import HttpError
 from raftsim.http.filter_expressions import Fields, request_filter
 from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.go_values import MAX_INT64
-from raftsim.http.node_requests import Steps, asks
+from raftsim.http.node_requests import Steps, node_handler
 from raftsim.http.params import check_region, consistency_headers, regional_params, require_method
 from raftsim.http.request_response import Answer, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
@@ -40,33 +40,33 @@ def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], A
             yield f"/v1/{path}", partial(_item, kind)
 
 
-@asks
-def _list(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def _list(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
     """List the built-in objects of this kind, if any, or fail if there's no leader.
 
     A blocking query always waits until it times out, because the list never changes.
     """
     if request.method != "GET":
-        raise _refusal(kind, request)
-    params = regional_params(request, facts)
+        raise _unsupported_error(kind, request)
+    params = regional_params(request, info)
     if "/acl/" in request.path:
-        require_acl(request, facts)
+        require_acl(request, info)
     request_filter(params.filter, _NO_FIELDS)
     if kind.has_uuids and (non_hex := re.search("[^0-9a-f-]", params.prefix)):
         problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(non_hex[0]):04X} '{non_hex[0]}'"
         raise HttpError(500, f"{kind.singular} lookup failed: index error: {problem}")
     yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0))
     rows = [_pool(name, text) for name, text in kind.built_in.items() if name.startswith(params.prefix)]
-    return json_response(request, rows, consistency_headers(kind.index, params, facts))
+    return json_response(request, rows, consistency_headers(kind.index, params, info))
 
 
-@asks
-def _item(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def _item(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
     if request.method != "GET" or not kind.singular:
-        raise _refusal(kind, request)
-    params = regional_params(request, facts)
+        raise _unsupported_error(kind, request)
+    params = regional_params(request, info)
     yield ReadMembership(stale=params.stale)
-    headers = consistency_headers(kind.index, params, facts)
+    headers = consistency_headers(kind.index, params, info)
     *parents, name = request.path.split("/")
     if len(parents) > 3 and any(name in other.list_paths for other in ABSENT):  # e.g., /v1/job/ID/allocations
         return json_response(request, [], headers)
@@ -75,7 +75,7 @@ def _item(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
     return request_response.text_response(404, f"{kind.singular} not found", headers)
 
 
-def _refusal(kind: Absent, request: HttpRequest) -> HttpError:
+def _unsupported_error(kind: AbsentKind, request: HttpRequest) -> HttpError:
     is_list = request.path.removeprefix("/v1/") in kind.list_paths
     if is_list and not kind.list_accepts_writes:
         return HttpError(405, "Invalid method")
@@ -88,31 +88,31 @@ def _pool(name: str, description: str) -> dict[str, Any]:
     return {**empty, **indexes, "Description": description, "Name": name, "NodeIdentityTTL": 24 * 3600 * 10**9}
 
 
-@asks
-def search(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def search(request: HttpRequest, info: ServerInfo) -> Steps:
     """Respond to a search with no matches. `nomad status ID` uses this to look up an ID across all object types."""
     require_method(request, "PUT", "POST")
     context = decode_body(request, "structs.SearchRequest").get("context") or "all"
-    params = regional_params(request, facts)
+    params = regional_params(request, info)
     yield ReadMembership(stale=params.stale)
     contexts = [context] if isinstance(context, str) and context != "all" else []
     metadata = {"Index": 0, "KnownLeader": True, "LastContact": 0, "NextToken": ""}
     matches = {"Matches": dict.fromkeys(contexts), "Truncations": dict.fromkeys(contexts, False)}
-    return json_response(request, metadata | matches, consistency_headers(0, params, facts))
+    return json_response(request, metadata | matches, consistency_headers(0, params, info))
 
 
-def gossip_keyring(_: HttpRequest, facts: ServerInfo) -> HttpResponse:
+def gossip_keyring(_: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Fail as Nomad does when gossip encryption is off.
 
     The key in `server.encrypt` can only be changed through the configuration.
     """
-    members = len(facts.node.members())
+    members = len(info.node.members())
     raise HttpError(500, f"{members}/{members} nodes reported failure")
 
 
-def nothing_to_do(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
+def no_op(request: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Accept a request to run garbage collection or reconcile job summaries. With no jobs, both are no-ops."""
-    check_region(request.query, facts)
+    check_region(request.query, info)
     return HttpResponse()
 
 

@@ -14,7 +14,7 @@ from raftsim import __version__
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, duration_ns, encode, is_pretty, json_response, kind, ordered_response
 from raftsim.http.go_values import duration
-from raftsim.http.node_requests import Attempt, Steps, asks
+from raftsim.http.node_requests import Attempt, Steps, node_handler
 from raftsim.http.nomad_version import semantic_version
 from raftsim.http.params import check_and_set, check_region, regional_params
 from raftsim.http.request_response import JSON, TEXT, HttpRequest, HttpResponse
@@ -36,24 +36,24 @@ _INDEXES: Final = {"CreateIndex": "create_index", "ModifyIndex": "modify_index"}
 _ZERO: Final[Mapping[str, Any]] = {"string": 0, "bool": False, "uint64": 0, "uint": 0}
 
 
-@asks
-def autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def autopilot(request: HttpRequest, info: ServerInfo) -> Steps:
     """Read the configuration, or replace it with PUT. Keys omitted from the body are reset to false, 0, or 0s."""
     if request.method == "PUT":
-        return (yield from _set_autopilot(request, facts))
+        return (yield from _set_autopilot(request, info))
     _require_get(request)
-    params = regional_params(request, facts)
+    params = regional_params(request, info)
     config = (yield Query(("autopilot",), params.stale)).value
-    document = {key: _shown_value(config[field], type) for key, (field, type) in _FIELDS.items()}
+    document = {key: _render_value(config[field], type) for key, (field, type) in _FIELDS.items()}
     document |= {key: config[field] for key, field in _INDEXES.items()}
     return ordered_response(request, document)
 
 
-@asks
-def health(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def health(request: HttpRequest, info: ServerInfo) -> Steps:
     """Report server health as the leader sees it. The status is 429 unless every server is healthy."""
     _require_get(request)
-    regional_params(request, facts)
+    regional_params(request, info)
     leader = (yield ReadStatus(leader=True)).value
     if not (leader["autopilot"] or {}).get("servers"):  # Use a linearizable read to wait until a new leader is ready.
         yield Attempt(Query(("autopilot",)))
@@ -73,13 +73,13 @@ def _require_get(request: HttpRequest) -> None:
         raise HttpError(404, "Invalid method")
 
 
-def _set_autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
+def _set_autopilot(request: HttpRequest, info: ServerInfo) -> Steps:
     try:
         config = _autopilot_config(decode_body(request, "structs.AutopilotConfig"))
     except HttpError as error:
         raise HttpError(400, f"Error parsing autopilot config: {error.text}") from None
     cas = check_and_set(request.query)
-    check_region(request.query, facts)
+    check_region(request.query, info)
     return json_response(request, (yield Command(set_command(config, cas))).value["applied"])
 
 
@@ -87,21 +87,21 @@ def _autopilot_config(body: Mapping[str, Any]) -> AutopilotConfig:
     """Parse the configuration. Like Go, check all the JSON types before checking any values."""
     values = {key: (body.get(key.lower()), type) for key, (_, type) in _FIELDS.items()}
     for key, (value, type) in values.items():
-        if value is not None and not _is_of(value, type):
+        if value is not None and not _has_type(value, type):
             number = f" {value:g}" if kind(value) == "number" and type.startswith("uint") else ""
             raise HttpError(
                 400, f"json: cannot unmarshal {kind(value)}{number} into Go struct field .{key} of type {type}"
             )
-    return AutopilotConfig(**{_FIELDS[key][0]: _read(value, type) for key, (value, type) in values.items()})
+    return AutopilotConfig(**{_FIELDS[key][0]: _parse_value(value, type) for key, (value, type) in values.items()})
 
 
-def _is_of(value: Any, type: str) -> bool:
+def _has_type(value: Any, type: str) -> bool:
     if type.startswith("uint"):
         return isinstance(value, float) and value.is_integer() and 0 <= value < 1 << 64
     return kind(value) == type
 
 
-def _read(value: Any, type: str) -> Any:
+def _parse_value(value: Any, type: str) -> Any:
     if value is None or value == "":
         return _ZERO[type]
     if type == "string":
@@ -109,7 +109,7 @@ def _read(value: Any, type: str) -> Any:
     return int(value) if type.startswith("uint") else value
 
 
-def _shown_value(value: Any, type: str) -> Any:
+def _render_value(value: Any, type: str) -> Any:
     return duration(value) if type == "string" else value
 
 

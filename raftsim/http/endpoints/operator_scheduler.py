@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response, kind
-from raftsim.http.node_requests import Steps, asks
+from raftsim.http.node_requests import Steps, node_handler
 from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
@@ -28,25 +28,25 @@ _PREEMPTION: Final = {
 _LIMIT: Final = "NodeLimitForFeasibilityChecks"
 
 
-@asks
-def scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
+@node_handler
+def scheduler(request: HttpRequest, info: ServerInfo) -> Steps:
     """Read the configuration, or replace it with PUT or POST. Keys omitted from the body are reset to false or 0."""
     if request.method != "GET":
-        return (yield from _set_scheduler(request, facts))
-    params = regional_params(request, facts)
+        return (yield from _set_scheduler(request, info))
+    params = regional_params(request, info)
     config = (yield Query((SCHEDULER.name,), params.stale)).value
-    headers = consistency_headers(config["modify_index"], params, facts)
+    headers = consistency_headers(config["modify_index"], params, info)
     document = {
         "Index": config["modify_index"],
         "KnownLeader": headers["X-Nomad-Knownleader"] == "true",
         "LastContact": int(headers["X-Nomad-Lastcontact"]) * 10**6,
         "NextToken": "",
-        "SchedulerConfig": _shown_scheduler(config),
+        "SchedulerConfig": _render_config(config),
     }
     return json_response(request, document, headers)
 
 
-def _set_scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
+def _set_scheduler(request: HttpRequest, info: ServerInfo) -> Steps:
     try:
         config = _scheduler_config(decode_body(request, "structs.SchedulerConfiguration"))
     except HttpError as error:
@@ -54,7 +54,7 @@ def _set_scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
     if config.algorithm not in ALGORITHMS:
         raise HttpError(400, f"invalid scheduler algorithm: {config.algorithm}")
     cas = check_and_set(request.query)
-    check_region(request.query, facts)
+    check_region(request.query, info)
     result = (yield Command(SCHEDULER.command(config, cas))).value
     document = {"Index": result["index"], "Updated": result["applied"]}
     return json_response(request, document, {"X-Nomad-Index": str(result["index"])})
@@ -83,7 +83,7 @@ def _field(body: Mapping[str, Any], key: str, expected_kind: str) -> Any:
     return value
 
 
-def _shown_scheduler(config: Mapping[str, Any]) -> dict[str, Any]:
+def _render_config(config: Mapping[str, Any]) -> dict[str, Any]:
     return {
         "CreateIndex": config["create_index"],
         "ModifyIndex": config["modify_index"],

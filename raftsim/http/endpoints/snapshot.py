@@ -29,20 +29,20 @@ _SNIFFED: Final = "application/x-gzip"
 _FAILED: Final = "failed to restore from snapshot: "
 
 
-def snapshot(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
+def snapshot(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
     if request.method == "GET":
-        return _save(request, facts)
-    return BackgroundResponse(lambda work: _received(request, facts, work))
+        return _save(request, info)
+    return BackgroundResponse(lambda work: _receive_and_restore(request, info, work))
 
 
-def _save(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
-    params = regional_params(request, facts)
+def _save(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
+    params = regional_params(request, info)
 
     async def run(work: BackgroundWork) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
         headers_sent = False
         try:
             with work.file() as file:
-                head = await _written(work, file, ReadState(params.stale), facts.wall_ns)
+                head = await _write_archive(work, file, ReadState(params.stale), info.wall_ns)
                 yield head
                 if isinstance(head, ResponseHead):
                     headers_sent = True
@@ -57,7 +57,7 @@ def _save(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
     return BackgroundResponse(run, params.stale)
 
 
-async def _written(
+async def _write_archive(
     work: BackgroundWork, file: BinaryIO, request: ReadState, wall_ns: Callable[[], int]
 ) -> HttpResponse | ResponseHead:
     """Write the archive to `file`, and return the response headers or an error response."""
@@ -70,8 +70,8 @@ async def _written(
     return ResponseHead({"Content-Type": _SNIFFED, "Digest": f"sha-256={base64.b64encode(digest).decode()}"})
 
 
-async def _received(
-    request: HttpRequest, facts: ServerInfo, work: BackgroundWork
+async def _receive_and_restore(
+    request: HttpRequest, info: ServerInfo, work: BackgroundWork
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
     """Save the entire request body to a file, restore from it, and yield the response."""
     try:
@@ -82,18 +82,18 @@ async def _received(
                 with work.with_client():
                     async for chunk in request.upload.pieces():
                         await work.off_loop(file.write, chunk)
-            response = await _restore(request, facts, work, file)
+            response = await _restore(request, info, work, file)
     except OSError as error:
         response = text_response(500, f"{_FAILED}{error}")
     yield response
 
 
-async def _restore(request: HttpRequest, facts: ServerInfo, work: BackgroundWork, file: BinaryIO) -> HttpResponse:
-    check_region(request.query, facts)
+async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork, file: BinaryIO) -> HttpResponse:
+    check_region(request.query, info)
     try:
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
-        outcome = await _proposed(work, file)
+        outcome = await _propose_state(work, file)
     except ArchiveError as error:
         leader = await work.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
         return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure(leader)
@@ -104,7 +104,7 @@ async def _restore(request: HttpRequest, facts: ServerInfo, work: BackgroundWork
     return failure(outcome)
 
 
-async def _proposed(work: BackgroundWork, file: BinaryIO) -> Outcome:
+async def _propose_state(work: BackgroundWork, file: BinaryIO) -> Outcome:
     """Send the archived state to the cluster, one part at a time."""
     steps = restore_steps(archived_state(file))
     last_outcome: Outcome | None = None

@@ -17,7 +17,7 @@ class Heartbeat:
     """Schedules a heartbeat every `interval_s` seconds, regardless of what else the stream sends."""
 
     def __init__(self, interval_s: float) -> None:
-        self._every_s = interval_s
+        self._interval_s = interval_s
         self._clock = asyncio.get_running_loop().time
         self._next_s = self._clock() + interval_s
 
@@ -26,7 +26,7 @@ class Heartbeat:
         now_s = self._clock()
         if now_s < self._next_s:
             return False
-        self._next_s = now_s + self._every_s
+        self._next_s = now_s + self._interval_s
         return True
 
     async def wait(self, wakeup: asyncio.Event) -> None:
@@ -36,19 +36,19 @@ class Heartbeat:
                 await wakeup.wait()
 
 
-class Rights:
+class PermissionWatcher:
     """Watches for token expiration, and for token, policy, or role changes that could affect `access`.
 
     This includes policies that the token refers to but that don't exist yet.
     """
 
-    def __init__(self, facts: ServerInfo, access: Access, wake: Callable[[], None]) -> None:
+    def __init__(self, info: ServerInfo, access: Access, wake: Callable[[], None]) -> None:
         policies = frozenset([*access.policies, *access.missing])
         topics = {TOKENS: frozenset([access.accessor]), POLICIES: policies, ROLES: frozenset(role_ids(policies))}
         subscription = Wanted(topics, ANY)
-        self._follower = facts.events.follow(subscription, access.as_of + 1, wake)
+        self._follower = info.events.follow(subscription, access.as_of + 1, wake)
         self._access = access
-        self._wall_ns = facts.wall_ns
+        self._wall_ns = info.wall_ns
 
     def changed(self) -> bool:
         """Return whether the permissions may have changed, in which case the client must reconnect.

@@ -14,7 +14,7 @@ from collections.abc import AsyncGenerator
 from typing import Final
 
 from raftsim import __version__
-from raftsim.http.endpoints.stream_common import Heartbeat, Rights
+from raftsim.http.endpoints.stream_common import Heartbeat, PermissionWatcher
 from raftsim.http.request_response import HttpRequest, Streamed
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.change_events import Gap
@@ -25,33 +25,33 @@ from raftsim.trace.server_event_buffer import Missed
 TRACE_HEARTBEAT_S: Final = 15.0
 TRACE_HEARTBEAT: Final = b":\n\n"
 TRACE_WINDOW_S: Final = 0.05  # records within this window are sent as a batch
-RECORDS_AT_ONCE: Final = 500
+BATCH_RECORDS: Final = 500
 
 
-def trace_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
+def trace_stream(request: HttpRequest, info: ServerInfo) -> Streamed:
     last_event_id = request.headers.get("last-event-id", "")
     headers = {"Content-Type": "text/event-stream", "Cache-Control": "no-cache"}
     last_seq = (
         int(last_event_id) if last_event_id.isascii() and last_event_id.isdigit() and len(last_event_id) < 16 else -1
     )
-    return Streamed(_events(request, facts, last_seq), headers=headers, endless=True)
+    return Streamed(_events(request, info, last_seq), headers=headers, endless=True)
 
 
-async def _events(request: HttpRequest, facts: ServerInfo, last_seq: int) -> AsyncGenerator[bytes, None]:
+async def _events(request: HttpRequest, info: ServerInfo, last_seq: int) -> AsyncGenerator[bytes, None]:
     """Yield the records after sequence number `last_seq`, until the token's permissions change."""
     wakeup = asyncio.Event()
-    buffer = facts.tape
+    buffer = info.tape
     buffer.follow(wakeup.set, heartbeats=request.query.first("heartbeats") != "false")
-    permissions = Rights(facts, request.access, wakeup.set)
+    permissions = PermissionWatcher(info, request.access, wakeup.set)
     heartbeat = Heartbeat(TRACE_HEARTBEAT_S)
     try:
         while not permissions.changed():
             wakeup.clear()
             try:
-                records = buffer.since(last_seq)[:RECORDS_AT_ONCE]
+                records = buffer.since(last_seq)[:BATCH_RECORDS]
             except Missed:
                 last_seq = buffer.last
-                yield f"event: begin\nid: {last_seq}\ndata: {_begin(facts)}\n\n".encode()
+                yield f"event: begin\nid: {last_seq}\ndata: {_begin(info)}\n\n".encode()
                 continue
             if records:
                 last_seq = records[-1][0]
@@ -68,8 +68,8 @@ async def _events(request: HttpRequest, facts: ServerInfo, last_seq: int) -> Asy
         buffer.leave(wakeup.set)
 
 
-def _begin(facts: ServerInfo) -> str:
+def _begin(info: ServerInfo) -> str:
     """Return a trace header whose `events` describe the server's current state."""
-    header = Header(file="", scenario="", seed=0, servers={facts.name: facts.node.id}, version=__version__)
-    state = [facts.tape.now(kind, subject) for kind, subject in facts.node.state_as_events()]
+    header = Header(file="", scenario="", seed=0, servers={info.name: info.node.id}, version=__version__)
+    state = [info.tape.now(kind, subject) for kind, subject in info.node.state_as_events()]
     return compact({**header.plain(), "events": state})

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from raftsim.http import errors, request_response
 from raftsim.http.errors import HttpError
-from raftsim.http.go_json import check_fields, check_texts, decode_body, duration_ns, encode, is_pretty
+from raftsim.http.go_json import check_fields, check_strings, decode_body, duration_ns, encode, is_pretty
 from raftsim.http.go_values import MAX_INT64, duration, quote
 from raftsim.http.request_response import JSON, HttpRequest, HttpResponse
 from raftsim.machine.acl_permissions import Access
@@ -47,13 +47,13 @@ def decode_variable(request: HttpRequest) -> dict[str, Any]:
     return body
 
 
-def items_of(body: Mapping[str, Any]) -> dict[str, str]:
+def parse_items(body: Mapping[str, Any]) -> dict[str, str]:
     items = {key: "" if value is None else value for key, value in (body.get("items") or {}).items()}
-    check_texts(items.values(), f"{_TYPE}.items")
+    check_strings(items.values(), f"{_TYPE}.items")
     return items
 
 
-def duration_of(lock: Mapping[str, Any], name: str) -> int:
+def parse_lock_duration(lock: Mapping[str, Any], name: str) -> int:
     """Return a lock field in nanoseconds, or 0 if it's missing. The field may be a number or a duration string."""
     value = lock.get(name) or 0
     if isinstance(value, str):
@@ -66,7 +66,7 @@ def duration_of(lock: Mapping[str, Any], name: str) -> int:
 def encode_variables(value: object, *, pretty: bool = False) -> bytes:
     """Encode like `encode`, but give locks Nomad's key order and format their durations as strings."""
     encoded = encode(value, pretty=pretty)
-    return _LOCK.sub(_in_words, encoded) if b'"Lock":' in encoded else encoded
+    return _LOCK.sub(_format_lock, encoded) if b'"Lock":' in encoded else encoded
 
 
 def variable_response(request: HttpRequest, value: object, headers: Mapping[str, str]) -> HttpResponse:
@@ -105,7 +105,7 @@ def without_items(variable: Mapping[str, Any]) -> dict[str, Any]:
     return {key: field for key, field in variable.items() if key != "Items"}
 
 
-def _in_words(match: re.Match[bytes]) -> bytes:
+def _format_lock(match: re.Match[bytes]) -> bytes:
     space, id, delay, ttl = match.groups()
     durations = [duration(int(ns)).encode() if int(ns) else b"" for ns in (ttl, delay)]
     return b'"Lock":%b{"TTL":"%b","LockDelay":"%b","ID":%b}' % (space, *durations, id)

@@ -17,7 +17,7 @@ from raftsim.http.endpoints.variable_json import (
     encode_variables,
     without_secrets,
 )
-from raftsim.http.filter_expressions import Test
+from raftsim.http.filter_expressions import Predicate
 from raftsim.http.params import ReadParams
 from raftsim.http.request_response import JSON
 from raftsim.machine.acl_permissions import Access
@@ -27,7 +27,7 @@ from raftsim.machine.variable_table import BLOCK, VariableList
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class ListOptions:
     """Determines which variables a client sees and how they're formatted.
 
     Equal options produce identical JSON for a given part, so they serve as the cache key.
@@ -35,11 +35,11 @@ class View:
 
     access: Access
     filter: str
-    passes: Test = field(compare=False)  # the compiled filter
+    matches: Predicate = field(compare=False)  # the compiled filter
     pretty: bool
 
 
-class Shown(NamedTuple):
+class EncodedPart(NamedTuple):
     """The encoded variables from one part that are visible to a client."""
 
     number: int
@@ -51,11 +51,11 @@ class Part(Protocol):
 
     def metadata(self) -> list[Metadata]: ...
     def result(self, key: object) -> Any: ...
-    def keep(self, key: object, result: Shown) -> Shown: ...
+    def keep(self, key: object, result: EncodedPart) -> EncodedPart: ...
 
 
-def page_of_variables(
-    variables: Sequence[Metadata], options: View, params: ReadParams, headers: dict[str, str]
+def variable_page(
+    variables: Sequence[Metadata], options: ListOptions, params: ReadParams, headers: dict[str, str]
 ) -> request_response.SlicedResponse:
     """Respond with the page that starts at the token `<namespace>.<path>`, along with the next page's token."""
     headers["Content-Type"] = JSON
@@ -63,7 +63,7 @@ def page_of_variables(
 
 
 def _page(
-    variables: Sequence[Metadata], options: View, params: ReadParams, headers: dict[str, str]
+    variables: Sequence[Metadata], options: ListOptions, params: ReadParams, headers: dict[str, str]
 ) -> Slices[list[bytes]]:
     namespace, _, path = params.next_token.partition(".")
     remaining = params.per_page if params.per_page > 0 else sys.maxsize
@@ -71,13 +71,13 @@ def _page(
     for part in _parts(variables, (namespace, path)):
         encoded = part.result(options)
         if not encoded:
-            visible = yield from _seen(part, options)
-            encoded = part.keep(options, _encoded(visible, options))
+            visible = yield from _visible_variables(part, options)
+            encoded = part.keep(options, _encode_part(visible, options))
         if encoded.number > remaining:  # the page ends within this part
-            visible = yield from _seen(part, options)
+            visible = yield from _visible_variables(part, options)
             headers["X-Nomad-Nexttoken"] = f"{visible[remaining]['Namespace']}.{visible[remaining]['Path']}"
             if remaining:
-                fragments.append(_encoded(visible[:remaining], options).json)
+                fragments.append(_encode_part(visible[:remaining], options).json)
             break
         if encoded.number:
             fragments.append(encoded.json)
@@ -86,24 +86,24 @@ def _page(
     return go_json.joined(fragments, pretty=options.pretty)
 
 
-def _seen(part: Part, options: View) -> Slices[list[Metadata]]:
+def _visible_variables(part: Part, options: ListOptions) -> Slices[list[Metadata]]:
     """Return the variables in `part` that the client is allowed to list and that match its filter."""
     access = options.access
     if access.management and not options.filter:
         return part.metadata()
     visible = []
     for metadata in part.metadata():
-        if access.variable(metadata["Namespace"], metadata["Path"], LIST) and options.passes(metadata):
+        if access.variable(metadata["Namespace"], metadata["Path"], LIST) and options.matches(metadata):
             visible.append(without_secrets(metadata, access))
         yield
     return visible
 
 
-def _encoded(visible: list[Metadata], options: View) -> Shown:
+def _encode_part(visible: list[Metadata], options: ListOptions) -> EncodedPart:
     pretty = options.pretty
     if not visible:
-        return Shown(0, b"")
-    return Shown(len(visible), go_json.items(encode_variables(visible, pretty=pretty), pretty=pretty))
+        return EncodedPart(0, b"")
+    return EncodedPart(len(visible), go_json.items(encode_variables(visible, pretty=pretty), pretty=pretty))
 
 
 class _PlainPart(list[Metadata]):
@@ -115,7 +115,7 @@ class _PlainPart(list[Metadata]):
     def result(self, _key: object) -> None:
         return None
 
-    def keep(self, _key: object, result: Shown) -> Shown:
+    def keep(self, _key: object, result: EncodedPart) -> EncodedPart:
         return result
 
 

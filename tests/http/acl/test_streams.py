@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.http.endpoints.stream_common import Rights
+from raftsim.http.endpoints.stream_common import PermissionWatcher
 from raftsim.machine.acl_permissions import Access
 from raftsim.machine.base import Change
 from tests.http.acl.server import AclServer
@@ -87,7 +87,7 @@ def test_a_stream_ends_when_a_missing_policy_of_its_token_is_made(server: AclSer
 async def test_a_change_before_the_stream_begins_counts(as_of: int, has_changed: bool) -> None:
     facts = FakeAgent()
     facts.events.changed(Change(5, "ACLPolicy", "ACLPolicyUpserted", "p", "", {}))
-    rights = Rights(facts, Access(missing=["p"], as_of=as_of), lambda: None)
+    rights = PermissionWatcher(facts, Access(missing=["p"], as_of=as_of), lambda: None)
     assert rights.changed() == has_changed
 
 

@@ -225,7 +225,7 @@ async def test_a_client_that_stops_sending_is_given_up(agent: FakeAgent) -> None
 
 async def test_so_many_at_a_time(server: HttpServer, agent: FakeAgent) -> None:
     clients = [await begun(server, PUT + b"Content-Length: 100\r\n\r\nhalf") for _ in range(MAX_TRANSFERS)]
-    await eventually(lambda: server._responder._work._free == 0)
+    await eventually(lambda: server._responder._work._free_slots == 0)
     for request in (GET, sized(b"x")):
         one_more = await begun(server, request)
         reply = await one_more.reply()
@@ -236,7 +236,7 @@ async def test_so_many_at_a_time(server: HttpServer, agent: FakeAgent) -> None:
         await one_more.close()
     for client in clients:
         await client.close()
-    await eventually(lambda: server._responder._work._free == MAX_TRANSFERS)
+    await eventually(lambda: server._responder._work._free_slots == MAX_TRANSFERS)
     agent.outcome = state(b"state")
     client = await begun(server, GET)
     assert (await client.reply()).status == "HTTP/1.1 200 OK"
@@ -253,24 +253,24 @@ async def test_slow_clients_do_not_keep_others_from_saving(
     for _ in range(MAX_TRANSFERS):
         agent.outcome = state(*(os.urandom(1 << 20) for _ in range(12)))
         clients.append(await begun(server, slow))
-        await eventually(lambda: len(work._with_clients) == len(clients))
+        await eventually(lambda: len(work._waiting_on_client) == len(clients))
     monkeypatch.setattr(background_work, "CLIENT_S", 0)
     agent.outcome = state(b"state")
     fifth = await begun(server, GET)
     assert (await fifth.reply()).status == "HTTP/1.1 200 OK"
     assert members(await rest(fifth))["state.bin"].endswith(b"state")
     await clients[0].closed()
-    assert len(work._with_clients) == MAX_TRANSFERS - 1
+    assert len(work._waiting_on_client) == MAX_TRANSFERS - 1
     for client in (fifth, *clients):
         await client.close()
-    await eventually(lambda: work._free == MAX_TRANSFERS)
+    await eventually(lambda: work._free_slots == MAX_TRANSFERS)
 
 
 async def test_the_server_stops_while_it_receives(server: HttpServer, agent: FakeAgent) -> None:
     client = await begun(server, PUT + b"Content-Length: 9000000\r\n\r\n" + bytes(3 << 20))
-    await eventually(lambda: server._responder._work._free < MAX_TRANSFERS)
+    await eventually(lambda: server._responder._work._free_slots < MAX_TRANSFERS)
     await server.stop()
-    assert server._responder._work._free == MAX_TRANSFERS
+    assert server._responder._work._free_slots == MAX_TRANSFERS
     assert agent.asked == []
     await client.close()
 
@@ -280,7 +280,7 @@ async def test_the_server_stops_while_it_sends(server: HttpServer, agent: FakeAg
     client = await begun(server, GET)
     await client.reply()
     await server.stop()
-    assert server._responder._work._free == MAX_TRANSFERS
+    assert server._responder._work._free_slots == MAX_TRANSFERS
     await client.close()
 
 
@@ -302,7 +302,7 @@ async def test_the_server_stops_while_it_writes(server: HttpServer, agent: FakeA
     await eventually(connection.transport.is_closing)
     go_on.set()
     await stopping
-    assert server._responder._work._free == MAX_TRANSFERS
+    assert server._responder._work._free_slots == MAX_TRANSFERS
     await client.close()
 
 

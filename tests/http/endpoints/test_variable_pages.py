@@ -14,7 +14,7 @@ from urllib.parse import quote
 import pytest
 
 from raftsim.http.compression import MAX_CODED_BYTES
-from raftsim.http.endpoints.variable_pages import View, page_of_variables
+from raftsim.http.endpoints.variable_pages import ListOptions, variable_page
 from raftsim.http.filter_expressions import request_filter
 from raftsim.http.go_json import encode
 from raftsim.http.http_server import HttpServer
@@ -43,9 +43,9 @@ def machine() -> Variables:
 def page(machine: Variables, query: str, access: Access = EVERYTHING) -> tuple[bytes, str]:
     """The body, and the token of the next page."""
     params = read_params(parse_query(query))
-    view = View(access, params.filter, request_filter(params.filter), "pretty" in query)
+    options = ListOptions(access, params.filter, request_filter(params.filter), "pretty" in query)
     listed = machine.query(("list", "*", params.prefix))["variables"]
-    response = page_of_variables(listed, view, params, {})
+    response = variable_page(listed, options, params, {})
     return b"".join(at_once(response.body)), response.headers.get("X-Nomad-Nexttoken", "")
 
 
