@@ -129,8 +129,10 @@ NONE = "open none.snap: no such file or directory"
         (
             "state",
             ["-filter=Path", "none.snap"],
-            'Invalid filter expression "Path": expected "==", "!=", "contains", "matches", "in", or "is", '
-            "found the end of the expression",
+            (
+                'Invalid filter expression "Path": expected "==", "!=", "contains", "matches", "in", or "is", '
+                "found the end of the expression"
+            ),
         ),
         ("redact", [], "This command takes one argument: <file>"),
         ("redact", ["none.snap"], f"Error opening snapshot file: {NONE}"),
