@@ -1,4 +1,7 @@
-"""Slow clients time out, floods are held back, and other clients do not suffer. `tick` makes a second pass."""
+"""Check that slow clients time out and floods are throttled without affecting other clients.
+
+Each call to `tick` simulates one second.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,7 @@ READ_AT_ONCE = 256 << 10  # the most that an event loop reads in one call
 
 
 async def arrived(server: HttpServer) -> None:
-    """Wait until the server has read all bytes sent before."""
+    """Wait until the server has read everything sent so far."""
     await exchange(server.port, "GET /v1/regions")
 
 
@@ -45,7 +48,7 @@ async def started(agent: FakeAgent, limits: HttpLimits) -> HttpServer:
 
 
 @pytest.mark.parametrize("sent", [b"GET /v1/reg", PUT])
-async def test_a_head_that_does_not_end_is_given_up(server: HttpServer, sent: bytes) -> None:
+async def test_incomplete_headers_time_out(server: HttpServer, sent: bytes) -> None:
     client = await Client.connect(server.port)
     client.send(sent)
     await arrived(server)
@@ -56,7 +59,7 @@ async def test_a_head_that_does_not_end_is_given_up(server: HttpServer, sent: by
 
 
 @pytest.mark.parametrize("sent", [b"Content-Length: 3\r\n\r\nab", b"Transfer-Encoding: chunked\r\n\r\n3\r\nab"])
-async def test_a_body_that_does_not_end_is_given_up(agent: FakeAgent, sent: bytes) -> None:
+async def test_incomplete_body_times_out(agent: FakeAgent, sent: bytes) -> None:
     server = await started(agent, HttpLimits(body_s=0.1))
     client = await Client.connect(server.port)
     client.send(PUT + sent)
@@ -67,7 +70,7 @@ async def test_a_body_that_does_not_end_is_given_up(agent: FakeAgent, sent: byte
     await server.stop()
 
 
-async def test_one_byte_now_and_then_is_not_enough(server: HttpServer) -> None:
+async def test_trickling_bytes_does_not_prevent_a_timeout(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     for byte in GET[: int(LIMITS.head_s) // 2 + 1]:
         client.send(bytes([byte]))
@@ -95,8 +98,8 @@ async def test_an_idle_connection_is_closed_silently(agent: FakeAgent) -> None:
     ],
     ids=["after its head", "in two parts", "in chunks"],
 )
-async def test_a_body_that_arrives_late_begins_no_head(server: HttpServer, head: bytes, body: bytes) -> None:
-    """The idle connection got a 408 ten seconds later."""
+async def test_late_body_is_not_mistaken_for_a_new_request(server: HttpServer, head: bytes, body: bytes) -> None:
+    """Otherwise, the idle connection would get a 408 ten seconds later."""
     client = await Client.connect(server.port)
     client.send(PUT + head)
     await arrived(server)
@@ -112,7 +115,7 @@ async def test_a_body_that_arrives_late_begins_no_head(server: HttpServer, head:
     await client.close()
 
 
-async def test_an_answer_that_takes_its_time_is_waited_for(server: HttpServer, agent: FakeAgent) -> None:
+async def test_slow_response_does_not_time_out(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome, agent.held = ok(membership()), True
     client = await Client.connect(server.port)
     client.send(LEADER)
@@ -155,7 +158,7 @@ async def test_a_slow_reader_gets_everything(server: HttpServer, agent: FakeAgen
     await client.close()
 
 
-async def test_a_client_that_is_still_sending_gets_the_refusal(server: HttpServer) -> None:
+async def test_client_that_is_still_sending_receives_the_rejection(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(PUT + b"Content-Length: %d\r\n\r\n" % (8 * LIMITS.max_body_bytes) + b" " * (8 * LIMITS.max_body_bytes))
     await client.writer.drain()
@@ -163,15 +166,15 @@ async def test_a_client_that_is_still_sending_gets_the_refusal(server: HttpServe
     await client.close()
 
 
-async def test_a_refused_request_is_not_read_for_ever(server: HttpServer) -> None:
+async def test_rejected_request_is_not_read_indefinitely(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(PUT + b"Content-Length: 2000000\r\n\r\n")
     assert (await client.reply()).status == TOO_LARGE
     assert await client.closed() == b""
 
 
-async def test_pipelined_requests_beyond_the_limit_are_held_back(server: HttpServer, agent: FakeAgent) -> None:
-    """Pipelined requests beyond the limit wait, and all of them are answered."""
+async def test_pipelined_requests_over_the_limit_are_queued(server: HttpServer, agent: FakeAgent) -> None:
+    """Pipelined requests over the limit have to wait, but they all get a response."""
     agent.outcome, agent.held = ok(membership()), True
     client = await Client.connect(server.port)
     client.send(LEADER)
@@ -214,7 +217,7 @@ async def test_many_connections(agent: FakeAgent) -> None:
     await server.stop()
 
 
-async def test_garbage_is_answered_or_not_and_never_logged(
+async def test_garbage_input_is_never_logged(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture
 ) -> None:
     rng = random.Random(8)

@@ -1,4 +1,4 @@
-"""Pages from other sites may read the responses about variables, and no others."""
+"""Check that only the variable endpoints allow cross-origin reads."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def shown(reply: Reply) -> dict[str, str]:
         ("OPTIONS /v1/var/a", 400, {}),
     ],
 )
-async def test_answers(
+async def test_cors_headers(
     server: HttpServer, agent: FakeAgent, request_line: str, status: int, headers: dict[str, str]
 ) -> None:
     agent.outcome = ok({"variables": (), "index": 9})
@@ -40,7 +40,7 @@ async def test_answers(
     assert shown(reply) == headers
 
 
-async def test_without_an_origin_only_caches_are_told(server: HttpServer, agent: FakeAgent) -> None:
+async def test_request_without_an_origin_gets_only_vary(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok({"variables": (), "index": 9})
     reply = await exchange(server.port, "GET /v1/vars")
     assert reply.headers["Vary"] == "Accept-Encoding, Origin"
@@ -74,7 +74,7 @@ async def test_preflight(
     assert agent.asked == []
 
 
-async def test_other_endpoints_say_nothing(server: HttpServer) -> None:
+async def test_other_endpoints_have_no_cors_headers(server: HttpServer) -> None:
     reply = await exchange(server.port, "GET /v1/regions", headers=[ORIGIN])
     assert reply.headers["Vary"] == "Accept-Encoding"
     assert shown(reply) == {}
@@ -89,7 +89,7 @@ OTHER_SITES = [
 
 
 @pytest.mark.parametrize(("request_line", "header"), OTHER_SITES)
-async def test_a_server_can_refuse_other_sites(agent: FakeAgent, request_line: str, header: str) -> None:
+async def test_server_can_reject_cross_origin_requests(agent: FakeAgent, request_line: str, header: str) -> None:
     server = HttpServer(agent, "127.0.0.1", 0, names=())
     await server.start()
     try:
@@ -104,5 +104,7 @@ async def test_a_server_can_refuse_other_sites(agent: FakeAgent, request_line: s
 
 
 @pytest.mark.parametrize(("request_line", "header"), OTHER_SITES)
-async def test_other_servers_answer_them(server: HttpServer, request_line: str, header: str) -> None:
+async def test_cross_origin_requests_are_accepted_by_default(
+    server: HttpServer, request_line: str, header: str
+) -> None:
     assert b"cross-origin request" not in (await exchange(server.port, request_line, headers=[header])).body

@@ -1,4 +1,4 @@
-"""Filter expressions over listed variables."""
+"""Test filter expressions on variable lists."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Connections: reuse, pipelining, half-closing, disconnecting, and stopping the server."""
+"""Test connection reuse, pipelining, half-closing, disconnects, and server shutdown."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ LEADER = b"GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n"
 PUT = b"PUT /v1/var/a HTTP/1.1\r\nHost: x\r\n"
 
 
-async def test_a_connection_is_used_again(server: HttpServer) -> None:
+async def test_connection_is_reused(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     for _ in range(3):
         client.send(GET)
@@ -54,13 +54,13 @@ async def test_connection_close_and_http_1_0_end_the_connection(server: HttpServ
         assert answer.endswith(b'\r\n\r\n["global"]')
 
 
-async def test_no_answer_names_the_software(server: HttpServer) -> None:
+async def test_responses_have_no_server_header(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(GET[:-2] + b"Connection: close\r\n\r\n")
     assert b"server:" not in (await client.closed()).lower()
 
 
-async def test_a_header_cannot_add_another(
+async def test_header_injection_is_prevented(
     server: HttpServer, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     made = HttpResponse(200, {"Location": "a\r\nSet-Cookie: b"})
@@ -71,7 +71,7 @@ async def test_a_header_cannot_add_another(
     assert [record.levelname for record in caplog.records] == ["ERROR"]
 
 
-async def test_half_closed_client_gets_all_its_answers(server: HttpServer, agent: FakeAgent) -> None:
+async def test_half_closed_client_gets_all_its_responses(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome, agent.held = ok(membership()), True
     client = await Client.connect(server.port)
     client.send(LEADER + GET + LEADER)
@@ -84,7 +84,7 @@ async def test_half_closed_client_gets_all_its_answers(server: HttpServer, agent
     assert await client.closed() == b""
 
 
-async def test_half_closed_at_once(server: HttpServer) -> None:
+async def test_immediate_half_close(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(GET)
     client.writer.write_eof()
@@ -99,7 +99,7 @@ async def test_half_closed_without_a_request_is_closed(server: HttpServer) -> No
         assert await client.closed() == b""
 
 
-async def test_half_closed_within_a_body_does_nothing(
+async def test_half_close_during_a_body_has_no_effect(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture
 ) -> None:
     client = await Client.connect(server.port)
@@ -111,7 +111,7 @@ async def test_half_closed_within_a_body_does_nothing(
     assert not caplog.records
 
 
-async def test_client_that_leaves_while_it_waits_is_harmless(
+async def test_disconnect_while_waiting_is_harmless(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture
 ) -> None:
     agent.outcome, agent.held = ok(membership()), True
@@ -127,14 +127,14 @@ async def test_client_that_leaves_while_it_waits_is_harmless(
     assert not caplog.records
 
 
-async def test_taken_port_is_an_os_error(server: HttpServer, agent: FakeAgent) -> None:
+async def test_port_in_use_raises_os_error(server: HttpServer, agent: FakeAgent) -> None:
     second = HttpServer(agent, "127.0.0.1", server.port)
     with pytest.raises(OSError, match="address already in use"):
         await second.start()
     await second.stop()
 
 
-async def test_stop_closes_idle_connections_and_lets_running_ones_end(server: HttpServer, agent: FakeAgent) -> None:
+async def test_stop_closes_idle_connections_and_lets_active_ones_finish(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome, agent.held = ok(membership()), True
     idle, busy = await Client.connect(server.port), await Client.connect(server.port)
     idle.send(GET)
@@ -152,7 +152,7 @@ async def test_stop_closes_idle_connections_and_lets_running_ones_end(server: Ht
         await Client.connect(port)
 
 
-async def test_stop_does_not_wait_for_ever(server: HttpServer, agent: FakeAgent) -> None:
+async def test_stop_does_not_wait_indefinitely(server: HttpServer, agent: FakeAgent) -> None:
     agent.held = True
     busy = await Client.connect(server.port)
     busy.send(LEADER)
@@ -162,8 +162,8 @@ async def test_stop_does_not_wait_for_ever(server: HttpServer, agent: FakeAgent)
     assert await busy.closed() == b""
 
 
-async def test_the_node_is_told_that_a_client_is_gone(server: HttpServer, agent: FakeAgent) -> None:
-    """Also if the client has only half-closed: then it still gets the response."""
+async def test_node_is_notified_when_a_client_disconnects(server: HttpServer, agent: FakeAgent) -> None:
+    """This also applies to a half-closed client, which still receives the response."""
     agent.held, agent.outcome = True, ok(membership())
     gone, silent = await Client.connect(server.port), await Client.connect(server.port)
     gone.send(LEADER)
@@ -197,7 +197,7 @@ async def test_a_bug_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     await server.stop()
 
 
-async def test_a_bug_in_an_answer_stays_in_http(
+async def test_exception_while_rendering_stays_in_the_http_layer(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The exception must not reach the node, because it would stop the server."""
@@ -212,8 +212,8 @@ async def test_a_bug_in_an_answer_stays_in_http(
     assert [record.levelname for record in caplog.records] == ["ERROR"]
 
 
-async def test_a_connection_that_comes_with_the_end_is_not_kept(server: HttpServer) -> None:
-    """The event loop may have accepted the connection just before the server stops."""
+async def test_connection_accepted_during_shutdown_is_closed(server: HttpServer) -> None:
+    """The event loop can accept a connection just before the server stops."""
     late = server.connect()
     await server.stop()
     ours, theirs = socket.socketpair()
@@ -229,7 +229,7 @@ PER_CLIENT = 20
 
 
 def visit(port: int, times: int) -> None:
-    """One connection per request, closed by the client after the response."""
+    """Open a new connection for each request, and close it from the client side after the response."""
     for _ in range(times):
         connection = HTTPConnection("127.0.0.1", port, timeout=10)
         connection.request("GET", "/v1/raftsim/status")
@@ -241,10 +241,10 @@ def visit(port: int, times: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
-def test_clients_that_hang_up_at_once_leave_no_connection_behind(
+def test_clients_that_hang_up_immediately_leak_no_connections(
     new_loop: Callable[[], asyncio.AbstractEventLoop],
 ) -> None:
-    """The end of a connection may arrive between two requests. The server once missed it."""
+    """The server must notice a connection that closes between two requests."""
 
     async def serve() -> None:
         server = HttpServer(FakeAgent(), "127.0.0.1", 0, HttpLimits(max_conns_per_client=PER_CLIENT))

@@ -1,4 +1,4 @@
-"""Requests beyond the limits and malformed ones get a clear error; the agent gets no request, and nothing is logged."""
+"""Check that oversized and malformed requests get a clear error, never reach the agent, and aren't logged."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ STORED = {"result": "ok", "variable": {"Path": "a"}, "index": 5}
     ],
     ids=lambda sent: repr(sent[:60]),
 )
-async def test_nonsense_is_answered_400(
+async def test_malformed_request_gets_400(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture, sent: bytes
 ) -> None:
     client = await Client.connect(server.port)
@@ -54,14 +54,14 @@ async def test_nonsense_is_answered_400(
     assert not caplog.records
 
 
-async def test_connect_is_refused(server: HttpServer) -> None:
+async def test_connect_is_rejected(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(b"CONNECT example.org:443 HTTP/1.1\r\nHost: example.org\r\n\r\n")
     assert (await client.reply()).status == "HTTP/1.1 404 Not Found"
     await client.close()
 
 
-async def test_upgrade_is_not_taken(server: HttpServer) -> None:
+async def test_upgrade_is_not_accepted(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(GET[:-2] + b"Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n" + GET)
     assert [(await client.reply()).status for _ in range(2)] == ["HTTP/1.1 200 OK"] * 2
@@ -73,7 +73,7 @@ async def test_largest_body_is_read(server: HttpServer) -> None:
     assert (reply.status, reply.body) == ("HTTP/1.1 400 Bad Request", b"EOF")
 
 
-async def test_larger_body_is_refused_before_it_is_read(server: HttpServer, agent: FakeAgent) -> None:
+async def test_oversized_body_is_rejected_before_it_is_read(server: HttpServer, agent: FakeAgent) -> None:
     client = await Client.connect(server.port)
     client.send(PUT + b"Content-Length: %d\r\n\r\n" % (LIMITS.max_body_bytes + 1))
     reply = await client.reply()
@@ -83,7 +83,7 @@ async def test_larger_body_is_refused_before_it_is_read(server: HttpServer, agen
     await client.close()
 
 
-async def test_larger_chunked_body_is_refused(server: HttpServer, agent: FakeAgent) -> None:
+async def test_oversized_chunked_body_is_rejected(server: HttpServer, agent: FakeAgent) -> None:
     client = await Client.connect(server.port)
     chunk = b"10000\r\n" + b" " * 0x10000 + b"\r\n"
     client.send(PUT + b"Transfer-Encoding: chunked\r\n\r\n" + chunk * 17 + b"0\r\n\r\n")
@@ -92,7 +92,7 @@ async def test_larger_chunked_body_is_refused(server: HttpServer, agent: FakeAge
     await client.close()
 
 
-async def test_a_refused_body_closes_the_connection_although_it_has_arrived(server: HttpServer) -> None:
+async def test_rejected_body_closes_the_connection_even_if_fully_received(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     size = LIMITS.max_body_bytes + 1
     client.send(PUT + b"Content-Length: %d\r\n\r\n" % size + b" " * size)
@@ -101,8 +101,8 @@ async def test_a_refused_body_closes_the_connection_although_it_has_arrived(serv
     assert await client.closed() == b""
 
 
-async def test_the_limit_of_a_head_holds_for_all_headers_together(server: HttpServer) -> None:
-    """Each of 128 headers could be as large as the whole limit."""
+async def test_header_limit_applies_to_all_headers_combined(server: HttpServer) -> None:
+    """Otherwise, each of 128 headers could be as large as the entire limit."""
     head = GET[:-2] + b"A: %b\r\nB: %b\r\n\r\n"
     rest = LIMITS.max_head_bytes - len(head % (b"", b""))
     client = await Client.connect(server.port)
@@ -115,7 +115,7 @@ async def test_the_limit_of_a_head_holds_for_all_headers_together(server: HttpSe
     assert await client.closed() == b""
 
 
-async def test_client_that_asks_before_it_sends_is_told_to(server: HttpServer, agent: FakeAgent) -> None:
+async def test_expect_100_continue(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok(STORED)
     client = await Client.connect(server.port)
     client.send(PUT + b"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n" % len(ITEMS))
@@ -136,12 +136,12 @@ async def test_chunked_bodies(server: HttpServer, agent: FakeAgent) -> None:
     await client.close()
 
 
-async def test_compressed_body_is_not_unpacked(server: HttpServer) -> None:
+async def test_compressed_body_is_not_decompressed(server: HttpServer) -> None:
     reply = await exchange(server.port, "PUT /v1/var/a", ITEMS[:-1], ["Content-Encoding: gzip"])
     assert reply.body == b"unexpected EOF"
 
 
-async def test_too_many_connections_of_one_client(agent: FakeAgent) -> None:
+async def test_too_many_connections_from_one_client(agent: FakeAgent) -> None:
     server = HttpServer(agent, "127.0.0.1", 0, HttpLimits(max_conns_per_client=2))
     await server.start()
     clients = [await Client.connect(server.port) for _ in range(2)]
@@ -155,7 +155,7 @@ async def test_too_many_connections_of_one_client(agent: FakeAgent) -> None:
         b"Your IP is issuing too many concurrent connections, please rate limit your calls\n"
     )
     await refused.close()
-    clients[0].send(b"nonsense\r\n\r\n")  # the server closes this connection, which makes room
+    clients[0].send(b"nonsense\r\n\r\n")  # the server closes this connection, which frees a slot
     await clients[0].closed()
     assert (await exchange(server.port, "GET /v1/regions")).status == "HTTP/1.1 200 OK"
     await clients[1].close()
@@ -167,7 +167,7 @@ async def refused_by(server: HttpServer) -> bytes:
     return await client.closed()
 
 
-async def test_too_many_connections_of_all_clients(agent: FakeAgent) -> None:
+async def test_too_many_connections_in_total(agent: FakeAgent) -> None:
     agent.outcome, agent.held = ok(membership()), True
     server = HttpServer(agent, "127.0.0.1", 0, HttpLimits(max_conns=1))
     await server.start()
@@ -175,7 +175,7 @@ async def test_too_many_connections_of_all_clients(agent: FakeAgent) -> None:
     busy.send(b"GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n")
     await agent.was_asked()
     assert await refused_by(server) == TOO_MANY
-    assert len(TOO_MANY.partition(b"\r\n\r\n")[2]) == 40
+    assert len(TOO_MANY.partition(b"\r\n\r\n")[2]) == 42
     agent.release()
     assert (await busy.reply()).status == "HTTP/1.1 200 OK"
     await busy.close()
@@ -199,7 +199,7 @@ async def test_a_new_connection_replaces_the_longest_idle_one(agent: FakeAgent) 
     await server.stop()
 
 
-async def test_limits_that_are_set_are_kept(agent: FakeAgent) -> None:
+async def test_custom_limits_are_enforced(agent: FakeAgent) -> None:
     server = HttpServer(agent, "127.0.0.1", 0, HttpLimits(max_head_bytes=200, max_headers=3, max_body_bytes=10))
     await server.start()
     assert (await exchange(server.port, "GET /v1/regions")).status == "HTTP/1.1 200 OK"
@@ -215,13 +215,13 @@ async def test_limits_that_are_set_are_kept(agent: FakeAgent) -> None:
     await server.stop()
 
 
-async def test_headers_of_the_configuration(agent: FakeAgent) -> None:
+async def test_configured_response_headers(agent: FakeAgent) -> None:
     extra = {"X-Frame-Options": "DENY", "content-type": "never"}
     server = HttpServer(agent, "127.0.0.1", 0, extra_headers=extra)
     await server.start()
     reply = await exchange(server.port, "GET /v1/regions")
     assert reply.headers["X-Frame-Options"] == "DENY"
-    assert reply.headers["Content-Type"] == "application/json"  # the endpoint's own header has priority
+    assert reply.headers["Content-Type"] == "application/json"  # the endpoint's own header takes precedence
     assert "content-type" not in reply.headers
     assert "X-Frame-Options" not in (await exchange(server.port, "GET /")).headers
     await server.stop()

@@ -1,4 +1,4 @@
-"""Streamed responses: framing, ends, and slow or vanished clients. Requests in bursts."""
+"""Test streamed responses (framing, termination, and slow or disconnected clients) and request bursts."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ LARGE = b"x" * (64 << 10)
 
 @dataclass
 class Source:
-    """The body of GET /made: `chunks`, then an error, or no end if `endless`."""
+    """Produces the body of GET /made. After `chunks`, it can raise an error or, if `endless`, stay open."""
 
     chunks: list[bytes] = field(default_factory=lambda: [b"one", b"", b"and two"])
     endless: bool = False
@@ -60,13 +60,13 @@ def source(monkeypatch: pytest.MonkeyPatch) -> Source:
 
 @pytest.fixture(autouse=True)
 async def nothing_left() -> AsyncIterator[None]:
-    """Check that no task outlives the server, which the test stops."""
+    """Check that no task outlives the server, which the test itself stops."""
     yield
     assert asyncio.all_tasks() == {asyncio.current_task()}
 
 
 def congested(server: HttpServer) -> bool:
-    """Whether the only client does not read as fast as the server sends."""
+    """Return whether the server is sending faster than its only client can read."""
     (http,) = server._open
     return http.writing_paused
 
@@ -77,7 +77,7 @@ async def begun(server: HttpServer) -> Client:
     return client
 
 
-async def test_a_body_in_chunks_and_the_next_request_after_it(server: HttpServer, source: Source) -> None:
+async def test_chunked_body_followed_by_another_request(server: HttpServer, source: Source) -> None:
     client = await begun(server)
     client.send(REGIONS)
     reply = await client.reply()
@@ -101,7 +101,7 @@ async def test_for_http_1_0_a_streamed_body_ends_with_the_connection(server: Htt
     assert source.ends == 1
 
 
-async def test_head_has_no_body_and_makes_none(server: HttpServer, source: Source) -> None:
+async def test_head_request_does_not_generate_a_body(server: HttpServer, source: Source) -> None:
     client = await Client.connect(server.port)
     client.send(b"HEAD /made HTTP/1.1\r\nHost: x\r\n\r\n" + REGIONS)
     assert (await client.reply(head=True)).headers["Content-Type"] == "text/plain"
@@ -110,9 +110,7 @@ async def test_head_has_no_body_and_makes_none(server: HttpServer, source: Sourc
     await client.close()
 
 
-async def test_an_error_cuts_the_body_short(
-    server: HttpServer, source: Source, caplog: pytest.LogCaptureFixture
-) -> None:
+async def test_error_truncates_the_body(server: HttpServer, source: Source, caplog: pytest.LogCaptureFixture) -> None:
     source.error = ValueError("broken")
     client = await begun(server)
     assert not (await client.closed()).endswith(b"0\r\n\r\n")
@@ -138,7 +136,7 @@ async def test_a_finite_stream_may_finish_when_the_server_stops(server: HttpServ
     assert await client.closed() == b""
 
 
-async def test_a_long_stream_is_cut_short_when_the_server_stops(server: HttpServer, source: Source) -> None:
+async def test_long_stream_is_truncated_when_the_server_stops(server: HttpServer, source: Source) -> None:
     source.chunks = [LARGE] * 1000
     client = await begun(server)
     await eventually(lambda: source.drawn > 1)
@@ -149,7 +147,7 @@ async def test_a_long_stream_is_cut_short_when_the_server_stops(server: HttpServ
 
 
 @pytest.mark.parametrize("half", [True, False])
-async def test_nothing_goes_on_for_a_client_that_has_gone(server: HttpServer, source: Source, half: bool) -> None:
+async def test_stream_stops_when_the_client_disconnects(server: HttpServer, source: Source, half: bool) -> None:
     source.endless = True
     client = await begun(server)
     await client.reader.readuntil(b"and two\r\n")
@@ -168,7 +166,7 @@ async def test_a_half_closed_client_still_gets_a_finite_stream(server: HttpServe
     assert source.ends == 1
 
 
-async def test_a_client_that_does_not_read_delays_no_other_and_times_out(server: HttpServer, source: Source) -> None:
+async def test_stalled_reader_times_out_without_delaying_others(server: HttpServer, source: Source) -> None:
     source.chunks, source.endless = [LARGE] * 1000, True
     client = await begun(server)
     await eventually(lambda: congested(server))
@@ -184,7 +182,7 @@ async def test_a_client_that_does_not_read_delays_no_other_and_times_out(server:
     await client.close()
 
 
-async def test_a_client_that_reads_again_gets_the_rest(server: HttpServer, source: Source) -> None:
+async def test_client_that_resumes_reading_gets_the_rest(server: HttpServer, source: Source) -> None:
     source.chunks = [LARGE] * 200
     client = await begun(server)
     await eventually(lambda: congested(server))
@@ -193,7 +191,7 @@ async def test_a_client_that_reads_again_gets_the_rest(server: HttpServer, sourc
     await client.close()
 
 
-async def test_a_silent_answer_is_not_given_up(server: HttpServer, source: Source) -> None:
+async def test_idle_stream_does_not_time_out(server: HttpServer, source: Source) -> None:
     source.endless = True
     client = await begun(server)
     await client.reader.readuntil(b"and two\r\n")
@@ -215,7 +213,7 @@ async def rest(client: Client) -> bytes:
 
 
 @pytest.mark.parametrize(("bursts", "expected"), [(True, [3, 3, 3]), (False, [1, 2, 3])])
-async def test_responses_that_are_ready_together_are_all_made_before_one_is_sent(
+async def test_burst_builds_all_responses_before_sending_any(
     agent: FakeAgent,
     monkeypatch: pytest.MonkeyPatch,
     caplog: pytest.LogCaptureFixture,
@@ -247,7 +245,7 @@ async def test_responses_that_are_ready_together_are_all_made_before_one_is_sent
 
 
 @pytest.mark.parametrize(("bursts", "expected"), [(True, [0, 0, 0]), (False, [0, 1, 2])])
-async def test_requests_that_come_together_all_pass_their_handler_before_the_node_gets_one(
+async def test_burst_runs_all_handlers_before_querying_the_node(
     agent: FakeAgent, monkeypatch: pytest.MonkeyPatch, bursts: bool, expected: list[int]
 ) -> None:
     asked_before = []

@@ -1,4 +1,4 @@
-"""Handlers called without a server, as the simulator does, and responses that are too large for the contract tables."""
+"""Test handlers without a server, as the simulator calls them, and responses too large for the contract tables."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_redirects_are_printable() -> None:
     assert escaped == b'<a href="/v1/?a=&#x27;&amp;b">Temporary Redirect</a>.\n\n'
 
 
-def test_every_reason_has_words() -> None:
+def test_every_failure_reason_has_a_message() -> None:
     details: dict[str, Any] = {requests.NOT_FOUND: {"id": "x"}, requests.LAST_VOTER: []}
     details[requests.TOO_OLD] = {"needed": 7, "servers": ["n3"]}
     names = ("OK", "REFUSED", "UNKNOWN")
@@ -59,7 +59,7 @@ def test_every_reason_has_words() -> None:
         assert failure(refused(reason, details.get(reason, "x"))).body
 
 
-def test_members_are_told_with_their_status_and_tags() -> None:
+def test_members_include_status_and_tags() -> None:
     failed = member_of("n2.global", id="b", address="[::1]:4657", nonvoter=True, status="failed", datacenter="dc2")
     unknown = member_of(
         None, id="c", address="10.0.0.3:4647", raft_protocol=None, datacenter="", build="", status="failed"
@@ -76,7 +76,7 @@ def test_members_are_told_with_their_status_and_tags() -> None:
     assert (told[1]["Tags"]["raft_vsn"], told[1]["Tags"]["build"]) == ("2", "")
 
 
-def test_gossip_is_counted_by_the_members() -> None:
+def test_serf_stats_count_the_members() -> None:
     others = [
         member_of(f"n{number}", id=str(number), status=status) for number, status in enumerate(("left", "failed"))
     ]
@@ -86,7 +86,7 @@ def test_gossip_is_counted_by_the_members() -> None:
     assert all(type(value) is str and value for group in stats.values() for value in group.values())
 
 
-def test_about_self() -> None:
+def test_agent_self() -> None:
     told = json.loads(answer(FakeAgent(), "GET", "/v1/agent/self?region=ignored&stale=ignored").body)
     assert told["config"] == {"Region": "global", "Server": {"BootstrapExpect": 1}}
     assert told["member"]["Name"] == "n1.global"
@@ -140,7 +140,7 @@ def test_about_self() -> None:
         ("pre-candidate", 61.0, "Candidate", "1m1s"),
     ],
 )
-def test_about_a_follower(role: str, contact_s: float | None, state: str, contact: str) -> None:
+def test_agent_self_on_a_follower(role: str, contact_s: float | None, state: str, contact: str) -> None:
     agent = FakeAgent(state=status_of(role, last_contact_s=contact_s, address="[::1]:4647"))
     told = json.loads(answer(agent, "GET", "/v1/agent/self").body)
     assert (told["stats"]["raft"]["state"], told["stats"]["raft"]["last_contact"]) == (state, contact)
@@ -148,7 +148,7 @@ def test_about_a_follower(role: str, contact_s: float | None, state: str, contac
     assert told["member"]["Addr"] == "::1"
 
 
-def test_raftsim_status_is_the_status_of_the_node() -> None:
+def test_raftsim_status_returns_the_node_status() -> None:
     agent = FakeAgent()
     status = {"cluster_id": agent.cluster_id, **agent.node.status()}
     compact = answer(agent, "GET", "/v1/raftsim/status").body.decode()
@@ -170,7 +170,7 @@ def test_link_faults() -> None:
 
 
 @pytest.mark.parametrize("body", [b"{}", b'{"block":null}', b'{"block":"a"}', b'{"block":[1]}', b"[]", b"", b"{"])
-def test_link_faults_that_make_no_sense_change_nothing(body: bytes) -> None:
+def test_invalid_link_faults_change_nothing(body: bytes) -> None:
     faults = FakeFaults(frozenset("a"))
     assert answer(FakeAgent(faults=faults), "PUT", LINK, body).status == 400
     assert faults.blocked == {"a"}
@@ -186,7 +186,7 @@ def test_faults_are_changed_and_their_effects_reported() -> None:
 
 @pytest.mark.parametrize("path", [LINK, FAULT])
 @pytest.mark.parametrize("remote", ["10.0.0.1", "", "::2", "::ffff:10.0.0.1", "1270.0.0.1"])
-def test_faults_are_not_for_strangers(remote: str, path: str) -> None:
+def test_faults_are_rejected_from_remote_clients(remote: str, path: str) -> None:
     faults = FakeFaults()
     for method in ("GET", "PUT"):
         response = answer(FakeAgent(faults=faults), method, path, b'{"block":["a"]}', remote)

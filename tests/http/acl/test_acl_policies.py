@@ -1,4 +1,4 @@
-"""Roles and policies on a real server: a token has the policies of its roles, whatever changes there."""
+"""Test roles and policies on a live server. A token inherits its roles' policies, even as they change."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def may_read_members(server: AclServer, token: dict[str, Any]) -> bool:
     return server.ask("GET", "/v1/agent/members", token=token["SecretID"]).status == 200
 
 
-def test_a_token_has_the_policies_of_its_roles(server: AclServer) -> None:
+def test_token_inherits_policies_from_its_roles(server: AclServer) -> None:
     server.policy("members", MEMBERS)
     server.policy("nothing", "")
     made = role(server, "viewer", "members", Description="May look")
@@ -71,7 +71,7 @@ def test_roles_are_read_by_id_and_by_name(server: AclServer) -> None:
     assert server.ask("GET", "/v1/acl/role/name/two", token=secret).status == 403
 
 
-def test_a_role_is_no_policy(server: AclServer) -> None:
+def test_role_is_not_accessible_as_a_policy(server: AclServer) -> None:
     server.policy("members", MEMBERS)
     name = f"role-{role(server, 'hidden', 'members')['ID']}"
     assert name not in server.ask("GET", "/v1/acl/policies").text
@@ -83,8 +83,8 @@ def test_a_role_is_no_policy(server: AclServer) -> None:
         )
 
 
-def test_a_policy_shows_its_parsed_rules(server: AclServer) -> None:
-    """As Nomad 1.11.3 does."""
+def test_policy_includes_its_parsed_rules(server: AclServer) -> None:
+    """This matches Nomad 1.11.3."""
     rules = 'operator { policy = "read" }\nnamespace "default" { variables { path "a/*" { capabilities = ["read"] } } }'
     server.policy("parsed", rules)
     paths = {"Paths": [{"Capabilities": ["read", "list"], "PathSpec": "a/*"}]}
@@ -96,7 +96,7 @@ def test_a_policy_shows_its_parsed_rules(server: AclServer) -> None:
     }
 
 
-def test_a_token_shows_its_policies_as_they_were_given(server: AclServer) -> None:
+def test_token_lists_its_policies_as_submitted(server: AclServer) -> None:
     names = [f"role-{NOBODY}", "policy:members"]
     token = server.token(*names)
     assert (token["Policies"], token["Roles"]) == (names, None)
@@ -113,7 +113,7 @@ def test_a_token_shows_its_policies_as_they_were_given(server: AclServer) -> Non
         ({"Name": 5}, "json: cannot unmarshal number into Go struct field structs.ACLRole.name"),
     ],
 )
-def test_no_role_is_made_of_this(server: AclServer, body: object, text: str) -> None:
+def test_invalid_roles_are_rejected(server: AclServer, body: object, text: str) -> None:
     server.policy("p", "")
     if not any(one["Name"] == "taken" for one in server.ask("GET", "/v1/acl/roles").json):
         role(server, "taken", "p")
@@ -121,7 +121,7 @@ def test_no_role_is_made_of_this(server: AclServer, body: object, text: str) -> 
     assert (answer.status, answer.text) == (400, text)
 
 
-# Policies for the identities of jobs (`JobACL`) are judged as in Nomad. They have no effect, which the log says.
+# Workload identity policies (`JobACL`) are validated as in Nomad. They have no effect, so a warning is logged.
 
 PATH = "/v1/acl/policy/for-a-job"
 
@@ -134,12 +134,12 @@ PATH = "/v1/acl/policy/for-a-job"
         ({"Namespace": "default", "JobID": "web", "Task": "server"}, "group must be set to set task"),
     ],
 )
-def test_each_part_of_a_job_needs_the_one_around_it(server: AclServer, job: dict[str, str], problem: str) -> None:
+def test_job_acl_field_requires_its_parent_field(server: AclServer, job: dict[str, str], problem: str) -> None:
     answer = server.ask("PUT", PATH, {"Name": "for-a-job", "JobACL": job})
     assert (answer.status, answer.text) == (400, f"policy 0 invalid: 1 error occurred:\n\t* {problem}\n\n")
 
 
-def test_the_log_says_that_there_are_no_jobs(server: AclServer) -> None:
+def test_job_acl_logs_a_warning(server: AclServer) -> None:
     log = HTTPConnection(server.address, timeout=60)
     try:
         log.request("GET", "/v1/agent/monitor?plain=true&log_level=debug", headers={"X-Nomad-Token": server.management})

@@ -1,4 +1,4 @@
-"""Tokens on a real server: invalid ones, reading other tokens, lists, expiry, and blocking queries."""
+"""Test tokens on a live server: validation, reading other tokens, listing, expiration, and blocking queries."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def invalid(problem: str) -> str:
 
 
 @pytest.mark.slow
-def test_a_token_is_shown_whole_and_in_order(server: AclServer) -> None:
+def test_token_has_all_fields_in_order(server: AclServer) -> None:
     made = server.token("p", Name="mine")
     answer = server.ask("GET", f"/v1/acl/token/{made['AccessorID']}")
     assert re.findall(r'"(\w+)":', answer.text) == KEYS.split()
@@ -37,7 +37,7 @@ def test_a_token_is_shown_whole_and_in_order(server: AclServer) -> None:
     assert re.fullmatch(r"[0-9-]{10}T[0-9:]{8}(\.[0-9]{1,9})?Z", made["CreateTime"])
 
 
-def test_without_a_token_one_is_anonymous(server: AclServer) -> None:
+def test_request_without_a_token_is_anonymous(server: AclServer) -> None:
     own = server.ask("GET", "/v1/acl/token/self", token="").json
     assert (own["AccessorID"], own["SecretID"], own["Policies"]) == ("anonymous", "", ["anonymous"])
     assert own["CreateTime"] == "0001-01-01T00:00:00Z"
@@ -54,7 +54,7 @@ def test_the_anonymous_policy_applies_to_every_client(server: AclServer) -> None
     assert server.ask("GET", "/v1/agent/members", token="").status == 403
 
 
-def test_a_bearer_token_is_one_too_and_the_header_of_nomad_wins(server: AclServer) -> None:
+def test_bearer_token_is_accepted_but_nomad_header_wins(server: AclServer) -> None:
     bearer = {"Authorization": f"bearer {server.management} more"}
     assert server.ask("GET", "/v1/acl/tokens", token="", headers=bearer).status == 200
     assert server.ask("GET", "/v1/acl/tokens", token=NOBODY, headers=bearer).status == 403
@@ -96,7 +96,7 @@ def test_a_client_sees_its_own_token_and_policies_and_no_others(server: AclServe
     assert server.ask("DELETE", "/v1/acl/policy/anonymous").status == 200
 
 
-def test_a_token_follows_its_policies_and_is_nothing_when_it_is_removed(server: AclServer) -> None:
+def test_token_tracks_policy_changes_and_stops_working_when_deleted(server: AclServer) -> None:
     made = server.token("shift")
     secret, accessor = made["SecretID"], made["AccessorID"]
     assert server.ask("GET", "/v1/agent/members", token=secret).status == 403
@@ -150,18 +150,18 @@ def test_a_token_follows_its_policies_and_is_nothing_when_it_is_removed(server: 
         ({"Policies": [5]}, "json: cannot unmarshal number into Go struct field structs.ACLToken.policies"),
     ],
 )
-def test_no_token_is_made_of_this(server: AclServer, body: object, text: str) -> None:
+def test_invalid_tokens_are_rejected(server: AclServer, body: object, text: str) -> None:
     answer = server.ask("PUT", "/v1/acl/token", body)
     assert (answer.status, answer.text) == (400, text)
 
 
-def test_a_client_token_can_bring_its_ids(server: AclServer) -> None:
-    """A token that was deleted, or that another cluster had, works again with the ids that its users know."""
+def test_client_token_can_specify_its_ids(server: AclServer) -> None:
+    """A deleted token, or a token from another cluster, can be recreated with the IDs that its users already have."""
     server.policy("members", 'node { policy = "read" }')
     made = server.token("members")
     path, secret = f"/v1/acl/token/{made['AccessorID']}", made["SecretID"]
     assert server.ask("DELETE", path).status == 200
-    late = server.ask("PUT", path, {**made, "SecretID": ""})  # an update by a client that does not know of the deletion
+    late = server.ask("PUT", path, {**made, "SecretID": ""})  # an update from a client unaware of the deletion
     assert (late.status, late.text) == (400, f"cannot find token {made['AccessorID']}")
     for target in ("/v1/acl/token", path):
         uploaded = server.ask("PUT", target, made)
@@ -219,7 +219,7 @@ def test_an_update_cannot_change_the_secret_or_the_expiry(server: AclServer) -> 
     assert server.ask("PUT", path, without).json["ExpirationTime"] == made["ExpirationTime"]
 
 
-def test_tokens_pass_a_filter(server: AclServer) -> None:
+def test_tokens_can_be_filtered(server: AclServer) -> None:
     made = server.token("filtered", Name="one", Global=True)
     server.token("filtered", Name="two")
     for expression, names in [
@@ -234,13 +234,13 @@ def test_tokens_pass_a_filter(server: AclServer) -> None:
     assert server.ask("GET", "/v1/acl/tokens?filter=x", token="").text == "Permission denied"
 
 
-def test_a_global_token_stays_one(server: AclServer) -> None:
+def test_global_flag_cannot_be_changed(server: AclServer) -> None:
     made = server.token("p", Global=True)
     answer = server.ask("PUT", f"/v1/acl/token/{made['AccessorID']}", {**made, "Global": False})
     assert (answer.status, answer.text) == (400, invalid("cannot toggle global mode"))
 
 
-def test_lists_come_in_pages_from_either_end(server: AclServer) -> None:
+def test_lists_are_paginated_in_both_directions(server: AclServer) -> None:
     for _ in range(3):
         server.token("page")
     everything = server.ask("GET", "/v1/acl/tokens")
@@ -266,7 +266,7 @@ def test_lists_come_in_pages_from_either_end(server: AclServer) -> None:
     assert [t["AccessorID"] for t in server.ask("GET", f"/v1/acl/tokens?prefix={ids[1][:12]}").json] == ids[1:2]
 
 
-def test_an_expired_token_is_refused(server: AclServer) -> None:
+def test_expired_token_is_rejected(server: AclServer) -> None:
     server.policy("members", 'node { policy = "read" }')
     made = server.token("members", ExpirationTTL="1500ms")
     path, secret = f"/v1/acl/token/{made['AccessorID']}", made["SecretID"]
@@ -280,7 +280,7 @@ def test_an_expired_token_is_refused(server: AclServer) -> None:
     assert server.ask("GET", path).status == 200
 
 
-def test_a_list_may_be_waited_for(server: AclServer) -> None:
+def test_lists_support_blocking_queries(server: AclServer) -> None:
     index = server.ask("GET", "/v1/acl/tokens").headers["X-Nomad-Index"]
     late = server.ask("GET", f"/v1/acl/tokens?index={index}&wait=1ms")
     assert (late.status, late.headers["X-Nomad-Index"]) == (200, index)
@@ -294,7 +294,7 @@ def test_a_list_may_be_waited_for(server: AclServer) -> None:
     assert int(answers[0].headers["X-Nomad-Index"]) == made["CreateIndex"]
 
 
-def test_variables_that_may_not_be_listed_are_not_there_and_a_conflict_shows_no_secret(server: AclServer) -> None:
+def test_unlistable_variables_are_hidden_and_conflicts_leak_no_secrets(server: AclServer) -> None:
     def space(name: str, words: str) -> str:
         return f'namespace "{name}" {{ variables {{ path "s/*" {{ capabilities = [{words}] }} }} }}'
 
@@ -327,7 +327,7 @@ def test_errors_in_a_request_come_before_permission_denied(server: AclServer) ->
 
 
 @pytest.mark.slow
-def test_a_lost_management_token_is_replaced_by_a_reset_file(tmp_path: Path) -> None:
+def test_reset_file_allows_replacing_a_lost_management_token(tmp_path: Path) -> None:
     with acl_server(tmp_path) as server:
         file = server.data_dir / "acl-bootstrap-reset"
         for body, text in [("{", "failed to decode request body: "), ('{"BootstrapSecret":"x"}', "invalid acl token")]:

@@ -1,4 +1,4 @@
-"""Several clients change tokens and roles at once, through several servers, whose clocks may be wrong."""
+"""Test concurrent changes to tokens and roles through different servers, whose clocks may be wrong."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ WAYS = list(product(("leader", "follower"), repeat=2))
 
 @pytest.fixture(params=[PEER_PROTOCOL, 7])
 def servers(request: pytest.FixtureRequest) -> SimulatedAclCluster:
-    """With peer protocol 7 they know none of the later commands."""
+    """With peer protocol 7, the servers don't support any of the newer commands."""
     return SimulatedAclCluster(peer_protocol=request.param)
 
 
 def both(servers: SimulatedAclCluster, via: Way, *requests: tuple[Any, ...]) -> list[int]:
-    """The statuses of two requests that are sent at once, through the servers in `via`."""
+    """Send two requests concurrently through the servers in `via`, and return their statuses."""
     waited: list[list[Reply]] = [
         servers.begin(*request, via=getattr(servers, role)) for request, role in zip(requests, via, strict=True)
     ]
@@ -32,7 +32,7 @@ def both(servers: SimulatedAclCluster, via: Way, *requests: tuple[Any, ...]) -> 
     return [replies[0].status for replies in waited]
 
 
-def test_roles_are_made_changed_and_deleted_in_every_version(servers: SimulatedAclCluster) -> None:
+def test_roles_are_created_changed_and_deleted_in_every_version(servers: SimulatedAclCluster) -> None:
     servers.policy("p", "")
     made = servers.ask("PUT", "/v1/acl/role", VIEWER, via=servers.follower).json
     path = f"/v1/acl/role/{made['ID']}"
@@ -70,17 +70,15 @@ def test_a_wrong_clock_removes_no_valid_token() -> None:
     assert servers.ask("GET", "/v1/acl/token/self", token=token["SecretID"]).status == 200
 
 
-def test_expired_tokens_leave_no_new_one_without_room(
-    servers: SimulatedAclCluster, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The leader removes them after an hour, and never if each leader is younger than the tokens."""
+def test_expired_tokens_do_not_block_new_ones(servers: SimulatedAclCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The leader removes expired tokens only after an hour, or never if the tokens outlast every leader."""
     monkeypatch.setattr(acl_machine, "MAX_TOKENS", 3)
     servers.policy("p", "")
     valid, _ = servers.token("p"), servers.token("p", ExpirationTTL="1s")
     servers.pass_time(2)
     assert servers.token("p")["Policies"] == ["p"]
     assert servers.ask("GET", "/v1/acl/token/self", token=valid["SecretID"]).status == 200
-    assert "there are 3 tokens" in servers.ask("PUT", "/v1/acl/token", {"Type": "client", "Policies": ["p"]}).text
+    assert "limit of 3 tokens" in servers.ask("PUT", "/v1/acl/token", {"Type": "client", "Policies": ["p"]}).text
 
 
 @pytest.mark.parametrize(
@@ -93,7 +91,7 @@ def test_expired_tokens_leave_no_new_one_without_room(
         ("PUT", "/v1/var/a", {"Items": {"k": "v"}}),
     ],
 )
-def test_a_revoked_token_changes_nothing_through_a_server_that_lags(method: str, path: str, body: object) -> None:
+def test_a_revoked_token_changes_nothing_through_a_lagging_server(method: str, path: str, body: object) -> None:
     servers = SimulatedAclCluster()
     servers.policy("p", "")
     assert servers.ask("PUT", "/v1/namespace/team", {"Name": "team"}).status == 200

@@ -1,4 +1,4 @@
-"""Tokens with several policies may do what they may do in Nomad, whose answers are recorded or asked for."""
+"""Check that tokens with multiple policies get the same permissions as in Nomad, using recorded or live responses."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.http.acl.nomad import answers, apart, drawn_tokens, obstacle
 from tests.http.acl.simulated import SimulatedAclCluster
 
 SEED = 1
-RECORDED = Path(__file__).with_name("nomad_answers.txt")  # of Nomad 1.11.3, to SEED
+RECORDED = Path(__file__).with_name("nomad_answers.txt")  # Nomad 1.11.3's responses for SEED
 
 PATH_A = 'namespace "default" { variables { path "a" { capabilities = ["%s"] } } }'
 
@@ -24,14 +24,14 @@ def differences(found: list[str], seed: int) -> list[tuple[list[str], str, str]]
     return [case for case in zip(tokens, found, mine, strict=True) if case[1] != case[2]]
 
 
-def test_the_recorded_answers() -> None:
+def test_matches_recorded_nomad_responses() -> None:
     recorded = RECORDED.read_text().splitlines()
     assert len(recorded) == 50
     assert differences(recorded, SEED) == []
 
 
-def test_writing_an_old_policy_again_opens_no_variable(caplog: pytest.LogCaptureFixture) -> None:
-    """Release 0.2.0 stored `deny`, which closes a path that another policy opens. New rules mean what Nomad's mean."""
+def test_reapplying_an_old_policy_exposes_no_variables(caplog: pytest.LogCaptureFixture) -> None:
+    """In policies stored by 0.2.0, `deny` overrides what other policies grant. New rules follow Nomad's semantics."""
     servers = SimulatedAclCluster()
     text = PATH_A % "deny"
     stored = {**read_rules(""), "variables": [["default", "a", ["deny"]]]}
@@ -52,7 +52,7 @@ def test_writing_an_old_policy_again_opens_no_variable(caplog: pytest.LogCapture
 @pytest.mark.nomad
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [2, 3])
-def test_the_answers_of_a_nomad(seed: int) -> None:
+def test_matches_live_nomad_responses(seed: int) -> None:
     if reason := obstacle():
         pytest.skip(reason)
     assert differences(apart(seed, 100), seed) == []

@@ -1,4 +1,4 @@
-"""Events of tokens and policies contain no secrets, and streams end when the rights of their token change."""
+"""Check that token and policy events contain no secrets, and that streams end when a token's permissions change."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ RULES = 'namespace "default" { variables { path "app/*" { capabilities = ["read"
 
 @contextmanager
 def followed(server: AclServer, query: str, secret: str) -> Iterator[HTTPResponse]:
-    """An event stream, after its first heartbeat."""
+    """Open an event stream and wait for its first heartbeat."""
     connection = HTTPConnection(server.address, timeout=TIMEOUT_S)
     try:
         connection.request("GET", f"/v1/event/stream?{query}", headers={"X-Nomad-Token": secret})
@@ -62,7 +62,7 @@ def test_tokens_and_policies(server: AclServer) -> None:
 
 
 @pytest.mark.parametrize("change", ["token", "policy"])
-def test_a_stream_ends_when_the_rights_of_its_token_change(server: AclServer, change: str) -> None:
+def test_stream_ends_when_token_permissions_change(server: AclServer, change: str) -> None:
     server.policy("follower", RULES)
     token = server.token("follower")
     with followed(server, "topic=Variable", token["SecretID"]) as answer:
@@ -73,7 +73,7 @@ def test_a_stream_ends_when_the_rights_of_its_token_change(server: AclServer, ch
             assert "ACL" not in line.decode()
 
 
-def test_a_stream_ends_when_a_missing_policy_of_its_token_is_made(server: AclServer) -> None:
+def test_stream_ends_when_a_missing_policy_is_created(server: AclServer) -> None:
     server.policy("wide", RULES)
     token = server.token("wide", "closed")
     with followed(server, "topic=Variable", token["SecretID"]) as answer:
@@ -84,14 +84,14 @@ def test_a_stream_ends_when_a_missing_policy_of_its_token_is_made(server: AclSer
 
 
 @pytest.mark.parametrize(("as_of", "has_changed"), [(4, True), (5, False)])
-async def test_a_change_before_the_stream_begins_counts(as_of: int, has_changed: bool) -> None:
+async def test_change_before_the_stream_starts_is_detected(as_of: int, has_changed: bool) -> None:
     facts = FakeAgent()
     facts.events.changed(Change(5, "ACLPolicy", "ACLPolicyUpserted", "p", "", {}))
     rights = PermissionWatcher(facts, Access(missing=["p"], as_of=as_of), lambda: None)
     assert rights.changed() == has_changed
 
 
-def test_the_log_ends_when_its_token_is_deleted(server: AclServer) -> None:
+def test_log_stream_ends_when_its_token_is_deleted(server: AclServer) -> None:
     server.policy("log-reader", 'agent { policy = "read" }')
     token = server.token("log-reader")
     connection = HTTPConnection(server.address, timeout=TIMEOUT_S)

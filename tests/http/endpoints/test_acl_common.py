@@ -1,4 +1,4 @@
-"""/v1/acl/ with ACLs off, and the requests to the node for the authorization with ACLs on."""
+"""Test /v1/acl/ with ACLs disabled, and the node requests that authorization makes with ACLs enabled."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class FakeAcl:
 
 
 @pytest.mark.parametrize("case", CASES, ids=names)
-async def test_where_acls_are_off(server: HttpServer, agent: FakeAgent, case: Case) -> None:
+async def test_acls_disabled(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
 
 
@@ -101,7 +101,7 @@ async def test_the_token_is_read_with_the_consistency_of_the_request(
     assert SECRET not in str(agent.asked)
 
 
-async def test_the_owner_is_known_to_the_server_itself(server: HttpServer, agent: FakeAgent) -> None:
+async def test_owner_token_is_verified_locally(server: HttpServer, agent: FakeAgent) -> None:
     agent.acl = FakeAcl()
     reply = await exchange(server.port, "GET /v1/raftsim/fault/link", headers=["X-Nomad-Token: the owner's"])
     assert reply.body == b"this server was started without -faults"
@@ -114,10 +114,10 @@ async def test_endpoints_without_authorization_read_no_token(server: HttpServer,
     assert agent.asked == []
 
 
-# A role is stored as a policy, so the limit of policies holds for it.
+# A role is stored as a policy, so it counts toward the policy limit.
 
 
-def test_the_error_for_too_many_roles_speaks_of_policies_and_roles() -> None:
+def test_role_limit_error_mentions_policies_and_roles() -> None:
     body = json.dumps({"Name": "viewer", "Policies": [{"Name": "members"}]}).encode()
     facts = FakeAgent(acl=SimpleNamespace())
     answer = create_role(make_request("PUT", "/v1/acl/role", body=body), facts)

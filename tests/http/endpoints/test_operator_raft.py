@@ -1,4 +1,4 @@
-"""/v1/operator/raft/ with Raft protocols 2 and 3, and the message for every failure."""
+"""Test /v1/operator/raft/ with Raft protocols 2 and 3, including the error message for every failure."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ NEITHER = "Must specify either ?id with the server's ID or ?address with IP:port
 
 
 def config(first: str, second: str, node: str = "n1.global") -> str:
-    """The JSON of `membership`, with these values of RaftProtocol and this name of the second member."""
+    """Return the expected JSON for `membership`, given the RaftProtocol values and the second member's name."""
     one = '"Address":"127.0.0.1:4647","ID":"127.0.0.1:4647","Leader":true,"Node":"n1.global"'
     two = f'"Address":"127.0.0.1:4657","ID":"127.0.0.1:4657","Leader":false,"Node":"{node}"'
     return (

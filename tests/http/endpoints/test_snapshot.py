@@ -1,4 +1,4 @@
-"""Saving and restoring snapshots over HTTP: bodies of any size, and no leftovers after an interruption."""
+"""Test saving and restoring snapshots over HTTP, including large bodies and cleanup after interruptions."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def open_files() -> list[str]:
 
 @pytest.fixture(autouse=True)
 async def nothing_left() -> AsyncIterator[None]:
-    """Check that no task and no open file outlives the server. Unclosed files are errors of the garbage collector."""
+    """Check that no task or open file outlives the server. The garbage collector reports unclosed files as errors."""
     before = len(open_files())
     yield
     assert asyncio.all_tasks() == {asyncio.current_task()}
@@ -69,7 +69,7 @@ async def nothing_left() -> AsyncIterator[None]:
 
 
 def steps_taken(agent: FakeAgent) -> bytes:
-    """The restored state, joined from the parts that the node got."""
+    """Return the restored state, reassembled from the parts that the node received."""
     return b"".join(request.data[13:] for request in agent.asked if isinstance(request, RestoreStep))
 
 
@@ -111,7 +111,7 @@ CASES = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=names)
-async def test_the_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
+async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
 
 
@@ -156,7 +156,7 @@ OUTCOMES: list[tuple[Outcome, str, dict[str, str]]] = [
 
 
 @pytest.mark.parametrize(("outcome", "text", "headers"), OUTCOMES)
-async def test_a_restore_that_the_cluster_refuses(
+async def test_restore_rejected_by_the_cluster(
     server: HttpServer, agent: FakeAgent, outcome: Outcome, text: str, headers: dict[str, str]
 ) -> None:
     agent.outcome = outcome
@@ -167,7 +167,7 @@ async def test_a_restore_that_the_cluster_refuses(
     await client.close()
 
 
-async def test_an_unknown_end_is_told_as_such(server: HttpServer, agent: FakeAgent) -> None:
+async def test_unknown_outcome_is_reported(server: HttpServer, agent: FakeAgent) -> None:
     agent.held = True
     client = await begun(server, sized(archive()))
     for outcome in (taken(), taken(), unknown(LEADERSHIP_LOST)):
@@ -181,7 +181,7 @@ async def test_an_unknown_end_is_told_as_such(server: HttpServer, agent: FakeAge
 # interruptions
 
 
-async def test_half_an_archive_asks_nothing_of_the_cluster(server: HttpServer, agent: FakeAgent) -> None:
+async def test_partial_archive_never_reaches_the_cluster(server: HttpServer, agent: FakeAgent) -> None:
     whole = sized(archive(os.urandom(2 << 20)))
     client = await begun(server, whole[:-10])
     client.writer.write_eof()
@@ -212,7 +212,7 @@ async def test_a_body_that_is_too_large(
     assert agent.asked == []
 
 
-async def test_a_client_that_stops_sending_is_given_up(agent: FakeAgent) -> None:
+async def test_stalled_upload_times_out(agent: FakeAgent) -> None:
     server = HttpServer(agent, "127.0.0.1", 0, HttpLimits(body_s=0.1))
     await server.start()
     client = await begun(server, PUT + b"Content-Length: 100\r\n\r\nhalf")
@@ -223,7 +223,7 @@ async def test_a_client_that_stops_sending_is_given_up(agent: FakeAgent) -> None
     await server.stop()
 
 
-async def test_so_many_at_a_time(server: HttpServer, agent: FakeAgent) -> None:
+async def test_concurrent_transfers_are_limited(server: HttpServer, agent: FakeAgent) -> None:
     clients = [await begun(server, PUT + b"Content-Length: 100\r\n\r\nhalf") for _ in range(MAX_TRANSFERS)]
     await eventually(lambda: server._responder._work._free_slots == 0)
     for request in (GET, sized(b"x")):
@@ -244,10 +244,10 @@ async def test_so_many_at_a_time(server: HttpServer, agent: FakeAgent) -> None:
 
 
 @pytest.mark.parametrize("slow", [GET, PUT + b"Content-Length: 100\r\n\r\nhalf"])
-async def test_slow_clients_do_not_keep_others_from_saving(
+async def test_slow_clients_do_not_block_other_saves(
     server: HttpServer, agent: FakeAgent, slow: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The oldest transfer that waits for its client ends in favour of a new one."""
+    """The transfer that has waited longest for its client is canceled to let a new one start."""
     work = server._responder._work
     clients = []
     for _ in range(MAX_TRANSFERS):
@@ -266,7 +266,7 @@ async def test_slow_clients_do_not_keep_others_from_saving(
     await eventually(lambda: work._free_slots == MAX_TRANSFERS)
 
 
-async def test_the_server_stops_while_it_receives(server: HttpServer, agent: FakeAgent) -> None:
+async def test_server_stops_during_upload(server: HttpServer, agent: FakeAgent) -> None:
     client = await begun(server, PUT + b"Content-Length: 9000000\r\n\r\n" + bytes(3 << 20))
     await eventually(lambda: server._responder._work._free_slots < MAX_TRANSFERS)
     await server.stop()
@@ -275,7 +275,7 @@ async def test_the_server_stops_while_it_receives(server: HttpServer, agent: Fak
     await client.close()
 
 
-async def test_the_server_stops_while_it_sends(server: HttpServer, agent: FakeAgent) -> None:
+async def test_server_stops_during_download(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = state(*(os.urandom(1 << 20) for _ in range(12)))
     client = await begun(server, GET)
     await client.reply()
@@ -284,8 +284,8 @@ async def test_the_server_stops_while_it_sends(server: HttpServer, agent: FakeAg
     await client.close()
 
 
-async def test_the_server_stops_while_it_writes(server: HttpServer, agent: FakeAgent) -> None:
-    """The thread that writes finishes its slice first."""
+async def test_server_stops_while_writing_the_archive(server: HttpServer, agent: FakeAgent) -> None:
+    """The writer thread finishes its current slice first."""
     reached, go_on = threading.Event(), threading.Event()
 
     def parts() -> Iterator[bytes]:
@@ -307,7 +307,7 @@ async def test_the_server_stops_while_it_writes(server: HttpServer, agent: FakeA
 
 
 @pytest.mark.linux
-async def test_a_disk_without_room(server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_disk_full(server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(background_work, "TemporaryFile", lambda: Path("/dev/full").open("w+b"))  # noqa: SIM115 - as what it stands for
     agent.outcome = state(b"state")
     for request, text in (

@@ -1,4 +1,4 @@
-"""Routing and redirects, /v1/status/, /v1/regions, /v1/agent/ and /v1/raftsim/."""
+"""Test routing, redirects, /v1/status/, /v1/regions, /v1/agent/, and /v1/raftsim/."""
 
 from __future__ import annotations
 

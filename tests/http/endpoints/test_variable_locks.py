@@ -1,4 +1,4 @@
-"""PUT /v1/var/ with a lock operation, and the JSON of a lock."""
+"""Test lock operations on PUT /v1/var/ and the JSON encoding of locks."""
 
 from __future__ import annotations
 
@@ -140,12 +140,12 @@ async def test_locks(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
 
 
-def test_a_lock_is_one_line_even_where_the_rest_is_indented() -> None:
+def test_lock_stays_on_one_line_in_pretty_output() -> None:
     shown = encode_variables({"Items": {"a": "b"}, "Lock": LOCKED["Lock"]}, pretty=True).decode()
     assert f"    {LOCK.replace(':', ': ', 1)}\n}}\n" in shown
 
 
-def test_items_that_look_like_a_lock_do_not_change() -> None:
+def test_items_that_resemble_a_lock_are_unchanged() -> None:
     text = '"Lock":{"ID":"x","LockDelay":1,"TTL":1}'
     shown = encode_variables({"Items": {"Lock": text, text: "Lock"}, "Lock": {"ID": text, "LockDelay": 0, "TTL": S}})
     escaped = text.replace('"', '\\"')

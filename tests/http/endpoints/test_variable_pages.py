@@ -1,4 +1,4 @@
-"""Lists of many variables: whole, in pages, filtered and by rights, they have the same content as short ones."""
+"""Check that long variable lists behave like short ones, including pagination, filters, and permissions."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def machine() -> Variables:
 
 
 def page(machine: Variables, query: str, access: Access = EVERYTHING) -> tuple[bytes, str]:
-    """The body, and the token of the next page."""
+    """Return the response body and the next page's token."""
     params = read_params(parse_query(query))
     options = ListOptions(access, params.filter, request_filter(params.filter), "pretty" in query)
     listed = machine.query(("list", "*", params.prefix))["variables"]
@@ -57,10 +57,10 @@ def pages(machine: Variables, query: str, access: Access) -> Iterator[dict[str, 
         yield from json.loads(body)
 
 
-def test_the_bytes_are_those_of_the_encoded_list(machine: Variables) -> None:
+def test_body_matches_the_encoded_list(machine: Variables) -> None:
     listed = [variable for variable in machine.query(("list", "*", ""))["variables"] if "Lock" not in variable]
     query = f"filter={quote('Path != a/0001')}"
-    for _ in range(2):  # the second time, the parts are known
+    for _ in range(2):  # the second time, the parts are cached
         assert page(machine, query) == (encode(listed), "")
         assert page(machine, f"{query}&pretty") == (encode(listed, pretty=True), "")
     assert page(machine, "prefix=b") == (b"[]", "")
@@ -76,14 +76,14 @@ LISTS = Access(
 @pytest.mark.parametrize(
     "query", ["per_page=1000", "per_page=999", "per_page=7", "per_page=100&filter=Path+contains+1"]
 )
-def test_pages_are_the_list_in_parts(machine: Variables, query: str, access: Access) -> None:
+def test_pages_add_up_to_the_full_list(machine: Variables, query: str, access: Access) -> None:
     whole = json.loads(page(machine, query.partition("&")[2], access)[0])
     assert list(pages(machine, query, access)) == whole
     assert len(whole) > 10
 
 
 def test_each_token_sees_its_own_part_of_a_shared_list(machine: Variables) -> None:
-    """Also when its rights change: the kept results of other rights do not count."""
+    """This holds even when a token's permissions change, because results cached for other permissions aren't reused."""
     everything = json.loads(page(machine, "")[0])
     assert len(everything) == COUNT
     assert "Lock" in everything[0]
@@ -96,7 +96,7 @@ def test_each_token_sees_its_own_part_of_a_shared_list(machine: Variables) -> No
     assert page(machine, "", denied) == (b"[]", "")
 
 
-async def test_a_body_of_more_than_a_megabyte_comes_in_chunks(server: HttpServer, agent: FakeAgent) -> None:
+async def test_body_over_a_megabyte_is_chunked(server: HttpServer, agent: FakeAgent) -> None:
     machine = Variables()
     for number in range(9000):
         machine.apply(number + 2, put_command("default", f"a/{number:04}", {"k": "v"}, None, 10**18))
@@ -119,15 +119,15 @@ async def test_a_body_of_more_than_a_megabyte_comes_in_chunks(server: HttpServer
 
 @pytest.fixture
 def no_collections() -> Iterator[None]:
-    """Without garbage collections, whose time depends on the objects of all earlier tests."""
+    """Disable garbage collection, whose duration depends on the objects left over from earlier tests."""
     gc.disable()
     yield
     gc.enable()
 
 
 @pytest.mark.usefixtures("no_collections")
-async def test_many_lists_take_many_turns_of_the_event_loop(server: HttpServer, agent: FakeAgent) -> None:
-    """No iteration of the loop takes a large part of the CPU time that all lists take."""
+async def test_many_lists_are_spread_over_event_loop_iterations(server: HttpServer, agent: FakeAgent) -> None:
+    """No single loop iteration uses a large share of the total CPU time."""
     machine = Variables()
     for number in range(9000):
         machine.apply(number + 2, put_command("default", f"a/{number:04}", {"k": "v"}, None, 10**18))
@@ -135,7 +135,7 @@ async def test_many_lists_take_many_turns_of_the_event_loop(server: HttpServer, 
     agent.held = True
 
     def bodies() -> list[bytes]:
-        """In a thread, whose CPU time does not count."""
+        """Fetch the bodies. This runs in a separate thread so that its CPU time isn't counted."""
         targets = ["/v1/vars"] * 10 + [f"/v1/vars?filter=Path+!=+{number}" for number in range(10)]
         return [answer.body for answer in asyncio.run(gathered(server.port, targets))]
 
