@@ -13,11 +13,14 @@ from typing import Final
 from raftsim.base.errors import Failure
 from raftsim.local_cluster.server_starters import RUN_MODULE
 
-COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenarios
+COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenario names
 
 
 def check_same_digests(folder: Path) -> None:
-    """Play some scenarios in both forms. Deletes the compiled one and raises Failure if the digests differ."""
+    """Run a few scenarios with both the compiled build and pure Python.
+
+    If the digests differ, deletes the compiled build in `directory` and raises Failure.
+    """
     command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
     with TemporaryDirectory(prefix="raftsim-") as empty:
         runs = [

@@ -1,12 +1,17 @@
-"""A model checker: runs a small cluster of the class Raft through all orders of events, up to given bounds.
+"""A bounded model checker that runs a small cluster of `Raft` instances through every ordering of events.
 
-- `state_search.py`: the search; `bounds.py`: its limits; `dead_ends.py`: a search for states that can't reach a goal
-- `cluster_states.py`: a state of the cluster and its actions; `server_transitions.py`: the steps of one server
-- `invariants.py`: the checks on each state
-- `state_hash.py`, `irrelevant_fields.py`, and `symmetry.py`: which states count as equal
-- `counterexample.py`: the path to a violation as a scenario; `action_text.py`: its actions in words
+- `state_search.py`: the search
+- `bounds.py`: the limits of the search
+- `dead_ends.py`: a search for states that can't reach a goal
+- `cluster_states.py`: cluster states and the actions that are possible in each
+- `server_transitions.py`: the transitions of a single server
+- `invariants.py`: the checks that run on each state
+- `state_hash.py`, `irrelevant_fields.py`, and `symmetry.py`: which states are treated as equivalent
+- `counterexample.py`: converts the path to a violation into a scenario
+- `action_text.py`: describes the actions on that path
 - `machine_orders.py`: explores a custom state machine instead of Raft
 
-Not explored: time (so pre-vote, check-quorum and stickiness are off), membership changes, snapshots, and events while a
-disk is busy, except that a server may crash before any write.
+Time isn't modeled, so pre-vote, check-quorum, and leader stickiness are disabled. Membership changes and snapshots
+aren't explored either. Neither are events that arrive while a disk write is in progress, except that a server may crash
+before any write.
 """

@@ -1,4 +1,4 @@
-"""Describes each action on the path to a state in one sentence."""
+"""Generates a one-line description of each action on the path to a state."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _OWN: Final = {
 
 
 def sentence(worlds: Worlds, before: World, action: Action) -> str:
-    """Describes an action and how it changed the server."""
+    """Describe an action and how it changed the server."""
     name, step = worlds.names[action.place], action.step
     if action.kind == DROP:
         return f"a message to {name} is lost: {_message(worlds.table.messages[action.message])}"

@@ -7,14 +7,19 @@ from dataclasses import dataclass, fields
 from raftsim.bughunt.explore.errors import InvalidBound
 
 LEAST = {"nodes": 1, "terms": 1, "entries": 0, "crashes": 0, "inflight": 1, "max_states": 1}
-MOST_NODES = 5  # symmetry multiplies the work of a new state by the factorial of this
+MOST_NODES = 5  # With n servers, symmetry reduction multiplies the cost of each new state by n factorial.
 
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """`terms`: no server starts an election beyond this term. `entries`: the number of proposed commands. `crashes`: of
-    all servers together. `drop`: messages may get lost (without it they may only be delayed for ever); `duplicate`:
-    they may arrive any number of times. `max_states`: the search ends there. Raises InvalidBound for invalid bounds.
+    """The limits of a search. Raises InvalidBound if a value is out of range.
+
+    - `terms`: the highest term in which a server may start an election.
+    - `entries`: the number of commands that clients propose.
+    - `crashes`: the total number of crashes across all servers.
+    - `drop`: whether messages can be lost. Otherwise, they can only be delayed indefinitely.
+    - `duplicate`: whether a message can arrive any number of times.
+    - `max_states`: the number of states at which the search gives up.
     """
 
     nodes: int = 3

@@ -1,15 +1,17 @@
 """The states of a small cluster, and the actions that are possible in each.
 
-A state has the states of the servers, the set of messages on their way (unordered, without duplicates), the history
-that is checked, and the remaining bounds. Three rules keep the number of states small:
+A cluster state consists of the server states, the set of in-flight messages (unordered, with no duplicates), the
+history that the invariants check, and the remaining crash and entry budgets. Three rules keep the state space small:
 
-- A message that would change no server if it arrived now is idle. It is delivered only when it would change one.
-- An idle message is forgotten, as if it could change nothing later either. After a search, `await_reactions` tries
-  every forgotten message in all later states of its receiver. Those that do change one are `awaited` in the next
-  search: it keeps them when they are idle. So a bug may react to any message, however old.
-- A leader's heartbeat timer fires only when all of its messages are idle: a heartbeat serves to repeat lost messages
-  and to announce a commit. A link holds a limited number of messages that are not idle; more are lost, as may happen
-  anyway.
+- A message is *idle* if delivering it now wouldn't change any server, and *active* otherwise. Only active messages are
+  delivered.
+- Idle messages are discarded, on the assumption that they can't have an effect later. After a search,
+  `retain_reactivated` tests that assumption by trying each discarded message in every later state of its receiver. Any
+  message that has an effect is added to `retained`, and the next search keeps it even while it's idle. This catches
+  bugs that react to a message, no matter how old it is.
+- A leader's heartbeat timer fires only when all of the leader's messages are idle, because the purpose of a heartbeat
+  is to resend lost messages and announce commits. Each link holds a limited number of active messages. Any more are
+  dropped, which a real network can do as well.
 """
 
 from __future__ import annotations
@@ -25,14 +27,18 @@ from raftsim.raft.config import of
 
 NAMES: Final = ("n1", "n2", "n3", "n4", "n5")
 DELIVER: Final = "deliver"
-DUPLICATE: Final = "duplicate"  # a message arrives, and a copy of it is still on its way
+DUPLICATE: Final = "duplicate"  # the message is delivered, and a copy stays in flight
 DROP: Final = "drop"
 NO_MESSAGE: Final = -1
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """`place`: the position of the server. `message`: its number. `step`: the result; None for a lost message."""
+    """An event at one server.
+
+    `position` is the server's position in the cluster, and `message` is the message's number. `step` is the result, or
+    None if the message is lost.
+    """
 
     kind: str
     place: int
@@ -42,9 +48,12 @@ class Action:
 
 @dataclass(slots=True)
 class World:
-    """A state of the cluster. `messages`: those on their way that would change a server now, a set as bits; `idle`: the
-    others. `crashes` and `entries`: the remaining bounds. `print`: the print of everything else. `number`: its position
-    in the order of discovery."""
+    """A state of the whole cluster.
+
+    `messages` and `idle` are bit sets of the active and idle in-flight messages. `crashes` and `entries` are the
+    remaining budgets, and `fingerprint` covers everything except those budgets. States are assigned a `number` in the
+    order in which they're discovered.
+    """
 
     servers: tuple[int, ...]
     messages: int
@@ -57,15 +66,15 @@ class World:
 
 
 class Worlds:
-    """`awaited`: the messages that are never forgotten, a set as bits."""
+    """The state space of a cluster. `retained` is a bit set of the messages that are never discarded."""
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:
         self.bounds = bounds
         self.names = NAMES[: bounds.nodes]
         self.table = Servers(self.names, of(*self.names), reduced=reduced)
         self.awaited = 0
-        self._forgotten: defaultdict[int, int] = defaultdict(int)  # by the state of the receiver
-        self._next: defaultdict[int, set[int]] = defaultdict(set)  # state of a server -> the states that followed it
+        self._forgotten: defaultdict[int, int] = defaultdict(int)  # keyed by the receiver's state
+        self._next: defaultdict[int, set[int]] = defaultdict(set)  # server state -> its successor states
         self.prints = self.table.prints
         self._history_prints: dict[History, int] = {}
         self._idle: dict[tuple[int, int, int], bool] = {}
@@ -73,7 +82,7 @@ class Worlds:
         self._deliveries: dict[tuple[int, int], list[Action]] = {}
 
     def first(self) -> World:
-        """The first state: all servers start with only the configuration in their logs."""
+        """Return the initial state, in which each server's log contains only the configuration."""
         servers = self.table.first()
         print = 0
         for state in servers:
@@ -92,10 +101,10 @@ class Worlds:
         views = self.table.views
         return [views[state] for state in world.servers]
 
-    # actions
+    # Actions
 
     def actions(self, world: World) -> list[Action]:
-        """All possible actions, always in the same order."""
+        """Return all possible actions in a deterministic order."""
         table = self.table
         bounds = self.bounds
         servers = world.servers
@@ -133,9 +142,9 @@ class Worlds:
             actions = self._own_actions[key] = [Action(kind, place, NO_MESSAGE, step) for step in steps]
         return actions
 
-    # the next state
+    # Successor states
     def after(self, world: World, action: Action) -> World | Violation | None:
-        """The next state; None if nothing changes, or if the bounds forbid the action."""
+        """Return the next state or a violation. Return None if the action has no effect or exceeds the bounds."""
         table = self.table
         step = action.step
         place = action.place
@@ -159,7 +168,7 @@ class Worlds:
                 on_way, idle = self._put(servers, on_way, idle, message)
         for message in step.sent:
             if (on_way | idle) >> message & 1:
-                continue  # an equal message is already on its way
+                continue  # an identical message is already in flight
             is_full = (on_way & table.on_link[table.links[message]]).bit_count() >= self.bounds.inflight
             if not is_full or self._is_idle(servers, message):
                 on_way, idle = self._put(servers, on_way, idle, message)
@@ -180,7 +189,7 @@ class Worlds:
         return World(servers, on_way, idle, history, crashes, entries, print)
 
     def _put(self, servers: tuple[int, ...], on_way: int, idle: int, message: int) -> tuple[int, int]:
-        """The two sets with `message` in the right one, or in none if it is forgotten."""
+        """Return the active and idle sets with `message` in the appropriate one, or in neither if it's discarded."""
         bit = 1 << message
         if not self._is_idle(servers, message):
             return on_way | bit, idle & ~bit
@@ -190,7 +199,7 @@ class Worlds:
         return on_way & ~bit, idle
 
     def _is_idle(self, servers: tuple[int, ...], message: int) -> bool:
-        """Whether this message would change no server if it arrived now."""
+        """Return whether delivering this message now would leave every server unchanged."""
         table = self.table
         receiver, sender = table.receivers[message], table.senders[message]
         key = (servers[receiver], servers[sender], message)
@@ -202,7 +211,7 @@ class Worlds:
         return idle
 
     def await_reactions(self) -> bool:
-        """Await the forgotten messages that would have changed their receiver later. Returns whether there are any."""
+        """Retain the discarded messages that would have affected their receiver later. Return whether any exist."""
         forgotten = self._forgotten.copy()
         waiting = list(self._forgotten)
         found = 0
@@ -228,7 +237,7 @@ class Worlds:
 
 
 def members(messages: int) -> list[int]:
-    """The numbers in a set of messages, ascending."""
+    """Return the message numbers in a bit set, in ascending order."""
     places = []
     while messages:
         lowest = messages & -messages

@@ -1,8 +1,8 @@
-"""Writes the path to a violation as a scenario file, which repeats the same steps on a simulated cluster.
+"""Converts the path to a violation into a scenario that repeats the same steps on a simulated cluster.
 
-The scenario holds every message between two servers and delivers it in the step in which the path does. To make a
-timer fire, it lets the clock jump by more than any timeout. A crash before a write is durable becomes a power cut at
-the next operation of the disk.
+The scenario holds back every message between servers and delivers it at the same step as the path does. To fire a
+timer, it advances the server's clock by more than any timeout. A crash before a write is durable is expressed as a
+power loss at the next disk operation.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ A_MOMENT = "  - run: 100ms"
 
 
 class CannotBeTold(Exception):
-    """The scenario language cannot express this path. The message of the exception is one sentence."""
+    """The scenario language can't express this path. The exception's message is a single sentence."""
 
 
 @dataclass(slots=True)
 class _Sent:
-    """A message that is held on its link. `wanted`: a later step delivers or drops it."""
+    """A message that's being held on its link. `needed_later` means that a later step delivers or drops it."""
 
     message: int
     wanted: bool = False
@@ -59,8 +59,11 @@ class _Sent:
 def as_scenario(
     worlds: Worlds, story: Sequence[tuple[World, Action]], violation: Violation, condition: str = ""
 ) -> str:
-    """The text of a scenario file. `condition`: for a dead end, the condition that the cluster must still reach. Raises
-    CannotBeTold."""
+    """Return the text of a scenario file.
+
+    For a dead end, `condition` is the condition that the cluster must still be able to reach. Raises CannotBeTold if
+    the path can't be expressed as a scenario.
+    """
     if worlds.bounds.nodes == 1:
         raise CannotBeTold("a cluster of one server elects itself at once: its timers cannot be told in a scenario")
     teller = _Teller(worlds, story)
@@ -80,10 +83,10 @@ class _Teller:
         self._story = story
         self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in story]
         self._met = self._match()
-        self._waiting = defaultdict[int, list[_Sent]](list)  # the held messages of each link, the oldest first
+        self._waiting = defaultdict[int, list[_Sent]](list)  # each link's held messages, oldest first
 
     def ways(self) -> list[tuple[str, str]]:
-        """The links on which messages are sent, as (sender, receiver)."""
+        """Return the (sender, receiver) pairs of the links that carry messages."""
         return [self._way(link) for link in sorted(self._waiting)]
 
     def _way(self, link: int) -> tuple[str, str]:
@@ -91,7 +94,7 @@ class _Teller:
         return names[link // len(names)], names[link % len(names)]
 
     def _match(self) -> list[_Sent | None]:
-        """For each action, the sent message that it delivers or drops."""
+        """Return the sent message that each action delivers or drops, if any."""
         table = self._worlds.table
         waiting = defaultdict[int, list[_Sent]](list)
         met: list[_Sent | None] = []
@@ -99,7 +102,7 @@ class _Teller:
             handled = None
             if action.kind in (DELIVER, DUPLICATE, DROP):
                 link = table.links[action.message]
-                handled = next(copy for copy in waiting[link] if copy.message == action.message)  # the oldest one
+                handled = next(copy for copy in waiting[link] if copy.message == action.message)  # the oldest copy
                 handled.wanted = True
                 if action.kind != DUPLICATE:
                     waiting[link].remove(handled)
@@ -142,7 +145,10 @@ class _Teller:
             raise CannotBeTold(f"{name} crashes between two writes of one step, which no scenario can tell")
 
     def _hand_over(self, action: Action, met: _Sent) -> Iterator[str]:
-        """Deliver or drop a held message. Only the oldest or newest can be released, so others are dropped before."""
+        """Deliver or drop a held message.
+
+        A scenario can only release a link's oldest or newest message, so any messages in the way are dropped first.
+        """
         link = self._worlds.table.links[met.message]
         waiting = self._waiting[link]
         place = next(place for place, sent in enumerate(waiting) if sent is met)

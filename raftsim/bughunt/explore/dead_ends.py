@@ -1,11 +1,12 @@
 """Finds dead ends: states from which no run can reach a goal, such as electing a leader.
 
-A goal need not be reached in every run: a run in which no message is delivered reaches none. But from every state,
-some run must reach it. The search records all steps between states and follows them backwards from the states in
-which the goal is reached. The states that it does not mark are dead ends.
+Not every run has to reach a goal. For example, a run that never delivers a message reaches none. However, each goal
+must be reachable from every state. The search records every transition, then walks backward from the states that
+satisfy the goal. Any state that it doesn't visit is a dead end.
 
-Only states in which every server may still start an election count. Otherwise the bounds would make dead ends. A
-recorded step takes about 12 bytes and a state 250 bytes; the states themselves are not kept.
+Only states in which every server can still start an election are checked. Otherwise, the bounds themselves would create
+dead ends. The search uses about 12 bytes per transition and 250 bytes per state, and doesn't store the states
+themselves.
 """
 
 from __future__ import annotations
@@ -24,7 +25,10 @@ from raftsim.bughunt.explore.state_search import Explorer, Report, Result
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """`holds`: whether a state has reached the goal. `condition`: the same as a condition of a scenario."""
+    """A property that must stay reachable.
+
+    `holds` tests whether a state satisfies the goal. `condition` is the equivalent scenario condition.
+    """
 
     name: str
     holds: Callable[[Sequence[View]], bool]
@@ -36,7 +40,7 @@ def _led(views: Sequence[View]) -> bool:
 
 
 def _settled(views: Sequence[View]) -> bool:
-    """All servers have committed the same log, and the leader has committed an entry of its own term."""
+    """Return whether all servers have committed the same log, and it ends with an entry from the leader's term."""
     first = views[0]
     same = all(view.log == first.log and view.commit == len(first.log) for view in views)
     return same and any(view.role == LEADER and view.log[-1] == view.term for view in views)
@@ -49,12 +53,12 @@ GOALS: Final = (
 
 
 class Mapper(Explorer):
-    """An exploration that records every step and looks for dead ends at the end."""
+    """An explorer that records every transition and looks for dead ends after the search."""
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:
-        # A state with more crashes left does not cover one with fewer: a crash may be the only way to the goal.
+        # A state with more crashes remaining doesn't subsume one with fewer: a crash may be the only way to the goal.
         super().__init__(bounds, reduced=reduced, covering=False)
-        self.goal: Goal | None = None  # the goal that cannot be reached from the end of the story
+        self.goal: Goal | None = None  # the goal that's unreachable from the end of the reported path
 
     def _begin(self) -> None:
         super()._begin()
@@ -92,7 +96,7 @@ class Mapper(Explorer):
         return self.worlds.prints.least(world.print) * lefts + self._left(world)
 
     def _look_for_dead_ends(self, result: Result) -> None:
-        """Report the first dead end. States that were not explored count as reaching the goal."""
+        """Report the first dead end. Unexplored states are assumed to reach the goal."""
         back = _Backwards(self._sources, self._targets, len(self._numbers))
         for goal, reached in zip(GOALS, self._reached, strict=True):
             for world in self.unexplored:
@@ -109,7 +113,7 @@ class Mapper(Explorer):
 
 
 class _Backwards:
-    """The steps by target: the steps to state `n` come from `_sources[_first[n]:_first[n + 1]]`."""
+    """The reversed transition graph. The predecessors of state `n` are `_sources[_first[n]:_first[n + 1]]`."""
 
     def __init__(self, sources: array[int], targets: array[int], states: int) -> None:
         self._first = array("Q", bytes(8 * (states + 2)))
@@ -123,7 +127,7 @@ class _Backwards:
             self._first[target + 1] += 1
 
     def mark(self, reached: bytearray) -> None:
-        """Mark all states from which a run leads to a marked state."""
+        """Mark every state from which a marked state is reachable."""
         waiting = [number for number, mark in enumerate(reached) if mark]
         while waiting:
             number = waiting.pop()

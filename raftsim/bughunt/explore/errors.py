@@ -1,10 +1,10 @@
-"""The error for invalid bounds. It's separate because a compiled class can't extend a built-in exception."""
+"""The error for invalid bounds. It has its own module because a compiled class can't extend a built-in exception."""
 
 from __future__ import annotations
 
 
 class InvalidBound(ValueError):
-    """The field `name` of `Bounds` has a value that breaks `requirement`."""
+    """The `Bounds` field `name` has a value that doesn't meet `requirement`."""
 
     def __init__(self, name: str, requirement: str) -> None:
         super().__init__(f"{name} {requirement}")

@@ -1,7 +1,7 @@
 """The invariants that every explored state must satisfy. They're checked on the logs, and share no code with raft/.
 
-The history keeps the leader of each term and the committed entries. It is a part of the explored state, so that
-entries which a crash erased from the servers are still checked.
+The history records each term's leader and the committed entries. It's part of the explored state, so entries are still
+checked after a crash has erased them from the servers.
 """
 
 from __future__ import annotations
@@ -14,7 +14,8 @@ from raftsim.bughunt.explore.server_transitions import Step, View
 
 LEADER: Final = "leader"
 
-# The events of SOMETIMES that were seen, with the depth of the first. Bounds that exclude them prove little.
+# Maps each SOMETIMES event that occurred to the depth at which it first did. Bounds that exclude these events prove
+# little. The event names are JSON keys in the output of `raftsim explore`.
 Seen = dict[str, int]
 
 ELECTED: Final = "a leader is elected"
@@ -28,8 +29,11 @@ SOMETIMES: Final = (ELECTED, COMMITTED, REELECTED, TWO_LEADERS, OLD_COMMITTED, T
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """`leaders`: (term, position of the server), ascending. `committed`: the terms of the committed entries.
-    `committed_in`: for each of them, the term of the leader that committed it."""
+    """The leaders and commits on the path to a state.
+
+    `leaders` holds (term, server position) pairs in ascending order. `committed` holds the term of each committed
+    entry, and `committed_in` holds the term of the leader that committed it.
+    """
 
     leaders: tuple[tuple[int, int], ...] = ()
     committed: tuple[int, ...] = ()
@@ -38,15 +42,16 @@ class History:
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """`invariant`: the name of the broken invariant. `text`: how the state breaks it."""
+    """A violation of the invariant named `invariant`. `text` explains how the state violates it."""
 
     invariant: str
     text: str
 
 
 def judge(history: History, views: Sequence[View], place: int, step: Step, old: View) -> History | Violation:
-    """Check the state after a step of the server at `place`, whose state was `old`. Returns the new history, or the
-    broken invariant.
+    """Check the state after a step by the server at `position`, whose previous state was `old`.
+
+    Returns the updated history, or a violation.
     """
     view = views[place]
     if step.error:
@@ -83,7 +88,10 @@ def judge(history: History, views: Sequence[View], place: int, step: Step, old: 
 
 
 def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation | None:
-    """A leader may only commit entries of its own term that a majority holds (paper 5.4.2). All logs are durable."""
+    """Check that a leader only commits an entry from its own term that's on a majority (paper 5.4.2).
+
+    All logs are durable at this point.
+    """
     if leader.log[index - 1] != leader.term:
         return Violation("commit of the own term", f"index {index} is of term {leader.log[index - 1]}")
     copies = sum(view.log[:index] == leader.log[:index] for view in views)
@@ -93,7 +101,7 @@ def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation 
 
 
 def _match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
-    """Log Matching: two logs with the same term at an index are equal up to that index (paper 5.3)."""
+    """Check Log Matching: two logs with the same term at an index are identical up to that index (paper 5.3)."""
     for index in range(min(len(log), len(other)), 0, -1):
         if log[index - 1] == other[index - 1]:
             return log[:index] == other[:index]
@@ -101,7 +109,7 @@ def _match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
 
 
 def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence[View], place: int, depth: int) -> None:
-    """Note the events of SOMETIMES in a new state. `place`: the position of the server that acted."""
+    """Record the SOMETIMES events that occur in a new state. `position` identifies the server that took the step."""
     old, new = before[place], after[place]
     if new.role == LEADER and old.role != LEADER:
         seen.setdefault(ELECTED, depth)

@@ -1,4 +1,4 @@
-"""Resets the fields that don't matter to an exploration, so that states that differ only in them count as one."""
+"""Resets the fields that don't affect an exploration, so that states that differ only in those fields are merged."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from raftsim.raft.messages import Message
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import CANDIDATE, LEADER
 
-DUE_S: Final = 1.0  # every server's clock shows 0 until its timer is to fire
+DUE_S: Final = 1.0  # a server's clock stays at 0 until one of its timers fires
 
 
 class ConstantTimeouts(Random):
-    """Returns a constant instead of random timeouts: in an exploration a timer may fire at any time."""
+    """Returns a constant instead of a random timeout, because a timer can fire at any point in an exploration."""
 
     def uniform(self, a: float, b: float) -> float:  # noqa: ARG002
         return DUE_S
@@ -23,7 +23,7 @@ class ConstantTimeouts(Random):
 
 
 def forget_time(raft: Raft) -> None:
-    """Reset rounds and deadlines: there are no reads in an exploration, and all rules that use the clock are off."""
+    """Reset rounds and deadlines. An exploration has no reads, and all clock-based rules are disabled."""
     raft.round = 0
     raft.round_began.clear()
     raft.old_rounds.clear()
@@ -33,11 +33,11 @@ def forget_time(raft: Raft) -> None:
 
 
 def forget_unread(raft: Raft) -> None:
-    """Reset fields that no rule will read again. Servers that differ only in these behave the same from now on.
+    """Reset fields that will never be read again, since they can't affect the server's future behavior.
 
-    Only a candidate reads its votes, and it resets them when it starts an election. Only a leader reads
-    `term_start_index`, and it sets it when it is elected. No disk is wiped, so all servers reply with the incarnation
-    of a founder, and it does not matter whether one has replied yet.
+    Only a candidate reads `votes`, and it resets them when it starts an election. Only a leader reads
+    `term_start_index`, and it sets that field when it's elected. Disks are never wiped, so every server replies with an
+    initial server's incarnation, and it doesn't matter whether a follower has replied yet.
     """
     if raft.role != CANDIDATE:
         raft.votes = {}

@@ -1,7 +1,7 @@
-"""Explores an own state machine: every order of its sample commands, with a snapshot and a restart after each.
+"""Explores a custom state machine by running every sequence of its sample commands, then restoring it from a snapshot.
 
-Raft gives all servers the same commands, whatever they are, and the other modules explore that. Two servers with the
-same commands can only differ in where a snapshot was restored.
+Raft delivers the same commands to every server regardless of their contents, which the other modules verify. Given the
+same commands, two servers can only differ in the point at which they restored a snapshot.
 """
 
 from __future__ import annotations
@@ -17,7 +17,11 @@ from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, requ
 
 @dataclass(frozen=True, slots=True)
 class Orders:
-    """`count`: the explored orders. `violation`: what differs after the shortest order, empty for nothing."""
+    """The result of exploring a state machine.
+
+    `count` is the number of sequences explored. `violation` describes the mismatch after the shortest failing sequence,
+    and is empty if there was none.
+    """
 
     count: int
     complete: bool
@@ -25,7 +29,7 @@ class Orders:
 
 
 def explore_orders(make: Callable[[], Machine], entries: int, most: int) -> Orders:
-    """Explore all orders of up to `entries` commands, and `most` of them at most."""
+    """Explore every sequence of up to `entries` commands, stopping after `limit` sequences."""
     samples = Samples(make())
     count = 0
     orders = (order for length in range(entries + 1) for order in product(samples.commands, repeat=length))
@@ -37,7 +41,7 @@ def explore_orders(make: Callable[[], Machine], entries: int, most: int) -> Orde
 
 
 def _difference(make: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
-    """What a machine answers otherwise when it was restored from its snapshot after these commands."""
+    """Apply the commands, then describe how a copy restored from a snapshot responds differently, if it does."""
     machine, restored = make(), make()
     for index, data in enumerate(order, 1):
         machine.apply(index, data)

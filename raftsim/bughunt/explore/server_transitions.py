@@ -1,8 +1,8 @@
-"""A table of the steps of one server, (state, input) -> steps, which is filled by running the class Raft.
+"""A single server's transition table, (state, input) -> steps, populated by running the `Raft` class.
 
-A cluster has far more states than its servers have, so the result of each input is computed once per server state and
-then looked up. At the end of a step its write is durable. A server crashes between two steps, or after it has sent
-messages and before its write is durable. Other crashes have the same effect as messages that are delayed for ever.
+A cluster has far more states than any one of its servers, so each input is evaluated once per server state and then
+cached. A step's write is durable by the end of the step. A server can crash between two steps, or after sending
+messages but before its write is durable. A crash at any other point is equivalent to delaying messages indefinitely.
 """
 
 from __future__ import annotations
@@ -22,11 +22,12 @@ from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 
-# All rules that use the clock are off. Each follower gets one Append at a time: windows would multiply the states.
+# All clock-based rules are disabled. Each follower gets one Append at a time, because pipelining would multiply the
+# number of states.
 UNTIMED: Final = Settings(
     pre_vote=False, check_quorum=False, stickiness=False, fast_failover=False, max_inflight_appends=1
 )
-VALUE: Final = b"v"  # of every command: entries are told apart by index and term
+VALUE: Final = b"v"  # the payload of every command, since index and term are enough to identify an entry
 
 TIMEOUT: Final = "timeout"
 HEARTBEAT: Final = "heartbeat"
@@ -36,7 +37,7 @@ CRASH: Final = "crash"
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """The part of a server's state that the invariants check. `log`: the terms of its entries, from index 1 on."""
+    """The part of a server's state that the invariants check. `log` holds the entries' terms, starting at index 1."""
 
     term: int
     role: str
@@ -46,11 +47,12 @@ class View:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One possible result of an input: the next state and the sent messages.
+    """One possible result of an input: the next state and the messages that were sent.
 
-    `led`: the server became leader. `committed`: the highest index that it committed as leader. `error`: the exception
-    that Raft raised. `shows`: the server became leader, or its log or commit index changed, so the invariants must
-    be checked."""
+    `committed` is the highest index that the server committed as the leader. `error` describes the exception that Raft
+    raised, if any. `needs_check` means that the invariants must be checked, because the server became the leader or its
+    log or commit index changed.
+    """
 
     state: int
     sent: tuple[int, ...]
@@ -62,9 +64,10 @@ class Step:
 
 
 class Servers:
-    """All known server states and messages, by number. A set of messages is an integer with a bit for each.
+    """All known server states and messages, indexed by number. A set of messages is represented as a bit set.
 
-    `reduced`: see `forget_unread`."""
+    With `reduced`, states are normalized by `reset_unread_fields`.
+    """
 
     def __init__(self, names: Sequence[str], config: Config, *, reduced: bool) -> None:
         self.names = tuple(names)
@@ -72,35 +75,35 @@ class Servers:
         self._reduced = reduced
         self._restored = bootstrapped(config)
         self._pickled: list[bytes] = []
-        self.state_prints: list[int] = []  # by number of the state
-        self.views: list[View] = []  # equal views are one object
+        self.state_prints: list[int] = []  # indexed by state number
+        self.views: list[View] = []  # interned, so equal summaries are the same object
         self._views: dict[View, View] = {}
         self._numbers: dict[state_hash.Frozen, int] = {}
         self.messages: list[Message] = []
         self.message_prints: list[int] = []
-        self.receivers: list[int] = []  # by number of the message: the position of its receiver
-        self.senders: list[int] = []  # the position of its sender
-        self.links: list[int] = []  # the number of its link
-        self.on_link = [0] * len(names) ** 2  # by number of the link: the set of all its messages
-        self.sent_by = [0] * len(names)  # by server: the set of the messages that it sends
-        self.touching = [0] * len(names)  # by server: the set of the messages that it sends or receives
+        self.receivers: list[int] = []  # message number -> receiver's position
+        self.senders: list[int] = []  # message number -> sender's position
+        self.links: list[int] = []  # message number -> link number
+        self.on_link = [0] * len(names) ** 2  # link number -> all messages on that link
+        self.sent_by = [0] * len(names)  # server position -> the messages that it sends
+        self.touching = [0] * len(names)  # server position -> the messages that it sends or receives
         self._message_numbers: dict[state_hash.Frozen, int] = {}
         self._steps: dict[tuple[int, object], tuple[Step, ...]] = {}
 
     def first(self) -> tuple[int, ...]:
-        """The states of servers that start for the first time."""
+        """Return each server's state on its first startup."""
         return tuple(self._intern(self._start(name, self._restored)) for name in self.names)
 
     def deliver(self, state: int, message: int) -> tuple[Step, ...]:
         return self._take(state, message, lambda raft: raft.receive(self.messages[message], 0.0))
 
     def unchanged(self, state: int, message: int) -> tuple[int, ...] | None:
-        """The replies to a message that does not change its receiver in this state; None if it does."""
+        """Return the replies to a message that leaves its receiver unchanged, or None if it changes the receiver."""
         step, *others = self.deliver(state, message)
         return None if others or step.error or step.state != state else step.sent
 
     def act(self, state: int, action: str) -> tuple[Step, ...]:
-        """A timer fires, or a client proposes a command. Empty if the server cannot do that in this state."""
+        """Fire a timer or propose a command. Return no steps if that isn't possible in this state."""
         leads = self.views[state].role == LEADER
         is_possible = not leads if action == TIMEOUT else leads
         if not is_possible:
@@ -110,14 +113,14 @@ class Servers:
         return self._take(state, action, lambda raft: raft.tick(raft.deadline))
 
     def crash(self, state: int) -> tuple[Step, ...]:
-        """The server crashes between two steps, when all its writes are durable."""
+        """Crash the server between two steps, when all of its writes are durable."""
         key = (state, CRASH)
         if key not in self._steps:
             raft = self._load(state)
             self._steps[key] = (self._crashed(state, self._restart(raft.id, _durable(raft)), ()),)
         return self._steps[key]
 
-    # running Raft
+    # Running Raft
 
     def _take(self, state: int, what: int | str, act: Callable[[Raft], object]) -> tuple[Step, ...]:
         steps = self._steps.get((state, what))
@@ -159,13 +162,13 @@ class Servers:
 
     def _start(self, name: str, restored: Restored) -> Raft:
         raft = Raft(name, restored, UNTIMED, irrelevant_fields.ConstantTimeouts(), 0.0)
-        raft.drain(0.0)  # discards the output of the start
+        raft.drain(0.0)  # discard the startup output
         return raft
 
     def _restart(self, name: str, restored: Restored) -> int:
         return self._intern(self._start(name, restored))
 
-    # numbering
+    # Numbering states and messages
 
     def _load(self, state: int) -> Raft:
         return pickle.loads(self._pickled[state])  # type: ignore[no-any-return]
@@ -209,11 +212,11 @@ class Servers:
 
 
 def _durable(raft: Raft) -> Restored:
-    """The data that a restart finds on the disk when all writes are durable."""
+    """Return the data that a restarted server would read from its disk if all writes were durable."""
     return Restored(HardState(raft.term, raft.vote), raft.log.slice(0, raft.log.last_index))
 
 
 def _committed(output: Output) -> int:
-    """The highest index that this server committed as leader."""
+    """Return the highest index that this server committed as the leader."""
     indexes = [event.index for event in output.events if isinstance(event, Committed) and event.role == LEADER]
     return max(indexes, default=0)

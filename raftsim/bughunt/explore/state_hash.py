@@ -1,6 +1,6 @@
-"""Converts a server's state, or a message, to a value that can be compared, hashed, and renamed.
+"""Converts a server state or a message to a value that supports comparison, hashing, and renaming servers.
 
-The value has all fields except those in IGNORED. So a field that is added to Raft later counts without a change here.
+The value includes every field that isn't in IGNORED, so new Raft fields are picked up automatically.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ from typing import Any, Final
 
 from raftsim.raft.config import Config
 
-# Times, since time is not explored; explanations for operators; and fields that are empty between two turns.
+# Timestamps (time isn't modeled), diagnostics for operators, and fields that are empty between turns.
 IGNORED: Final = frozenset(
     {
-        # of a server
+        # Server fields
         "__weakref__",
         "settings",
         "rng",
@@ -37,14 +37,14 @@ IGNORED: Final = frozenset(
         "outbox",
         "messages_after_sync",
         "events",
-        # of a follower's progress
+        # Follower progress fields
         "contact",
         "chunk_asked",
         "catch_up",
         "inflight_bytes",
-        # of a message
+        # Message fields
         "reason",
-        # of the disk: the number of writes
+        # The disk's write counter
         "last_seq",
     }
 )
@@ -52,10 +52,10 @@ Frozen = Hashable
 
 
 def freeze(value: Any) -> Frozen:
-    """A hashable value, equal for two servers or messages that will always behave the same."""
+    """Return a hashable value that's equal for two servers or messages that will always behave identically."""
     if value is None or isinstance(value, str | int | bytes | float):
         return value
-    if isinstance(value, Config):  # its tuples are sets, sorted by name
+    if isinstance(value, Config):  # its tuples represent sets, sorted by name
         groups = (value.voters, value.outgoing, value.learners, value.learners_next)
         return ("Config", *(frozenset(group) for group in groups), value.auto_leave)
     if isinstance(value, Mapping):
@@ -77,7 +77,7 @@ def _names(kind: type, value: Any) -> tuple[str, ...]:
         if is_dataclass(value):
             fields_of_kind = [field.name for field in fields(value)]
         else:
-            # a compiled class lists its fields, with those of its bases, under another name
+            # A compiled class lists its own and inherited fields in `__mypyc_attrs__` instead of `__slots__`.
             slots = [name for each in kind.__mro__ for name in getattr(each, "__slots__", ())]
             fields_of_kind = slots or list(getattr(kind, "__mypyc_attrs__", ()))
         names = _FIELDS[kind] = tuple(name for name in fields_of_kind or vars(value) if name not in IGNORED)
@@ -85,7 +85,7 @@ def _names(kind: type, value: Any) -> tuple[str, ...]:
 
 
 def rename(frozen: Any, names: Mapping[str, str]) -> Frozen:
-    """`frozen` with the names of the servers replaced."""
+    """Return a copy of `frozen` with the server names replaced."""
     if isinstance(frozen, str):
         return names.get(frozen, frozen)
     if isinstance(frozen, tuple):
@@ -96,7 +96,7 @@ def rename(frozen: Any, names: Mapping[str, str]) -> Frozen:
 
 
 def digest(frozen: Frozen) -> int:
-    """A 64-bit hash of `frozen` that is the same in every process."""
+    """Return a 64-bit hash of `frozen` that's stable across processes."""
     return int.from_bytes(hashlib.blake2b(_text(frozen).encode(), digest_size=8).digest())
 
 

@@ -1,4 +1,4 @@
-"""The breadth-first search over all states of a cluster. The first violation that it finds has the shortest story."""
+"""A breadth-first search over all cluster states. The first violation that it finds has the shortest possible path."""
 
 from __future__ import annotations
 
@@ -15,9 +15,12 @@ Report = Callable[[int, int, int], None]
 
 @dataclass(slots=True)
 class Result:
-    """`states`: the number of different states. `steps`: the number of steps; most lead to a known state. `complete`:
-    all states within the bounds were explored. `story`: the actions that lead to `violation`, with the state before
-    each."""
+    """The result of a search.
+
+    `states` counts distinct states. `steps` counts transitions, most of which lead to a known state. `complete` means
+    that every state within the bounds was explored. `story` lists the actions that lead to `violation`, each paired
+    with the state before it.
+    """
 
     states: int = 1
     steps: int = 0
@@ -29,8 +32,11 @@ class Result:
 
 
 class Explorer:
-    """One exploration. `reduced`: skip states that another one covers: see `forget_unread` and, if `covering`,
-    `_covered`. `unexplored`: after the run, the states whose steps were not explored."""
+    """A single exploration.
+
+    With `reduced`, it skips states that another state subsumes. See `reset_unread_fields` and, if `covering` is set,
+    `_covered`. After the run, `unexplored` holds the states whose transitions weren't explored.
+    """
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True, covering: bool = True) -> None:
         self.worlds = Worlds(bounds, reduced=reduced)
@@ -39,18 +45,19 @@ class Explorer:
         self._begin()
 
     def _begin(self) -> None:
-        """Forget all states."""
+        """Clear all known states."""
         self.unexplored: list[World] = []
-        # for each known state: the remaining bounds with which it need not be explored again, as a set of bits
+        # Maps each known state to a bit set of the remaining budgets with which it doesn't need to be explored again.
         self._known: dict[int, int] = {}
-        # for each state, by number: the state before it on the first path to it, and the index of the action there
+        # Indexed by state number: the state's parent on the first path that reached it, and which action was taken.
         self._parents = array("I", [0])
         self._choices = array("H", [0])
 
     def run(self, report: Report | None = None) -> Result:
-        """Explore. `report` gets the depth and the numbers of states and steps after every level of the search.
+        """Run the search. After each level, call `report` with the depth, state count, and step count.
 
-        The search is repeated while it has forgotten messages that matter, unless there are too many states anyway.
+        The search is repeated as long as it turns out to have discarded messages that matter, unless it has already
+        exceeded the state limit.
         """
         result = self._search(report)
         while (result.complete or result.violation) and self.worlds.await_reactions():
@@ -75,7 +82,7 @@ class Explorer:
         following: list[World] = []
         level.reverse()
         while level:
-            world = level.pop()  # frees its memory
+            world = level.pop()  # popping lets the state be freed
             for choice, action in enumerate(self.worlds.actions(world)):
                 after = self.worlds.after(world, action)
                 if isinstance(after, Violation):
@@ -102,7 +109,7 @@ class Explorer:
             notice(result.seen, after.history, *views, action.place, result.depth + 1)
 
     def _is_new(self, world: World) -> bool:
-        """Whether neither this state was explored before nor the same one with more of the bounds left."""
+        """Return whether this state hasn't been explored yet, with either the same or a larger remaining budget."""
         least = self.worlds.prints.least(world.print)
         left = self._left(world)
         known = self._known.get(least, 0)
@@ -112,11 +119,12 @@ class Explorer:
         return True
 
     def _left(self, world: World) -> int:
-        """The remaining crashes and entries as one number."""
+        """Encode the remaining crashes and entries as a single number."""
         return world.crashes * (self.bounds.entries + 1) + world.entries
 
     def _story(self, number: int) -> list[tuple[World, Action]]:
-        """The path to the state with this number. It repeats the recorded actions from the first state on."""
+        """Reconstruct the path to the state with this number by replaying the recorded actions from the initial state.
+        """
         choices = []
         while number:
             choices.append(self._choices[number])
@@ -132,11 +140,11 @@ class Explorer:
 
 
 def _covered(bounds: Bounds, *, covering: bool) -> list[int]:
-    """For each value of `_left`, the set of values that it covers, as bits.
+    """For each value of `_budget`, return a bit set of the values that it subsumes.
 
-    A state with more crashes and entries left allows every run that it allows with fewer, and no invariant looks at the
-    bounds. So an explored state need not be explored again with fewer left. The shortest story is still found: in a
-    breadth-first search the state with more left comes first.
+    A state with more crashes and entries remaining allows every run that it would allow with fewer, and no invariant
+    depends on the bounds. An explored state therefore doesn't need to be explored again with a smaller budget. The
+    shortest path is still found, because a breadth-first search reaches the state with the larger budget first.
     """
     lefts = [(crashes, entries) for crashes in range(bounds.crashes + 1) for entries in range(bounds.entries + 1)]
     if not covering:

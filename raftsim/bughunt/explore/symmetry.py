@@ -1,4 +1,4 @@
-"""Symmetry reduction: gives the same number to states that differ only in the names of the servers."""
+"""Symmetry reduction, which merges states that differ only in their server names."""
 
 from __future__ import annotations
 
@@ -10,12 +10,14 @@ from raftsim.bughunt.explore import state_hash
 
 
 class Prints:
-    """Symmetry reduction: states that differ only in the names of the servers get the same number.
+    """Computes fingerprints, from which states that differ only in their server names get the same key.
 
-    Every component of a state (a server, a message on its way, the history) is hashed to 64 bits for each renaming of
-    the servers. The print of a state is the exclusive-or of these hashes, with all renamings side by side in one
-    integer. So a step only hashes the components that it changes. The number of a state is the lowest of the hashes in
-    its print. Among a million states, two get the same number with a probability of one in thirty million.
+    Each component of a state (a server, an in-flight message, or the history) is hashed to 64 bits once per permutation
+    of the server names. The hashes for all permutations are packed into one integer, and a state's fingerprint is the
+    XOR of its components' integers. A step therefore only needs to rehash the components that it changes.
+
+    A state's key is the smallest hash in its fingerprint. With a million states, the probability of a collision is 1 in
+    30 million.
     """
 
     def __init__(self, names: Sequence[str]) -> None:
@@ -25,7 +27,7 @@ class Prints:
         self._bytes = 8 * len(self._orders)
 
     def least(self, print: int) -> int:
-        """The number of the state with this print."""
+        """Return the key of the state with this fingerprint."""
         numbers: tuple[int, ...] = self._unpack(print.to_bytes(self._bytes, "little"))
         return min(numbers)
 
@@ -36,7 +38,7 @@ class Prints:
         return self._joined(("message", state_hash.rename(message, names)) for names in self._renamings)
 
     def history(self, leaders: tuple[tuple[int, int], ...], rest: state_hash.Frozen) -> int:
-        """`leaders`: (term, place) pairs."""
+        """Fingerprint a history. `leaders` holds (term, server position) pairs."""
         return self._joined(
             ("history", tuple((term, order[place]) for term, place in leaders), rest) for order in self._orders
         )

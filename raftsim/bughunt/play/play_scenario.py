@@ -26,9 +26,9 @@ from raftsim.sim.server_config import Observer
 def play(
     scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None = None
 ) -> Report:
-    """Play one run. `tell` gets each line of its output at once.
+    """Run a scenario once, calling `emit` with each line of output as soon as it's available.
 
-    With `options.report` it sets `report.page`, for which a simulated run writes a trace.
+    If `options.report` is set, this also fills in `report.page`. A simulated run then writes a trace to build it from.
     """
     if options.report is None:
         return _play(scenario, seed, options, tell, look)
@@ -66,7 +66,7 @@ def _observed(
     if options.live:
         return play_live(scenario, seed, options.slack, tell, look_too, options.until_s)
     play: Play = play_simulated
-    if options.mutant:  # the catalogue takes time to load
+    if options.mutant:  # imported lazily, because the mutant catalog is slow to load
         from raftsim.bughunt.mutants import run_with_mutant
 
         play = run_with_mutant.player(options.mutant)

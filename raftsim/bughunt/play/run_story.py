@@ -1,4 +1,5 @@
-"""Summarizes a run in one sentence for the terminal: how long it had no leader and accepted no writes."""
+"""Summarizes a run in one sentence for the terminal, covering how long it was leaderless and how long writes stalled.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +20,7 @@ from raftsim.trace.events import Event
 from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
 
-_SILENCE_S: Final = 2.0  # of a follower on a busy machine
+_SILENCE_S: Final = 2.0  # how long a healthy follower can stay silent on a busy machine
 _NOTED: Final = frozenset(
     {
         *(events.ROLE, events.START, events.CRASH, events.HALT, events.ERROR),
@@ -29,7 +30,7 @@ _NOTED: Final = frozenset(
 
 
 def _has_majority(leader: ServerStatus | None) -> bool:
-    """Whether a majority of the voters has answered this leader lately. Without it, the leader commits nothing."""
+    """Return whether a majority of voters responded to this leader recently. If not, it can't commit anything."""
     if leader is None:
         return False
     voters = {server["id"] for server in leader["configuration"]["servers"] if server["voter"]}
@@ -39,21 +40,21 @@ def _has_majority(leader: ServerStatus | None) -> bool:
 
 
 class RunStory:
-    """Observes one run: a simulated one by its events, one of real servers by their statuses."""
+    """Observes a run, using events if it's simulated and server statuses if it's live."""
 
     def __init__(self) -> None:
         self._roles = Roles()
         self._faults = Faults()
         self._servers: dict[str, None] = {}
         self._now = 0.0
-        self._leading: dict[str, float] = {}  # real servers: since when each leader has led
+        self._leading: dict[str, float] = {}  # live runs only: when each current leader took over
         self._led: list[Span] = []
 
     def __call__(self, event: Event) -> None:
         self._now = event.time
         if event.kind in _NOTED:
             self._servers.setdefault(event.node)
-            # Of a start only the term matters, and the log can be long.
+            # Only the term is needed from a start event, and the event's log can be long.
             subject: Any = event.subject
             fields = {"hard": {"term": subject.hard.term}} if event.kind == events.START else plain(subject)
             record = Record(event.time, 0, event.node, event.kind, None, fields)
@@ -61,7 +62,7 @@ class RunStory:
             self._faults.note(record)
 
     def look(self, now_s: float, _line: int, view: View) -> None:
-        """Note which real servers lead."""
+        """Record which live servers are leaders."""
         self._now = now_s
         leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]
         for name in leaders:
@@ -70,7 +71,7 @@ class RunStory:
             self._led.append(Span(name, LEADER, "", self._leading.pop(name), now_s))
 
     def tell(self, report: Report) -> str:
-        """The sentence, once the run has ended."""
+        """Return the summary. Call this after the run has ended."""
         self._roles.finish()
         self._faults.finish()
         led = [*self._led, *(Span(name, LEADER, "", since, None) for name, since in self._leading.items())]

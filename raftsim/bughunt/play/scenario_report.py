@@ -18,7 +18,7 @@ from raftsim.scenario.steps.run_report import Report
 
 
 def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
-    """The report of one run. The notes of its clients are preferred to their requests in the trace."""
+    """Build the report for one run. The clients' own histories take precedence over the requests in the trace."""
     from raftsim.report.recording import recording
 
     facts = _facts(scenario, report, options, lines)

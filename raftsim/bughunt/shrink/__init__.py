@@ -1,4 +1,4 @@
-"""Shrinking: from a run that fails to the smallest scenario found that still fails by the same judge.
+"""Shrinks a failing run to the smallest scenario it can find that still fails the same check.
 
 - `shrink_subject.py`: the entry point, for a scenario or the swarm
 - `shrinker.py`: the search. It drops steps with `check/ddmin.py` and tries the variants from `simplifications.py`.
@@ -8,6 +8,6 @@
 - `shrink_swarm.py`: shrinks a swarm run, using `swarm_recording.py`, `swarm_replay.py`, and `acts_to_scenario.py`
 - `inevitable.py`: finds the last point at which the failure could be avoided, using `other_future.py`
 
-A candidate that fails a demand of its file must have the same faults and as much time as the first run. Every candidate
-is read and played as any other scenario.
+If the failure is one of the scenario's own assertions, a candidate must have the same faults as the original run and be
+given as much time. Candidates are parsed and run like any other scenario.
 """

@@ -1,4 +1,4 @@
-"""Converts the recorded acts of a swarm run to the steps of a scenario."""
+"""Converts the recorded actions of a swarm run to scenario steps."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _WORDS: Final = {op: word for word, op in CHANGES.items()}
 
 
 def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
-    """The scenario that performs the same acts at the same times, and ends with the demand that `judge` checks."""
+    """Return a scenario that performs the same actions at the same times, then asserts what `judge` checks."""
     names = [f"n{number + 1}" for number in range(head["cluster"]["nodes"])]
     steps: list[Step] = []
     now_s = 0.0
@@ -51,7 +51,7 @@ def _steps_of(act: Act, names: Sequence[str]) -> list[Step]:
 
 
 def _cut(names: Sequence[str], pairs: Sequence[tuple[str, str]]) -> Iterator[Step]:
-    """A partition if the cuts separate one or two servers from all others, else single links."""
+    """Yield a partition step if the cuts separate one or two servers from the rest. Otherwise, cut each link."""
     for few in [*combinations(names, 1), *combinations(names, 2)]:
         rest = [name for name in names if name not in few]
         apart = {pair for pair in permutations(names, 2) if (pair[0] in few) != (pair[1] in few)}

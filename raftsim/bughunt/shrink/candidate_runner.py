@@ -1,4 +1,4 @@
-"""Runs candidates in this package, or in a copy that has a mutant. The results are plain data."""
+"""Runs candidates in this package, or in a copy of it with a mutant injected. The results are plain data."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from raftsim.bughunt.shrink.swarm_replay import Replay, Replayed
 
 
 class CandidateRunner:
-    """The functions that play runs, from the package with that mutant, or from this one for an empty id."""
+    """The functions that run candidates, taken from the package with `mutant`, or from this package if that's empty."""
 
     def __init__(self, mutant: str = "") -> None:
         there = package(mutant)
@@ -21,9 +21,9 @@ class CandidateRunner:
         self.replay: Replay = there.module("bughunt.shrink.swarm_replay").replay
 
     def is_to_blame(self, judge: str, run: Callable[[CandidateRunner], Played | Replayed | None]) -> bool:
-        """Whether the mutant causes this failure: the same `run` without it must not fail by `judge`.
+        """Return whether the mutant causes this failure, meaning that `run` doesn't fail the same check without it.
 
-        Without a mutant this is always true, and no run is played.
+        If there's no mutant, this returns True without running anything.
         """
         if not self.mutant:
             return True

@@ -1,11 +1,13 @@
-"""Measures the faults in a run and the calm after them, so that shrinking doesn't change the kind of failure.
+"""Measures a run's faults and the quiet period after them, so that shrinking doesn't change the kind of failure.
 
-A file that demands a result within a time can be made to fail by giving less time, by not mending a fault, or by
-leaving out the fault that the demand is about; then it fails with every Raft. So at the failure the same faults must
-be active as in the first run, requests must wait if they did, and the calm must have lasted as long. A demand with a
-number may have been reached by the requests of the run, so there must be at least as many.
+A scenario that expects a result within a time limit is easy to break for the wrong reason. A candidate could allow less
+time, never clear a fault, or omit the fault that the assertion is about, and it would then fail with any Raft
+implementation. To prevent that, the same faults must be active at the point of failure as in the original run, requests
+must be pending if they were originally, and the quiet period must be just as long. A numeric assertion may have been
+met by the run's requests, so a candidate must also send at least as many.
 
-An invariant needs no such care, but no Raft keeps its promises when more disks are lost than a minority.
+Invariants don't need these precautions, but no Raft implementation can keep its guarantees if more than a minority of
+the disks are lost.
 """
 
 from __future__ import annotations
@@ -17,16 +19,20 @@ from typing import Any, Final
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
-_LOSING: Final = ("lying syncs", "rot")  # disks that lose data that they reported as durable
+_LOSING: Final = ("lying syncs", "rot")  # faults that lose data after the disk reported it as durable
 _ROUNDING: Final = 0.99
 
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """The condition of a run at its end. `broken`: the number of active faults by kind. `calm`: in election timeouts.
+    """The state of a run's faults and requests when the run ends.
 
-    `asked`: requests that servers received, of which some may be `waiting`. `forgetful`: servers whose disk has lost
-    durable data, of all `servers`; `rotten`: a bit of some disk has changed.
+    - `active_faults`: the number of active faults of each kind.
+    - `quiet_period`: the time since a fault was last injected or cleared, in election timeouts.
+    - `requests`: the number of requests that servers received.
+    - `waiting`: whether any of those requests are still pending.
+    - `lost_disks`: how many of the `servers` have lost durable data.
+    - `corrupted`: whether a bit has been flipped on any disk.
     """
 
     broken: Mapping[str, int]
@@ -38,9 +44,10 @@ class Condition:
     servers: int
 
     def is_as_able_as(self, other: Condition) -> bool:
-        """Whether a cluster in this condition can be expected to do as much as one in `other`.
+        """Return whether a cluster in this condition can be expected to do as much as one in `other`.
 
-        The active faults may be the reason for the expectation, so they must be the same, and of as many servers.
+        The active faults may be the reason for the expectation, so they must match. If there are any, the cluster size
+        must match too.
         """
         as_many = self.servers == other.servers or not self.broken
         as_long = self.calm >= other.calm * _ROUNDING and self.waiting == other.waiting
@@ -48,23 +55,23 @@ class Condition:
 
     def remembers_as_much_as(self, other: Condition) -> bool:
         if other.rotten and self.asked < other.asked:
-            return False  # at the end of a log the damage looks like a torn write
+            return False  # corruption at the end of a log looks like a torn write
         return self.forgetful <= other.forgetful and (self._bears(self.forgetful) or not other._bears(other.forgetful))
 
     def _bears(self, losses: int) -> bool:
-        """Whether the other servers are a majority."""
+        """Return whether the remaining servers form a majority."""
         return losses <= (self.servers - 1) // 2
 
 
 class FaultMeter:
-    """Give every event of a run to `observe`."""
+    """Tracks a run's faults and requests. Pass every event to `observe`."""
 
     def __init__(self) -> None:
         self._broken: dict[str, set[Any]] = {}
         self._forgetful: set[str] = set()
         self._rotten = False
         self._asked = 0
-        self._open: dict[str, set[int]] = {}  # server -> the numbers of its requests
+        self._open: dict[str, set[int]] = {}  # server -> the IDs of its pending requests
         self._last = 0.0
 
     def observe(self, event: Event) -> None:
@@ -104,7 +111,7 @@ class FaultMeter:
         self._last = event.time
         if verb == "heal":
             self._broken.pop("cut", None)
-        elif verb == "restart":  # even if the server does not start
+        elif verb == "restart":  # even if the server fails to start
             self._mended("down", what[0])
         elif verb == "disk":
             name, fault = what[:2]

@@ -1,4 +1,4 @@
-"""Finds the moment when a failure became inevitable: the last one from which another future could still end well."""
+"""Finds when a failure became inevitable: the last point from which a different continuation could still pass."""
 
 from __future__ import annotations
 
@@ -9,23 +9,27 @@ from typing import Final
 from raftsim.bughunt.shrink.other_future import Course, Otherwise, Turn
 from raftsim.bughunt.shrink.shrinker import DoesNotFail, Tell
 
-CHANCES: Final = 8  # random futures for each moment, each with and without the later steps
-NOTHING_MORE: Final = "nothing more"  # the later steps are left out
-OTHER_CHANCES: Final = "other chances"  # the later steps are the same, with other random numbers
+CHANCES: Final = 8  # random continuations to try at each point, each with and without the remaining steps
+NOTHING_MORE: Final = "nothing more"  # the remaining steps are skipped
+OTHER_CHANCES: Final = "other chances"  # the remaining steps run with different random numbers
 
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """A moment of a run, after so many events of its trace. `way`: a future that ends well; empty if none was found."""
+    """A point in a run, identified by the number of trace events before it.
+
+    `way` is the kind of continuation that passes from this point, or empty if none was found.
+    """
 
     events: int
     way: str
 
 
 class Search:
-    """A search in the run of the scenario in `text` with `seed`, which has `failed`. Raises DoesNotFail.
+    """Searches the run of the scenario in `text` with `seed`. Raises DoesNotFail if that run has no violation.
 
-    `play` is that of other_future.py, perhaps in a package with a planted bug. `runs` counts the runs so far.
+    `play` is the function from other_future.py, possibly from a package with a mutant. `failed` is the result of the
+    original run, and `runs` counts the runs so far.
     """
 
     def __init__(self, text: str, seed: int, play: Otherwise, tell: Tell) -> None:
@@ -39,10 +43,10 @@ class Search:
             raise DoesNotFail(f"nothing is violated with seed {seed}")
 
     def run(self) -> tuple[Moment, Moment] | None:
-        """The last moment with a future that ends well, and the next one, which has none. None: not even the start has
-        one.
+        """Return the last point with a passing continuation, and the next point, which has none.
 
-        A moment with such a future has it at every earlier moment, too, so this is a binary search.
+        Returns None if the run can't pass even from the start. A continuation that passes from one point is also
+        available from every earlier point, so this uses binary search.
         """
         last = next((moment for moment in map(self._look, self._beginnings()) if moment.way), None)
         if last is None:
@@ -60,8 +64,10 @@ class Search:
         return last, without
 
     def _beginnings(self) -> Iterator[int]:
-        """The start, then for a demand at one line also moments ever nearer to the end: it may need the steps before
-        it.
+        """Yield the points to try first, beginning with the start of the run.
+
+        An assertion on a specific line may depend on the steps before it, so in that case, also yield points that get
+        progressively closer to the end.
         """
         yield 0
         events = self.failed.events
@@ -69,8 +75,7 @@ class Search:
             yield from (events - (events >> halved) for halved in range(1, events.bit_length()))
 
     def _look(self, events: int) -> Moment:
-        """Search a future that ends well from the first moment with so many events, after the server has ended its
-        turn.
+        """Look for a passing continuation from the first point after `events` events at which a server's turn is over.
         """
         for chance in range(1, CHANCES + 1):
             for way in (NOTHING_MORE, OTHER_CHANCES):

@@ -1,4 +1,4 @@
-"""Repeats a run up to a given point, and continues it from there with a different future."""
+"""Replays a run up to a given point, then branches off into a different continuation."""
 
 from __future__ import annotations
 
@@ -19,17 +19,19 @@ from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import PASS, VACUOUS, VIOLATED, Report
 from raftsim.trace.events import Event
 
-GRACE_S: Final = 2.0  # an invariant may be violated so much later than in the first run
+GRACE_S: Final = 2.0  # how much later than in the original run an invariant violation may still occur
 
 
 @dataclass(frozen=True, slots=True)
 class Course:
-    """The result of a run. `judge` and `reason`: the violation; empty if there was none. `passed`: the verdict was a
-    pass.
+    """The result of a run.
 
-    `time_s`: the time of the violation, or the time at which the file demanded this, in its `line`; None: a demand that
-    holds all the time. `events`: of its trace. `turned`: the number of events before the other future; 0: there was
-    none.
+    - `judge` and `reason`: the violation, or empty if there was none.
+    - `passed`: whether the verdict was a pass.
+    - `time_s`: when the violation occurred, or when the failing assertion started.
+    - `line`: that assertion's line in the scenario, or None for a check that applies at all times.
+    - `events`: the number of events in the trace.
+    - `branched_at`: the number of events before the run branched, or 0 if it didn't.
     """
 
     judge: str
@@ -43,10 +45,10 @@ class Course:
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """The moment of a run at which another future begins: after so many `events`, when the server has ended its turn.
+    """The point at which a run branches: after `events` events, once the current server turn is over.
 
-    `failed` is the first run. `chance` is a seed for the random numbers of the future. `alone`: no further step is
-    taken; only steps that have begun go on, and the demands of the scenario still hold.
+    `failed` is the original run, and `attempt` seeds the continuation's random numbers. With `skip_steps`, no more
+    steps are started. Steps that are already in progress continue, and the scenario's assertions still apply.
     """
 
     failed: Course
@@ -59,11 +61,11 @@ Otherwise = Callable[[str, int, Turn | None], Course]
 
 
 class _Alone(BaseException):
-    """Ends the steps of a scenario. It is a BaseException, so that no step catches it."""
+    """Aborts a scenario's remaining steps. It's a BaseException so that no step catches it."""
 
 
 def play(text: str, seed: int, turn: Turn | None) -> Course:
-    """Play the scenario in `text`, with another future if there is a `turn`."""
+    """Run the scenario in `text`, switching to a different continuation at `branch` if one is given."""
     scenario = _scenario(text, seed)
 
     def go_otherwise() -> None:
@@ -109,7 +111,7 @@ def _scenario(text: str, seed: int) -> Scenario:
 
 
 class _Target(SimTarget):
-    """Calls `turn` once, between two events of the world or before a step, when its trace has so many `events`."""
+    """Calls `on_branch` once the trace has `events` events, either between two simulation events or before a step."""
 
     def __init__(self, scenario: Scenario, seed: int, events: float, turn: Callable[[], None]) -> None:
         self.count = 0
@@ -136,7 +138,7 @@ class _Target(SimTarget):
 
 
 def _asked(scenario: Scenario, report: Report, now: float) -> tuple[int | None, float]:
-    """`line` and `time_s` of the course of a run that has just ended."""
+    """Return the `line` and `time_s` fields for the outcome of a run that has just ended."""
     if report.violation is not None or report.line in [condition.line for condition in scenario.always]:
         return None, now
     began = [time_s for line, time_s in report.taken if line == report.line]
@@ -144,7 +146,7 @@ def _asked(scenario: Scenario, report: Report, now: float) -> tuple[int | None, 
 
 
 async def _ends_well(scenario: Scenario, stage: RunContext, failed: Course) -> bool:
-    """Whether the run reaches the time of the first run's failure without a violation, while no steps are taken."""
+    """Return whether the run gets past the time of the original failure without a violation if no more steps start."""
     wait_s = max(0.0, failed.time_s - stage.target.now())
     try:
         if failed.line is None:
@@ -158,7 +160,7 @@ async def _ends_well(scenario: Scenario, stage: RunContext, failed: Course) -> b
         if not asking:
             await run_phases.finish(stage, scenario)
     except Ended as end:
-        return end.verdict == VACUOUS  # a fault had no time to take effect
+        return end.verdict == VACUOUS  # a fault didn't have time to take effect
     except InvariantBroken:
         return False
     return True

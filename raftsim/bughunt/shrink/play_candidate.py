@@ -1,4 +1,4 @@
-"""Plays a scenario once. The result is plain data, because another copy of this package may have played it."""
+"""Runs a scenario once. The result is plain data, because it may come from another copy of this package."""
 
 from __future__ import annotations
 
@@ -16,16 +16,19 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import EXPECTATION, LIVENESS, VIOLATED
 
-DEMANDS: Final = (LIVENESS, EXPECTATION)  # judges of the demands in the file itself
+DEMANDS: Final = (LIVENESS, EXPECTATION)  # the checks for the scenario's own assertions
 _COUNTS: Final = re.compile(rf"\b(?:{'|'.join(NUMBERS)}|acked):")
 
 
 @dataclass(frozen=True, slots=True)
 class Played:
-    """The result of a run. `judge` and `reason` describe the violation, and are empty if there was none.
+    """The result of a run.
 
-    `step`: the number of the step in which the run ended, None for the end; `demand`: the text of that step or
-    expectation. `account`: the story of the run, line by line. `lease`: the allowed clock drift with leases.
+    - `judge` and `reason`: the violation, or empty if there was none.
+    - `step`: the index of the step in which the run ended, or None if it ended after the steps.
+    - `assertion`: the text of that step, or of the expectation that failed.
+    - `output`: the lines that the run printed.
+    - `lease`: the allowed clock drift, or None if lease reads are disabled.
     """
 
     seed: int
@@ -40,15 +43,15 @@ class Played:
 
     @property
     def signature(self) -> str:
-        """See `seed_result.signature`: a sweep groups failures by it."""
+        """The signature that a sweep uses to group failures. See `seed_result.signature`."""
         return signature(self.judge, self.problem)
 
 
-Play = Callable[[str, int], Played | None]  # the text of a scenario, a seed -> None: the text is no scenario
+Play = Callable[[str, int], Played | None]  # takes scenario text and a seed, and returns None if the text is invalid
 
 
 def play(text: str, seed: int) -> Played | None:
-    """Play the scenario in `text` in virtual time."""
+    """Run the scenario in `text` in virtual time."""
     try:
         scenario = parse(text, "")
     except BadScenario:
@@ -79,19 +82,19 @@ def play(text: str, seed: int) -> Played | None:
 
 
 def is_the_same(first: Played, other: Played) -> bool:
-    """Whether `other` is the same failure as `first`: with the same signature, and not easier to cause."""
+    """Return whether `other` is the same failure as `first`: it has the same signature and isn't easier to trigger."""
     if other.signature != first.signature or other.lease not in (None, first.lease):
         return False
     if first.judge in DEMANDS:
         if other.demand != first.demand or not other.condition.is_as_able_as(first.condition):
             return False
         if _COUNTS.search(first.demand) and other.condition.asked < first.condition.asked:
-            return False  # the first run may have reached this number by its requests
+            return False  # the original run's requests may be what reached the asserted number
     return other.condition.remembers_as_much_as(first.condition)
 
 
 def _ended_in(scenario: Scenario, text: str, line: int) -> tuple[int | None, str]:
-    """The number of the step at that line, if there is one, and the demand there."""
+    """Return the index of the step on `line`, if there is one, and the text of the assertion on that line."""
     for condition in scenario.expect:
         if condition.line == line:
             return None, condition.text

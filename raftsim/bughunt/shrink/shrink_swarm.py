@@ -1,4 +1,4 @@
-"""Shrinks a failing run of the swarm to a scenario that fails by the same judge, with as few acts as possible."""
+"""Shrinks a failing swarm run to a scenario that fails the same check with as few actions as possible."""
 
 from __future__ import annotations
 
@@ -22,17 +22,17 @@ from raftsim.check.violation import violation_message
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Step, write
 
-SEEDS: Final = 50  # are tried if a recording does not fail with its own seed
+SEEDS: Final = 50  # seeds to try if a recording doesn't fail with its own seed
 OF_CLIENTS: Final = {SERVICE, *HISTORY_RULES} - {LOST}
 _Result = TypeVar("_Result", Played, Replayed)
 
 
 class NoScenario(Exception):
-    """This run cannot be written as a scenario; the message says why, in one sentence."""
+    """The run can't be expressed as a scenario. The message gives the reason in one sentence."""
 
 
 def restart_scenario(name: str, machine: str) -> str:
-    """A scenario that restarts a server between commands: most bugs of an own state machine need no more."""
+    """Return a scenario that restarts a server between commands, which triggers most custom state machine bugs."""
     steps: list[Step] = [
         {"until": {"leader": "one"}},
         {"put": 40},
@@ -45,10 +45,10 @@ def restart_scenario(name: str, machine: str) -> str:
 
 
 class SwarmShrinker:
-    """Leaves acts out of a recording as long as the rest still fails."""
+    """Removes actions from a recording for as long as the remaining ones still fail."""
 
     def __init__(self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
-        """Find a seed with which the recording fails again. Raises DoesNotFail, NoScenario and Spent."""
+        """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or Spent."""
         if not recording.judge:
             raise DoesNotFail(f"nothing is violated in the swarm's run of seed {seed}")
         self.judge = OF_THE_END.get(recording.judge, recording.judge)
@@ -59,7 +59,7 @@ class SwarmShrinker:
         self._budget = budget
         self._tell = tell
         seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
-        timed = [act for act in recording.acts if act.verb != LEAD]  # most failures need no particular leader
+        timed = [act for act in recording.acts if act.verb != LEAD]  # most failures don't depend on who the leader is
         replays = (self._replay(acts, other) for acts in (timed, recording.acts) for other in seeds)
         replayed = next(filter(None, replays), None)
         if replayed is None:
@@ -67,7 +67,7 @@ class SwarmShrinker:
         self.best = replayed
 
     def scenario(self) -> tuple[str, int]:
-        """The text of a scenario with the remaining acts, and the seed with which it fails. Raises NoScenario."""
+        """Return the text of a scenario with the remaining actions, and a seed that fails it. Raises NoScenario."""
         document = scenario_of(self._head, self.best.acts, self.judge)
         if len(document["steps"]) > MAX_STEPS:
             raise NoScenario(f"needs {len(document['steps'])} steps, and a scenario has {MAX_STEPS} at most")
@@ -79,7 +79,7 @@ class SwarmShrinker:
         return text, failing_seed
 
     def run(self) -> None:
-        """Leave out acts until no more can be left out or the budget is spent."""
+        """Remove actions until no more can be removed or the budget runs out."""
         with suppress(Spent):
             for tries in (0, TRIES):
                 for verb in sorted({act.verb for act in self.best.acts}):
@@ -94,7 +94,7 @@ class SwarmShrinker:
         return False
 
     def _replay(self, acts: Sequence[Act], seed: int) -> Replayed | None:
-        """The run, if it fails by the same judge."""
+        """Replay the actions, and return the result if it's the same failure."""
         if self._budget.spent:
             raise Spent
         self._budget.done += 1
@@ -102,7 +102,7 @@ class SwarmShrinker:
         return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))
 
     def _fails_as(self, text: str, seed: int) -> bool:
-        """Whether that scenario fails by the same judge."""
+        """Return whether the scenario in `text` reproduces the same failure."""
         self._budget.done += 1
         return self._if_same_failure(lambda runner: runner.play(text, seed)) is not None
 
@@ -122,10 +122,10 @@ def _signature(recording: Recording) -> str:
 def first_that_replays(
     first: Recording, seed: int, record: Callable[[int], Recording], runner: CandidateRunner, budget: Budget, tell: Tell
 ) -> SwarmShrinker:
-    """The shrinker of `first`, the recording of `seed`. Raises DoesNotFail, NoScenario and Spent.
+    """Return a shrinker for `first`, the recording of `seed`. Raises DoesNotFail, NoScenario, or Spent.
 
-    A failure that depends on single lost messages does not happen in a replay. Then half of the budget goes into a
-    search for a later seed that fails in the same way.
+    A failure that depends on individual lost messages won't recur in a replay. In that case, up to half of the budget
+    is spent looking for a later seed that fails the same way.
     """
     try:
         return SwarmShrinker(first, seed, runner, budget, tell)

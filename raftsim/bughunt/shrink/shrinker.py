@@ -1,4 +1,4 @@
-"""The search: makes a failing scenario smaller as long as it still fails by the same judge."""
+"""The search, which keeps simplifying a failing scenario for as long as it still fails the same check."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ from raftsim.bughunt.shrink.simplifications import fewer_servers, places
 from raftsim.check.ddmin import ddmin
 from raftsim.scenario.language.yaml_output import Document, read, with_steps, write
 
-TRIES: Final = 4  # other seeds, for a candidate that does not fail with the first one
+TRIES: Final = 4  # additional seeds to try when a candidate doesn't fail with the current seed
 
-SUFFIX: Final = "-shrunk"  # of the name of the shrunk scenario
+SUFFIX: Final = "-shrunk"  # appended to the name of the shrunk scenario
 
 Tell = Callable[[str], None]
 
 
 class DoesNotFail(Exception):
-    """The run does not fail, so it cannot be shrunk. The message is one sentence."""
+    """The run doesn't fail, so there's nothing to shrink. The message is a single sentence."""
 
 
 class Spent(Exception):
-    """The budget of runs is used up."""
+    """The run budget is exhausted."""
 
 
 @dataclass(slots=True)
 class Budget:
-    """The limit for the number of runs, and the number of runs so far."""
+    """The maximum number of runs, and the number used so far."""
 
     runs: int
     done: int = 0
@@ -41,7 +41,7 @@ class Budget:
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A scenario that fails, and a run that shows the failure."""
+    """A failing scenario, along with a run that demonstrates the failure."""
 
     document: Document
     played: Played
@@ -52,16 +52,17 @@ class Failure:
 
 
 class Shrinker:
-    """`best` is the smallest failure found so far, also after `run` was interrupted.
+    """Shrinks one failing scenario.
 
-    `start` and `first`: the first document, and its run.
+    `best` is the smallest failure found so far, and remains valid if `run` is interrupted. `start` is the original
+    document, and `first` is the result of running it.
     """
 
     def __init__(self, text: str, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
-        """Play the scenario once. Raises DoesNotFail."""
+        """Run the original scenario once. Raises DoesNotFail."""
         document = {key: value for key, value in read(text).items() if key not in ("about", "paper")}
         document["name"] = f"{document['name'].removesuffix(SUFFIX)[: 64 - len(SUFFIX)]}{SUFFIX}"
-        self.mutant = runner.mutant  # the id of the planted bug, empty for none
+        self.mutant = runner.mutant  # empty if there's no mutant
         self._runner = runner
         self._budget = budget
         self._tell = tell
@@ -77,7 +78,7 @@ class Shrinker:
         self.best = Failure(document, played)
 
     def run(self) -> bool:
-        """Shrink until no part can be left out or made simpler: True, or False when the budget is spent."""
+        """Shrink until nothing more can be removed or simplified. Return False if the budget runs out first."""
         try:
             self._without_what_follows()
             for tries in (0, TRIES):
@@ -88,21 +89,21 @@ class Shrinker:
         return True
 
     def seeds(self, count: int) -> int:
-        """In how many of the first `count` seeds the same check fails. These runs do not count in the budget."""
+        """Return how many of the first `count` seeds fail the same way. These runs don't count against the budget."""
         text, best = self.best.text, self.best.played
         results = [played for seed in range(count) if (played := self._runner.play(text, seed)) is not None]
         failed = [played for played in results if (played.signature, played.demand) == (best.signature, best.demand)]
         return sum(self._is_to_blame(text, played) for played in failed)
 
     def _without_what_follows(self) -> None:
-        """Leave out the steps that the run did not reach."""
+        """Drop the steps that the run never reached."""
         document, step = self.best.document, self.best.played.step
         if step is not None:
             rest = {key: value for key, value in document.items() if key != "expect"}
             self._accept(with_steps(rest, document["steps"][: step + 1]), 0)
 
     def _smaller(self, tries: int) -> bool:
-        """Try all simplifications once. Returns whether one of them succeeded."""
+        """Try every simplification once, and return whether any of them succeeded."""
         before = self.best.document
         steps = before["steps"]
 
@@ -115,8 +116,7 @@ class Shrinker:
         return self.best.document != before
 
     def _one_by_one(self, options: Callable[[Document], Iterable[Document]], tries: int) -> None:
-        """Accept the first option that still fails, then go on with the options of the new document, from the same
-        place.
+        """Accept the first variant that still fails, then continue from the same index in the new document's variants.
         """
         place = 0
         while True:
@@ -127,8 +127,9 @@ class Shrinker:
                 return
 
     def _accept(self, document: Document, tries: int) -> bool:
-        """Whether the document still fails, with the present seed or one of some others. If it does, it becomes the
-        best.
+        """Return whether the document still fails with the current seed or one of `tries` others.
+
+        If it does, it becomes the new `best`.
         """
         text = write(document)
         if text == self.best.text:

@@ -1,4 +1,4 @@
-"""The result of shrinking: a scenario file with a comment that describes its run."""
+"""The result of shrinking: a scenario file with a header comment that describes the failing run."""
 
 from __future__ import annotations
 
@@ -13,14 +13,17 @@ from raftsim.scenario.language.read_scenario import folder_of
 from raftsim.scenario.language.yaml_output import write
 from raftsim.scenario.library import shell_word
 
-SEEDS: Final = 20  # the result is played with these
-ACCOUNT: Final = 24  # lines of the run, at most
+SEEDS: Final = 20  # how many seeds the result is tested with
+ACCOUNT: Final = 24  # the maximum number of output lines in the header comment
 _WIDTH: Final = 118
 
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """`text` is the whole file. `failing`: how many of the first SEEDS seeds fail the same way; None: not measured."""
+    """A shrunk scenario. `text` is the content of the file.
+
+    `failing` is how many of the first SEEDS seeds fail the same way, or None if that wasn't measured.
+    """
 
     file: str
     text: str
@@ -29,14 +32,14 @@ class Result:
     seed: int
     steps: int
     failing: int | None
-    mutant: str  # the planted bug
+    mutant: str  # empty if there's no mutant
 
     @property
     def replay(self) -> str:
         return _replay(self.file, self.seed, self.mutant)
 
     def plain(self) -> dict[str, Any]:
-        """The result for `-json`."""
+        """Return the result as JSON data for `-json`."""
         return {
             "schema": "raftsim.shrink/1",
             "file": self.file,
@@ -52,7 +55,7 @@ class Result:
 
 
 def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
-    """The best failure that was found, for a file of that name."""
+    """Return the smallest failure that was found, formatted to be saved as `file`."""
     best, mutant = shrinker.best, shrinker.mutant
     played, document = best.played, best.document
     account = played.account
@@ -63,7 +66,7 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     if failing is not None:
         comment.append(f"{failing} of the seeds 0 to {SEEDS - 1} fail so.")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
-    if "machine" in document:  # found from the working directory so far
+    if "machine" in document:  # until this point, the path was relative to the working directory
         document = {**document, "machine": relative_to(folder_of(file), document["machine"])}
     text = write(document, comment)
     return Result(

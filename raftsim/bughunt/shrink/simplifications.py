@@ -1,4 +1,4 @@
-"""Generates simpler variants of a scenario: one server, key, or item fewer, or a smaller number or duration."""
+"""Generates simpler variants of a scenario by removing a server, key, or item, or by reducing a number or duration."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _GONE: Final = object()
 
 
 def places(document: Document) -> Iterator[Document]:
-    """The variants of the document with one item less, or a smaller one. Whole steps are not left out here."""
+    """Yield variants of the document with one item removed or reduced. This never removes whole steps."""
     for key in WORLD:
         if key in document:
             rest = {name: value for name, value in document.items() if name != key}
@@ -37,7 +37,7 @@ def places(document: Document) -> Iterator[Document]:
 
 
 def fewer_servers(document: Document) -> Iterator[Document]:
-    """The variants with one or two servers less. The rest is renumbered, unless the file itself names the servers."""
+    """Yield variants with one or two fewer servers. The rest are renumbered unless the scenario names its servers."""
     nodes = document.get("cluster", {}).get("nodes", Cluster().nodes)
     names = list(Cluster.numbered(nodes)) if isinstance(nodes, int) else [server["id"] for server in nodes]
     for count in (1, 2):
@@ -60,7 +60,7 @@ def _without_servers(document: Document, nodes: Any, names: list[str], gone: set
 
 
 def _without(value: Any, gone: set[str]) -> Any:
-    """The rest of a value when these servers are removed from it."""
+    """Return what's left of a value once these servers are removed from it."""
     if isinstance(value, list):
         reduced = [_without(item, gone) for item in value]
         left = [item for item in reduced if item is not _GONE]
@@ -89,7 +89,7 @@ def _simpler_steps(step: Step) -> Iterator[Step]:
 
 
 def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
-    """Simpler variants of the value at `key`. `times`: durations may become shorter, too."""
+    """Yield simpler variants of the value at `key`. With `times`, durations are also shortened."""
     if isinstance(value, dict):
         if key == "put" and value.keys() == {"count"}:
             yield value["count"]
@@ -111,7 +111,8 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
 
 
 def _shorter(seconds: float, text: str) -> Iterator[str]:
-    """Shorter round times, the shortest first; then the same time, rounded, if that makes the text shorter."""
+    """Yield shorter, round durations, shortest first. Then yield the same duration rounded, if that takes fewer digits.
+    """
     round_times = [time for time in TIMES_S if time < seconds]
     for time in [*round_times, seconds / 2]:
         less = _rounded(time, 1)

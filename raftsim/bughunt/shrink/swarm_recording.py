@@ -1,4 +1,4 @@
-"""Records a swarm run as plain data: its settings, and its faults and requests with their times."""
+"""Records a swarm run as plain data: its settings, plus its faults and requests with their timestamps."""
 
 from __future__ import annotations
 
@@ -19,24 +19,26 @@ from raftsim.sim.disk import DiskModel
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
-MERGED: Final = ("cut", "mend")  # verbs whose acts at the same moment are merged into one
-LEAD: Final = "lead"  # the verb of a won election
+MERGED: Final = ("cut", "mend")  # simultaneous actions with one of these verbs are merged
+LEAD: Final = "lead"  # the verb for winning an election
 _FROM_FAULT: Final = ("crash", "wipe", "restart", "heal", "add")
-_FAULTS: Final[Mapping[str, Callable[..., tuple[str, Any]]]] = {  # disk faults: name in the trace -> name in a scenario
+# Maps the name of a disk fault in the trace to its name and value in a scenario.
+_FAULTS: Final[Mapping[str, Callable[..., tuple[str, Any]]]] = {
     "stall": lambda for_s: ("stall", float(for_s)),
     "slow": lambda factor: ("slow", int(factor)),
     "fail": lambda operation, _: ("fail", operation),
     "read-only": lambda: ("fail", "write"),
     "full": lambda room: ("fill", int(room)),
-    "rot": lambda _, offset: ("rot", int(offset)),  # always in the oldest file of the log
+    "rot": lambda _, offset: ("rot", int(offset)),  # always in the oldest log segment
     "power cut": lambda after: ("cut_power", int(after)),
 }
 
 
 @dataclass(frozen=True, slots=True)
 class Act:
-    """A fault or a request. `what`: its servers and values, by names. `time_s` is rounded to microseconds, as in a
-    file.
+    """A fault or a request.
+
+    `args` holds its server names and values. `time_s` is rounded to microseconds, as it would be in a scenario file.
     """
 
     time_s: float
@@ -46,8 +48,10 @@ class Act:
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """`head`: a scenario without steps that has the world of the run. `judge` and `text`: its violation; empty: it
-    passed.
+    """A recorded swarm run.
+
+    `head` is a scenario with the run's configuration but no steps. `judge` and `text` describe the violation, and are
+    empty if there was none.
     """
 
     head: Document
@@ -61,7 +65,7 @@ Record = Callable[..., Recording]  # the type of `record`
 
 
 def record(seed: int, storm_s: float, machine: str = "") -> Recording:
-    """Play the swarm's run of `seed` and record it. `machine`: the name of an own state machine, or empty."""
+    """Run the swarm with `seed` and record it. `machine` is the name of a custom state machine, or empty."""
     recorder = _Recorder()
     run = Run(seed, [recorder.observe], machine=NamedMachine(machine) if machine else None)
     recorder.name_of = run.world.name_of
@@ -76,8 +80,8 @@ def record(seed: int, storm_s: float, machine: str = "") -> Recording:
 class _Recorder:
     def __init__(self) -> None:
         self.acts: list[Act] = []
-        self.name_of: Callable[[str], str] = str  # by id; the world does not exist yet
-        self._relayed: dict[str, Any] = {}  # server -> the request that another server has just relayed to it
+        self.name_of: Callable[[str], str] = str  # maps a server ID to its name, once the simulation exists
+        self._relayed: dict[str, Any] = {}  # server -> the request that another server just forwarded to it
 
     def observe(self, event: Event) -> None:
         node, subject = event.node, event.subject
@@ -127,7 +131,7 @@ class _Recorder:
 
 
 def head_of(storm: Storm, name: str) -> Document:
-    """The beginning of a scenario that has the world of a storm."""
+    """Return the sections of a scenario that reproduce a storm's cluster, settings, network, and disks."""
     weather = storm.weather
     settings = weather.settings
     times = (settings.election_timeout_min_s, settings.election_timeout_max_s)

@@ -1,4 +1,4 @@
-"""Replays a recording of a swarm run, or a part of it, in the world of a scenario."""
+"""Replays all or part of a recorded swarm run in a simulation that's configured like a scenario."""
 
 from __future__ import annotations
 
@@ -22,14 +22,15 @@ from raftsim.server.requests import ChangeMembership, Command, Query, TransferLe
 from raftsim.sim.world import World
 
 CONVERGE_S: Final = 60.0
-TAIL_S: Final = 2.0  # after the last act, until the run is over
+TAIL_S: Final = 2.0  # how long the run continues after the last action
 OF_THE_END: Final = {final_repair.CONVERGENCE: LIVENESS, final_repair.DURABILITY: DURABILITY, LOST: DURABILITY}
 _PATH: Final = "scenario/put-1/key-0"
 
-_ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {  # an act on a server -> whether it has an effect now
+# For each action on a server, a test of whether it would have an effect right now.
+_ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {
     "crash": lambda world, name: name in world.alive,
     "restart": lambda world, name: name not in world.alive,
-    "wipe": lambda world, _: wipeable(world),  # one disk at a time, as the swarm does: a quorum can bear no more
+    "wipe": lambda world, _: wipeable(world),  # one disk at a time, as in the swarm, so the quorum survives
     "pause": lambda world, name: name in world.alive and not world.hosts[name].paused,
     "resume": lambda world, name: world.hosts[name].paused,
 }
@@ -37,9 +38,10 @@ _ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {  # an act on a
 
 @dataclass(frozen=True, slots=True)
 class Replayed:
-    """`judge`: the violated one, by its name in scenarios; empty: no violation. `acts`: those that had an effect.
+    """The result of a replay.
 
-    `reason`: the violation of an invariant, as in the report of a scenario.
+    `judge` is the failed check, under the name that scenarios use, or empty if none failed. `reason` describes an
+    invariant violation in the same format as a scenario report. `acts` holds the actions that had an effect.
     """
 
     seed: int
@@ -49,7 +51,7 @@ class Replayed:
 
     @property
     def signature(self) -> str:
-        """See `seed_result.signature`."""
+        """The failure's signature. See `seed_result.signature`."""
         return signature(self.judge, self.reason)
 
 
@@ -57,13 +59,13 @@ Replay = Callable[[Document, Sequence[Act], int, str], Replayed]
 
 
 def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replayed:
-    """Perform the `acts` in the world of `head`.
+    """Perform `acts` in the simulation that `head` describes.
 
-    If `judge` looks at the end of a run, all faults are mended after the acts, and the cluster must recover.
+    If `judge` is an end-of-run check, all faults are cleared after the last action, and the cluster must recover.
     """
     world = world_of(parse(write({**head, "steps": [{"run": "1s"}]}), ""), seed, strict=True)
     done: list[Act] = []
-    failed = reason = ""  # the judge that the run fails
+    failed = reason = ""  # `failed` is the name of the failed check
     try:
         for act in _in_time(world, acts):
             if perform(world, act):
@@ -79,13 +81,13 @@ def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replay
 
 
 def _in_time(world: World, acts: Sequence[Act]) -> Iterator[Act]:
-    """Let the world run to each act, and yield the act as it fits this world.
+    """Advance the simulation to each action's time, and yield the action adapted to this simulation.
 
-    An election ends at another time here, and the later acts move with it. If another server wins, the two change
-    places in them.
+    Elections finish at different times in a replay, so later actions are shifted accordingly. If a different server
+    wins, it swaps roles with the original winner in the later actions.
     """
     late_s = 0.0
-    names = {name: name for name in world.names}  # from the name in the recording to the name in this world
+    names = {name: name for name in world.names}  # name in the recording -> name in this simulation
     for act in acts:
         if act.verb != LEAD:
             world.run(max(0.0, act.time_s + late_s - world.now))
@@ -104,7 +106,10 @@ def _renamed(what: Any, names: Mapping[str, str]) -> Any:
 
 
 def _with_target(world: World, act: Act) -> Act:
-    """A step of a scenario names the target of a transfer. Without one, a leader takes its most advanced voter."""
+    """Fill in the target of a transfer, which a scenario step must specify.
+
+    By default, a leader picks its most up-to-date voter.
+    """
     raft = raft_of(world, act.what[0]) if act.verb == "transfer" and act.what[0] in world.hosts else None
     if raft is None or act.what[1]:
         return act
@@ -116,7 +121,7 @@ def _with_target(world: World, act: Act) -> Act:
 
 
 def mending(world: World) -> list[Act]:
-    """The acts that mend all faults of a world."""
+    """Return the actions that clear every fault in the simulation."""
     now = round(world.now, 6)
     return [
         Act(now, "heal"),
@@ -126,7 +131,7 @@ def mending(world: World) -> list[Act]:
 
 
 def _end(world: World) -> str:
-    """The violation in a world that was mended, by the judge of a scenario; empty: there is none."""
+    """Run the end-of-run checks on a repaired cluster. Return the scenario name of the check that fails, if any."""
     assert world.judges is not None
     if not world.run_until(lambda: cluster_queries.converged(world), CONVERGE_S):
         return LIVENESS
@@ -135,7 +140,7 @@ def _end(world: World) -> str:
 
 
 def perform(world: World, act: Act) -> bool:
-    """Perform the act unless it has no effect now. Returns whether it was performed."""
+    """Perform the action unless it would have no effect, and return whether it was performed."""
     if act.verb not in (*MERGED, "add", "heal") and act.what[0] not in world.names:
         return False
     if act.verb == LEAD:
@@ -145,7 +150,7 @@ def perform(world: World, act: Act) -> bool:
         if not _ON_SERVER[act.verb](world, name):
             return False
         getattr(world, act.verb)(name)
-        return act.verb != "restart" or name in world.alive  # its disk may keep it down
+        return act.verb != "restart" or name in world.alive  # a disk fault may prevent it from starting
     if act.verb in _REQUESTS:
         return _ask(world, act.verb, *act.what)
     return _fault(world, act)
