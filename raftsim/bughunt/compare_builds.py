@@ -30,5 +30,5 @@ def check_same_digests(folder: Path) -> None:
     compiled, pure = ([json.loads(line)["digest"] for line in done.stdout.splitlines()] for done in runs)
     if compiled != pure:
         shutil.rmtree(folder)
-        error = runs[0].stderr.strip().splitlines()[-1:] or ["its digests differ"]
-        raise Failure(f"the compiled form does not work as the sources do, and was deleted: {error[0]}")
+        error = runs[0].stderr.strip().splitlines()[-1:] or ["the trace digests differ"]
+        raise Failure(f"deleted the compiled build because it doesn't behave like the Python source: {error[0]}")

@@ -21,48 +21,49 @@ def sentence(worlds: Worlds, before: World, action: Action) -> str:
     """Describe an action and how it changed the server."""
     name, step = worlds.names[action.place], action.step
     if action.kind == DROP:
-        return f"a message to {name} is lost: {_message(worlds.table.messages[action.message])}"
+        lost = worlds.table.messages[action.message]
+        return f"{_message(lost)} from {lost.src} to {name} is lost"
     if action.kind in _OWN:
         text = _OWN[action.kind].format(name)
     else:
         message = worlds.table.messages[action.message]
-        copy = " (and will receive a copy)" if action.kind == DUPLICATE else ""
-        text = f"{name} receives from {message.src}{copy}: {_message(message)}"
+        copy = " (a duplicate stays in flight)" if action.kind == DUPLICATE else ""
+        text = f"{name} receives {_message(message)} from {message.src}{copy}"
     assert step is not None
     if step.error:
         return text
     if step.crashed and action.kind != CRASH:
-        text += "; it answers, crashes before its write is durable, and restarts"
+        text += f"; {name} sends its messages, crashes before its write is durable, and restarts"
     old, new = worlds.table.views[before.servers[action.place]], worlds.table.views[step.state]
     changes = []
     if (old.role, old.term) != (new.role, new.term):
-        changes.append(f"it is {new.role} in term {new.term}")
+        changes.append(f"{new.role} in term {new.term}")
     if old.log != new.log:
-        changes.append(f"its log is {_terms(new.log)}")
+        changes.append(f"log terms {_terms(new.log)}")
     if new.commit > old.commit:
-        changes.append(f"it has committed up to {new.commit}")
-    return f"{text}: {', '.join(changes)}" if changes else text
+        changes.append(f"commit index {new.commit}")
+    return f"{text} -> {name}: {', '.join(changes)}" if changes else text
 
 
 def _message(message: Message) -> str:
     match message:
         case Vote():
-            log = f"its log ends at {message.last_index} in term {message.last_term}"
-            return f"a request for its vote in term {message.term}; {log}"
+            log = f"last index {message.last_index}, last term {message.last_term}"
+            return f"a vote request (term {message.term}, {log})"
         case VoteReply():
-            return f"a vote in term {message.term}" if message.granted else f"no vote, its term is {message.term}"
+            return f"a vote (term {message.term})" if message.granted else f"a vote rejection (term {message.term})"
         case Append():
-            place = f"after {message.prev_index} of term {message.prev_term}"
-            what = ", ".join(map(_entry, message.entries)) or "nothing new"
-            return f"{what} {place}, committed {message.commit}, term {message.term}"
+            place = f"previous index {message.prev_index}, previous term {message.prev_term}"
+            what = ", ".join(map(_entry, message.entries)) or "no entries"
+            return f"an Append (term {message.term}, {place}, commit index {message.commit}) with {what}"
         case AppendReply():
-            word = "agrees" if message.ok else "does not agree"
-            return f"its log {word} at {message.index}, term {message.term}"
+            word = "acknowledgment" if message.ok else "rejection"
+            return f"an Append {word} (term {message.term}, index {message.index})"
     return str(message)
 
 
 def _entry(entry: Entry) -> str:
-    return f"the {'opening entry' if entry.kind == NOOP else 'command'} of term {entry.term}"
+    return f"a term-{entry.term} {'no-op' if entry.kind == NOOP else 'command'}"
 
 
 def _terms(log: tuple[int, ...]) -> str:

@@ -21,7 +21,7 @@ WIDTH = 110
 HEAD = """\
 name: counterexample
 about: >
-  Found by exploring every run of a small cluster. Timeouts are so long that nothing happens but what is told here.
+  Found by exploring every run of a small cluster. Timeouts are very long, so only the steps below take place.
 violates: "{invariant}"
 
 cluster: {{nodes: {nodes}, heartbeat: 10m, election: [20m, 30m], prevote: false, check_quorum: false}}
@@ -29,7 +29,7 @@ settings: {{stickiness: false, fast_failover: false, max_inflight_appends: 1, co
 network: {{delay: 1ms, reorder: false}}
 
 steps:
-  # The servers find each other.
+  # Let the servers discover each other.
   - run: 11m
 """
 HOLD = """\
@@ -65,7 +65,9 @@ def as_scenario(
     the path can't be expressed as a scenario.
     """
     if worlds.bounds.nodes == 1:
-        raise CannotBeTold("a cluster of one server elects itself at once: its timers cannot be told in a scenario")
+        raise CannotBeTold(
+            "a single-server cluster elects its leader immediately, so a scenario can't control its timers"
+        )
     teller = _Teller(worlds, story)
     steps = list(teller.steps())
     ways = teller.ways()
@@ -142,7 +144,7 @@ class _Teller:
         (lost,) = self._worlds.table.crash(before.servers[action.place])
         if action.step is None or action.step.state != lost.state:
             name = self._worlds.names[action.place]
-            raise CannotBeTold(f"{name} crashes between two writes of one step, which no scenario can tell")
+            raise CannotBeTold(f"{name} crashes between two writes in the same step, which a scenario can't express")
 
     def _hand_over(self, action: Action, met: _Sent) -> Iterator[str]:
         """Deliver or drop a held message.
@@ -164,7 +166,10 @@ class _Teller:
             yield from _drop(way, len(newer), which)
             del waiting[place + 1 :]
         else:
-            raise CannotBeTold(f"of the messages that wait from {src} to {dst}, one in the middle is next")
+            raise CannotBeTold(
+                f"the next message from {src} to {dst} is neither the oldest nor the newest on that link, so a "
+                "scenario can't select it"
+            )
         yield f"  - {action.kind}: {way}\n    count: 1{which}"
         if action.kind != DUPLICATE:
             waiting.remove(met)

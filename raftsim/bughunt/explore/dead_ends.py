@@ -107,7 +107,7 @@ class Mapper(Explorer):
             if dead_end is not None:
                 self.goal = goal
                 result.complete = False
-                result.violation = Violation(goal.name, "not from here, whatever happens")
+                result.violation = Violation(goal.name, "no run can reach this goal after these steps")
                 result.story = self._story(dead_end)
                 return
 

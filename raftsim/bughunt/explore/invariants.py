@@ -57,17 +57,20 @@ def judge(history: History, views: Sequence[View], place: int, step: Step, old: 
     if step.error:
         return Violation("no exception", step.error)
     if view.commit < old.commit and not step.crashed:
-        return Violation("ordering", f"it went back from commit index {old.commit} to {view.commit}")
+        return Violation("ordering", f"the commit index decreased from {old.commit} to {view.commit}")
     leaders = history.leaders
     committed = history.committed
     committed_in = history.committed_in
     if step.led:
         before = dict(leaders).get(view.term)
         if before is not None and before != place:
-            return Violation("election safety", f"term {view.term} had another leader before")
+            return Violation("election safety", f"term {view.term} already had a different leader")
         kept = sum(term < view.term for term in history.committed_in)
         if view.log[:kept] != committed[:kept]:
-            return Violation("leader completeness", f"its log {view.log} lacks what is committed: {committed}")
+            return Violation(
+                "leader completeness",
+                f"the new leader's log {view.log} is missing entries from the committed log {committed}",
+            )
         leaders = tuple(sorted({*leaders, (view.term, place)}))
     if step.committed:
         violation = _judge_commit(views, view, step.committed)
@@ -76,13 +79,16 @@ def judge(history: History, views: Sequence[View], place: int, step: Step, old: 
     if view.commit:
         known = min(view.commit, len(committed))
         if view.log[:known] != committed[:known]:
-            return Violation("state machine safety", f"{view.log[:known]} here, {committed[:known]} elsewhere")
+            return Violation(
+                "state machine safety",
+                f"this server committed {view.log[:known]}, but {committed[:known]} was committed earlier",
+            )
         if view.commit > known:
             committed = view.log[: view.commit]
             committed_in += (view.term,) * (view.commit - known)
     for other in views:
         if other is not view and not _match(view.log, other.log):
-            return Violation("log matching", f"{view.log} and {other.log}")
+            return Violation("log matching", f"the logs {view.log} and {other.log} diverge before a matching entry")
     after = History(leaders, committed, committed_in)
     return history if after == history else after
 
@@ -93,10 +99,13 @@ def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation 
     All logs are durable at this point.
     """
     if leader.log[index - 1] != leader.term:
-        return Violation("commit of the own term", f"index {index} is of term {leader.log[index - 1]}")
+        return Violation(
+            "commit of the own term",
+            f"the entry at index {index} is from term {leader.log[index - 1]}, not the leader's term",
+        )
     copies = sum(view.log[:index] == leader.log[:index] for view in views)
     if 2 * copies <= len(views):
-        return Violation("commit on a quorum", f"index {index} is on {copies} of {len(views)} servers")
+        return Violation("commit on a quorum", f"index {index} is on only {copies} of {len(views)} servers")
     return None
 
 

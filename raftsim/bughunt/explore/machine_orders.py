@@ -52,9 +52,9 @@ def _difference(make: Callable[[], Machine], samples: Samples, order: Sequence[b
         expected = plain_answer(_ask(machine, index, request))
         answer = plain_answer(_ask(restored, index, request))
         if answer != expected:
-            before = ", ".join(f"'{request_text(data)}'" for data in order) or "no command"
-            answers = f"'{request_text(request)}' with {answer!r}, not with {expected!r}"
-            return f"after {before} and a restart from its snapshot, it answers {answers}"
+            before = ", ".join(f"'{request_text(data)}'" for data in order) or "no commands"
+            answers = f"'{request_text(request)}' returned {answer!r} instead of {expected!r}"
+            return f"after applying {before} and restarting from a snapshot, {answers}"
     return ""
 
 

@@ -80,5 +80,5 @@ def _observed(
         try:
             return play_traced(scenario, seed, tell, options.trace, player, options.mutant, look, options.until_s)
         except OSError as error:
-            raise Failure(f"the trace {options.trace} cannot be written: {error.strerror}", code=BAD_INPUT) from None
+            raise Failure(f"can't write the trace to {options.trace}: {error.strerror}", code=BAD_INPUT) from None
     return player(scenario, seed, tell, (), look, options.until_s, digested=options.digested)

@@ -40,7 +40,7 @@ class Search:
         self.runs = 1
         self.failed: Course = play(text, seed, None)
         if not self.failed.judge:
-            raise DoesNotFail(f"nothing is violated with seed {seed}")
+            raise DoesNotFail(f"seed {seed} doesn't cause a violation")
 
     def run(self) -> tuple[Moment, Moment] | None:
         """Return the last point with a passing continuation, and the next point, which has none.
@@ -75,14 +75,13 @@ class Search:
             yield from (events - (events >> halved) for halved in range(1, events.bit_length()))
 
     def _look(self, events: int) -> Moment:
-        """Look for a passing continuation from the first point after `events` events at which a server's turn is over.
-        """
+        """Look for a passing continuation from the first point after `events` events at which a server's turn is over."""
         for chance in range(1, CHANCES + 1):
             for way in (NOTHING_MORE, OTHER_CHANCES):
                 turn = Turn(self.failed, events, chance, alone=way == NOTHING_MORE)
                 course = self._play(self._text, self._seed, turn)
                 self.runs += 1
-                self._tell(f"{self.runs} runs, at event {events:,} of {self.failed.events:,}")
+                self._tell(f"run {self.runs}, at event {events:,} of {self.failed.events:,}")
                 if course.passed:
                     return Moment(course.turned, way)
         return Moment(course.turned or self.failed.events, "")

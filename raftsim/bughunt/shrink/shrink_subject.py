@@ -35,7 +35,10 @@ def shrink_subject(
         record = partial(runner.record, storm_s=storm_s, machine=subject.machine)
         acts = first_that_replays(recording, seed, record, runner, runs, show)
         if acts.seed != seed:
-            hint(f"Seed {seed} fails by a coincidence. This is -seed={acts.seed} -storm={storm_s:g}s instead.")
+            hint(
+                f"The failure of seed {seed} doesn't reproduce on replay. Shrinking -seed={acts.seed} "
+                f"-storm={storm_s:g}s instead, which fails the same way."
+            )
         interrupted = _is_interrupted(acts.run)
         text, seed = acts.scenario()
     else:

@@ -50,7 +50,7 @@ class SwarmShrinker:
     def __init__(self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
         """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or Spent."""
         if not recording.judge:
-            raise DoesNotFail(f"nothing is violated in the swarm's run of seed {seed}")
+            raise DoesNotFail(f"seed {seed} doesn't cause a violation")
         self.judge = OF_THE_END.get(recording.judge, recording.judge)
         self._signature = _signature(recording)
         self.seed = seed
@@ -70,12 +70,17 @@ class SwarmShrinker:
         """Return the text of a scenario with the remaining actions, and a seed that fails it. Raises NoScenario."""
         document = scenario_of(self._head, self.best.acts, self.judge)
         if len(document["steps"]) > MAX_STEPS:
-            raise NoScenario(f"needs {len(document['steps'])} steps, and a scenario has {MAX_STEPS} at most")
+            raise NoScenario(
+                f"the failure takes {len(document['steps'])} steps to reproduce, but scenarios are limited to "
+                f"{MAX_STEPS}"
+            )
         text = write(document)
         seeds = [self.best.seed, *(other for other in range(SEEDS) if other != self.best.seed)]
         failing_seed = next((seed for seed in seeds if self._fails_as(text, seed)), None)
         if failing_seed is None:
-            raise NoScenario(f"what the swarm did fails by {self.judge!r} in its own world, but not as a scenario")
+            raise NoScenario(
+                f"the recorded actions fail the {self.judge!r} check when replayed, but not when run as a scenario"
+            )
         return text, failing_seed
 
     def run(self) -> None:
@@ -98,7 +103,7 @@ class SwarmShrinker:
         if self._budget.spent:
             raise Spent
         self._budget.done += 1
-        self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {len(acts)} acts of the swarm")
+        self._tell(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(acts)}")
         return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))
 
     def _fails_as(self, text: str, seed: int) -> bool:
@@ -134,7 +139,7 @@ def first_that_replays(
             if first.judge in OF_CLIENTS or 2 * budget.done >= budget.runs:
                 break
             budget.done += 1
-            tell(f"{budget.done:,} of {budget.runs:,} runs, seed {seed} fails by a coincidence: trying seed {other}")
+            tell(f"run {budget.done:,} of {budget.runs:,}, seed {seed} doesn't reproduce, trying seed {other}")
             if _signature(recording := record(other)) == _signature(first):
                 with suppress(NoScenario):
                     return SwarmShrinker(recording, other, runner, budget, tell)
@@ -143,5 +148,5 @@ def first_that_replays(
 
 def _why_not(recording: Recording) -> str:
     if recording.judge in OF_CLIENTS:
-        return f"needs the judge {recording.judge!r}, which scenarios do not have"
-    return f"{recording.judge!r} finds nothing when the same is done again, with {SEEDS} seeds"
+        return f"the failure was found by the {recording.judge!r} check, which isn't available in scenarios"
+    return f"replaying the recorded actions with {SEEDS} seeds didn't reproduce the {recording.judge!r} failure"

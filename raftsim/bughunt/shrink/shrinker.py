@@ -70,9 +70,9 @@ class Shrinker:
         text = write(document)
         played = runner.play(text, seed)
         if played is None or not played.judge:
-            raise DoesNotFail(f"nothing is violated with seed {seed}")
+            raise DoesNotFail(f"seed {seed} doesn't cause a violation")
         if not self._is_to_blame(text, played):
-            raise DoesNotFail(f"{played.judge!r} is violated with seed {seed} without {runner.mutant} too")
+            raise DoesNotFail(f"seed {seed} fails the {played.judge!r} check even without the mutant {runner.mutant}")
         self.start = document
         self.first = played
         self.best = Failure(document, played)
@@ -116,8 +116,7 @@ class Shrinker:
         return self.best.document != before
 
     def _one_by_one(self, options: Callable[[Document], Iterable[Document]], tries: int) -> None:
-        """Accept the first variant that still fails, then continue from the same index in the new document's variants.
-        """
+        """Accept the first variant that still fails, then continue from the same index in the new document's variants."""
         place = 0
         while True:
             candidates = list(options(self.best.document))
@@ -157,5 +156,5 @@ class Shrinker:
             self._budget.done += 1
         steps = len(self.best.document["steps"])
         noun = "step" if steps == 1 else "steps"
-        self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {steps} {noun}")
+        self._tell(f"run {self._budget.done:,} of {self._budget.runs:,}, {steps} {noun} left")
         return played

@@ -59,12 +59,12 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     best, mutant = shrinker.best, shrinker.mutant
     played, document = best.played, best.document
     account = played.account
-    planted = f" with the planted bug {mutant}" if mutant else ""
+    planted = f" with the mutant {mutant}" if mutant else ""
     if len(account) > ACCOUNT:
         account = (*account[: ACCOUNT // 2], f"{'…':>9}", *account[-ACCOUNT // 2 + 1 :])
-    comment = [*wrap(f"Fails{planted} by the judge {played.judge!r}: {played.reason}", _WIDTH), "", *account, ""]
+    comment = [*wrap(f"Fails the {played.judge!r} check{planted}: {played.reason}", _WIDTH), "", *account, ""]
     if failing is not None:
-        comment.append(f"{failing} of the seeds 0 to {SEEDS - 1} fail so.")
+        comment.append(f"Fails this way with {failing} of {SEEDS} seeds (0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
     if "machine" in document:  # until this point, the path was relative to the working directory
         document = {**document, "machine": relative_to(folder_of(file), document["machine"])}

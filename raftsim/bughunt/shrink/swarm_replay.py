@@ -69,7 +69,7 @@ def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replay
     try:
         for act in _in_time(world, acts):
             if perform(world, act):
-                done.append(act)  # noqa: PERF401  (a violation ends the loop, and the acts so far are needed)
+                done.append(act)  # noqa: PERF401  (keep the partial list if a violation ends the loop)
         world.run(TAIL_S)
         if judge in OF_THE_END.values():
             done += [act for act in mending(world) if perform(world, act)]
