@@ -16,19 +16,19 @@ from raftsim.local_cluster.server_starters import RUN_MODULE
 COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenario names
 
 
-def check_same_digests(folder: Path) -> None:
+def check_same_digests(directory: Path) -> None:
     """Run a few scenarios with both the compiled build and pure Python.
 
     If the digests differ, deletes the compiled build in `directory` and raises Failure.
     """
     command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
-    with TemporaryDirectory(prefix="raftsim-") as empty:
+    with TemporaryDirectory(prefix="raftsim-") as empty_home:
         runs = [
             subprocess.run(command, env={**os.environ, **home}, capture_output=True, text=True, check=False)
-            for home in ({}, {"RAFTSIM_HOME": empty})
+            for home in ({}, {"RAFTSIM_HOME": empty_home})
         ]
-    compiled, pure = ([json.loads(line)["digest"] for line in done.stdout.splitlines()] for done in runs)
+    compiled, pure = ([json.loads(line)["digest"] for line in run.stdout.splitlines()] for run in runs)
     if compiled != pure:
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
         error = runs[0].stderr.strip().splitlines()[-1:] or ["the trace digests differ"]
         raise Failure(f"deleted the compiled build because it doesn't behave like the Python source: {error[0]}")

@@ -27,8 +27,8 @@ def sentence(worlds: Worlds, before: World, action: Action) -> str:
         text = _OWN[action.kind].format(name)
     else:
         message = worlds.table.messages[action.message]
-        copy = " (a duplicate stays in flight)" if action.kind == DUPLICATE else ""
-        text = f"{name} receives {_message(message)} from {message.src}{copy}"
+        duplicate_note = " (a duplicate stays in flight)" if action.kind == DUPLICATE else ""
+        text = f"{name} receives {_message(message)} from {message.src}{duplicate_note}"
     assert step is not None
     if step.error:
         return text
@@ -53,12 +53,12 @@ def _message(message: Message) -> str:
         case VoteReply():
             return f"a vote (term {message.term})" if message.granted else f"a vote rejection (term {message.term})"
         case Append():
-            place = f"previous index {message.prev_index}, previous term {message.prev_term}"
-            what = ", ".join(map(_entry, message.entries)) or "no entries"
-            return f"an Append (term {message.term}, {place}, commit index {message.commit}) with {what}"
+            previous = f"previous index {message.prev_index}, previous term {message.prev_term}"
+            entries = ", ".join(map(_entry, message.entries)) or "no entries"
+            return f"an Append (term {message.term}, {previous}, commit index {message.commit}) with {entries}"
         case AppendReply():
-            word = "acknowledgment" if message.ok else "rejection"
-            return f"an Append {word} (term {message.term}, index {message.index})"
+            result = "acknowledgment" if message.ok else "rejection"
+            return f"an Append {result} (term {message.term}, index {message.index})"
     return str(message)
 
 

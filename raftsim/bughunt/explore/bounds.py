@@ -33,9 +33,9 @@ class Bounds:
 
     def __post_init__(self) -> None:
         for bound in fields(self):
-            least = LEAST.get(bound.name)
+            minimum = LEAST.get(bound.name)
             value = getattr(self, bound.name)
-            if least is not None and value < least:
-                raise InvalidBound(bound.name, f"must be at least {least}, got {value}")
+            if minimum is not None and value < minimum:
+                raise InvalidBound(bound.name, f"must be at least {minimum}, got {value}")
         if self.nodes > MOST_NODES:
             raise InvalidBound("nodes", f"must be at most {MOST_NODES}, got {self.nodes}")

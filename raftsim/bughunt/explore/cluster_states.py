@@ -148,55 +148,55 @@ class Worlds:
         table = self.table
         step = action.step
         place = action.place
-        on_way = world.messages
+        active = world.messages
         idle = world.idle
         if step is None:
             print = world.print ^ table.message_prints[action.message]
-            on_way ^= 1 << action.message
-            return World(world.servers, on_way, idle, world.history, world.crashes, world.entries, print)
+            active ^= 1 << action.message
+            return World(world.servers, active, idle, world.history, world.crashes, world.entries, print)
         if step.crashed and not world.crashes:
             return None
         servers, print = world.servers, world.print
         old = servers[place]
         if action.kind == DELIVER:
-            on_way ^= 1 << action.message
+            active ^= 1 << action.message
         if step.state != old:
             servers = (*servers[:place], step.state, *servers[place + 1 :])
             self._next[old].add(step.state)
             print ^= table.state_prints[old] ^ table.state_prints[step.state]
-            for message in members((on_way | idle) & table.touching[place]):
-                on_way, idle = self._put(servers, on_way, idle, message)
+            for message in members((active | idle) & table.touching[place]):
+                active, idle = self._put(servers, active, idle, message)
         for message in step.sent:
-            if (on_way | idle) >> message & 1:
+            if (active | idle) >> message & 1:
                 continue  # an identical message is already in flight
-            is_full = (on_way & table.on_link[table.links[message]]).bit_count() >= self.bounds.inflight
+            is_full = (active & table.on_link[table.links[message]]).bit_count() >= self.bounds.inflight
             if not is_full or self._is_idle(servers, message):
-                on_way, idle = self._put(servers, on_way, idle, message)
-        if (on_way, idle) == (world.messages, world.idle) and step.state == old and not step.error and not step.crashed:
+                active, idle = self._put(servers, active, idle, message)
+        if (active, idle) == (world.messages, world.idle) and step.state == old and not step.error and not step.crashed:
             return None
-        for message in members((on_way | idle) ^ (world.messages | world.idle)):
+        for message in members((active | idle) ^ (world.messages | world.idle)):
             print ^= table.message_prints[message]
         history = world.history
         if step.shows:
-            judged = judge(history, [table.views[state] for state in servers], place, step, table.views[old])
-            if isinstance(judged, Violation):
-                return judged
-            if judged is not history:
-                print ^= self._history_print(history) ^ self._history_print(judged)
-                history = judged
+            checked = judge(history, [table.views[state] for state in servers], place, step, table.views[old])
+            if isinstance(checked, Violation):
+                return checked
+            if checked is not history:
+                print ^= self._history_print(history) ^ self._history_print(checked)
+                history = checked
         crashes = world.crashes - 1 if step.crashed else world.crashes
         entries = world.entries - 1 if action.kind == PROPOSE else world.entries
-        return World(servers, on_way, idle, history, crashes, entries, print)
+        return World(servers, active, idle, history, crashes, entries, print)
 
-    def _put(self, servers: tuple[int, ...], on_way: int, idle: int, message: int) -> tuple[int, int]:
+    def _put(self, servers: tuple[int, ...], active: int, idle: int, message: int) -> tuple[int, int]:
         """Return the active and idle sets with `message` in the appropriate one, or in neither if it's discarded."""
         bit = 1 << message
         if not self._is_idle(servers, message):
-            return on_way | bit, idle & ~bit
+            return active | bit, idle & ~bit
         if self.awaited & bit:
-            return on_way & ~bit, idle | bit
+            return active & ~bit, idle | bit
         self._forgotten[servers[self.table.receivers[message]]] |= bit
-        return on_way & ~bit, idle
+        return active & ~bit, idle
 
     def _is_idle(self, servers: tuple[int, ...], message: int) -> bool:
         """Return whether delivering this message now would leave every server unchanged."""
@@ -212,21 +212,21 @@ class Worlds:
 
     def await_reactions(self) -> bool:
         """Retain the discarded messages that would have affected their receiver later. Return whether any exist."""
-        forgotten = self._forgotten.copy()
-        waiting = list(self._forgotten)
-        found = 0
-        while waiting:
-            state = waiting.pop()
-            for message in members(forgotten[state] & ~found):
+        discarded = self._forgotten.copy()
+        worklist = list(self._forgotten)
+        reactivated = 0
+        while worklist:
+            state = worklist.pop()
+            for message in members(discarded[state] & ~reactivated):
                 if self.table.unchanged(state, message) is None:
-                    found |= 1 << message
-            for after in self._next[state]:
-                if forgotten[state] & ~forgotten[after]:
-                    forgotten[after] |= forgotten[state]
-                    waiting.append(after)
-        self.awaited |= found
+                    reactivated |= 1 << message
+            for successor in self._next[state]:
+                if discarded[state] & ~discarded[successor]:
+                    discarded[successor] |= discarded[state]
+                    worklist.append(successor)
+        self.awaited |= reactivated
         self._forgotten.clear()
-        return found > 0
+        return reactivated > 0
 
     def _history_print(self, history: History) -> int:
         print = self._history_prints.get(history)
@@ -238,9 +238,9 @@ class Worlds:
 
 def members(messages: int) -> list[int]:
     """Return the message numbers in a bit set, in ascending order."""
-    places = []
+    numbers = []
     while messages:
         lowest = messages & -messages
-        places.append(lowest.bit_length() - 1)
+        numbers.append(lowest.bit_length() - 1)
         messages ^= lowest
-    return places
+    return numbers

@@ -56,9 +56,7 @@ class _Sent:
     wanted: bool = False
 
 
-def as_scenario(
-    worlds: Worlds, story: Sequence[tuple[World, Action]], violation: Violation, condition: str = ""
-) -> str:
+def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation: Violation, condition: str = "") -> str:
     """Return the text of a scenario file.
 
     For a dead end, `condition` is the condition that the cluster must still be able to reach. Raises CannotBeTold if
@@ -68,22 +66,22 @@ def as_scenario(
         raise CannotBeTold(
             "a single-server cluster elects its leader immediately, so a scenario can't control its timers"
         )
-    teller = _Teller(worlds, story)
-    steps = list(teller.steps())
-    ways = teller.ways()
-    holds = [HOLD.format(src=src, dst=dst) for src, dst in ways]
+    writer = _Teller(worlds, path)
+    steps = list(writer.steps())
+    links = writer.ways()
+    holds = [HOLD.format(src=src, dst=dst) for src, dst in links]
     if condition:
-        steps += [f"  - deliver: {src}-{dst}" for src, dst in ways]
+        steps += [f"  - deliver: {src}-{dst}" for src, dst in links]
         steps.append(ENDING.format(condition=condition))
     head = HEAD.format(invariant=violation.invariant, nodes=worlds.bounds.nodes)
     return head + "".join(holds) + "\n".join(steps) + "\n"
 
 
 class _Teller:
-    def __init__(self, worlds: Worlds, story: Sequence[tuple[World, Action]]) -> None:
+    def __init__(self, worlds: Worlds, path: Sequence[tuple[World, Action]]) -> None:
         self._worlds = worlds
-        self._story = story
-        self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in story]
+        self._story = path
+        self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in path]
         self._met = self._match()
         self._waiting = defaultdict[int, list[_Sent]](list)  # each link's held messages, oldest first
 
@@ -99,7 +97,7 @@ class _Teller:
         """Return the sent message that each action delivers or drops, if any."""
         table = self._worlds.table
         waiting = defaultdict[int, list[_Sent]](list)
-        met: list[_Sent | None] = []
+        handled_by_action: list[_Sent | None] = []
         for (_, action), sent in zip(self._story, self._sent, strict=True):
             handled = None
             if action.kind in (DELIVER, DUPLICATE, DROP):
@@ -108,16 +106,18 @@ class _Teller:
                 handled.wanted = True
                 if action.kind != DUPLICATE:
                     waiting[link].remove(handled)
-            met.append(handled)
+            handled_by_action.append(handled)
             for message in sent:
                 waiting[table.links[message.message]].append(message)
-        return met
+        return handled_by_action
 
     def steps(self) -> Iterator[str]:
-        for number, ((before, action), sent, met) in enumerate(zip(self._story, self._sent, self._met, strict=True), 1):
+        for number, ((before, action), sent, handled) in enumerate(
+            zip(self._story, self._sent, self._met, strict=True), 1
+        ):
             text = f"{number}. {sentence(self._worlds, before, action)}"
             yield "\n" + fill(text, WIDTH, initial_indent="  # ", subsequent_indent="  # ")
-            yield from self._step(before, action, met)
+            yield from self._step(before, action, handled)
             yield A_MOMENT
             if action.step is not None and action.step.crashed:
                 yield f"  - restart: {self._worlds.names[action.place]}"
@@ -125,7 +125,7 @@ class _Teller:
             for message in sent:
                 self._waiting[self._worlds.table.links[message.message]].append(message)
 
-    def _step(self, before: World, action: Action, met: _Sent | None) -> Iterator[str]:
+    def _step(self, before: World, action: Action, handled: _Sent | None) -> Iterator[str]:
         name, step = self._worlds.names[action.place], action.step
         if action.kind == CRASH:
             yield f"  - crash: {name}"
@@ -137,8 +137,8 @@ class _Teller:
             yield f"  - clock: {{node: {name}, jump: 31m}}"
         elif action.kind == PROPOSE:
             yield f"  - put: 1\n    via: {name}\n    wait: false"
-        elif met is not None:
-            yield from self._hand_over(action, met)
+        elif handled is not None:
+            yield from self._hand_over(action, handled)
 
     def _check_crash(self, before: World, action: Action) -> None:
         (lost,) = self._worlds.table.crash(before.servers[action.place])
@@ -146,35 +146,35 @@ class _Teller:
             name = self._worlds.names[action.place]
             raise CannotBeTold(f"{name} crashes between two writes in the same step, which a scenario can't express")
 
-    def _hand_over(self, action: Action, met: _Sent) -> Iterator[str]:
+    def _hand_over(self, action: Action, handled: _Sent) -> Iterator[str]:
         """Deliver or drop a held message.
 
         A scenario can only release a link's oldest or newest message, so any messages in the way are dropped first.
         """
-        link = self._worlds.table.links[met.message]
+        link = self._worlds.table.links[handled.message]
         waiting = self._waiting[link]
-        place = next(place for place, sent in enumerate(waiting) if sent is met)
-        older, newer = waiting[:place], waiting[place + 1 :]
+        index = next(index for index, sent in enumerate(waiting) if sent is handled)
+        older, newer = waiting[:index], waiting[index + 1 :]
         src, dst = self._way(link)
-        way = f"{src}-{dst}"
+        hold_name = f"{src}-{dst}"
         which = ""
         if not any(sent.wanted for sent in older):
-            yield from _drop(way, len(older), "")
-            del waiting[:place]
+            yield from _drop(hold_name, len(older), "")
+            del waiting[:index]
         elif not any(sent.wanted for sent in newer):
             which = "\n    which: newest"
-            yield from _drop(way, len(newer), which)
-            del waiting[place + 1 :]
+            yield from _drop(hold_name, len(newer), which)
+            del waiting[index + 1 :]
         else:
             raise CannotBeTold(
                 f"the next message from {src} to {dst} is neither the oldest nor the newest on that link, so a "
                 "scenario can't select it"
             )
-        yield f"  - {action.kind}: {way}\n    count: 1{which}"
+        yield f"  - {action.kind}: {hold_name}\n    count: 1{which}"
         if action.kind != DUPLICATE:
-            waiting.remove(met)
+            waiting.remove(handled)
 
 
-def _drop(way: str, count: int, which: str) -> Iterator[str]:
+def _drop(hold_name: str, count: int, which: str) -> Iterator[str]:
     if count:
-        yield f"  - drop: {way}\n    count: {count}{which}"
+        yield f"  - drop: {hold_name}\n    count: {count}{which}"

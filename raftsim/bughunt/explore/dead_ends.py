@@ -74,9 +74,9 @@ class Mapper(Explorer):
         return result
 
     def _meet(
-        self, world: World, choice: int, action: Action, after: World, following: list[World], result: Result
+        self, world: World, choice: int, action: Action, after: World, next_level: list[World], result: Result
     ) -> None:
-        super()._meet(world, choice, action, after, following, result)
+        super()._meet(world, choice, action, after, next_level, result)
         self._sources.append(world.number)
         self._targets.append(self._numbers[self._key(after)])
 
@@ -92,17 +92,17 @@ class Mapper(Explorer):
         return True
 
     def _key(self, world: World) -> int:
-        lefts = (self.bounds.crashes + 1) * (self.bounds.entries + 1)
-        return self.worlds.prints.least(world.print) * lefts + self._left(world)
+        budget_count = (self.bounds.crashes + 1) * (self.bounds.entries + 1)
+        return self.worlds.prints.least(world.print) * budget_count + self._left(world)
 
     def _look_for_dead_ends(self, result: Result) -> None:
         """Report the first dead end. Unexplored states are assumed to reach the goal."""
-        back = _Backwards(self._sources, self._targets, len(self._numbers))
+        reverse_graph = _Backwards(self._sources, self._targets, len(self._numbers))
         for goal, reached in zip(GOALS, self._reached, strict=True):
             for world in self.unexplored:
                 reached[world.number] = True
-            back.mark(reached)
-            dead_ends = (number for number, asked in enumerate(self._asked) if asked and not reached[number])
+            reverse_graph.mark(reached)
+            dead_ends = (number for number, eligible in enumerate(self._asked) if eligible and not reached[number])
             dead_end = next(dead_ends, None)
             if dead_end is not None:
                 self.goal = goal
@@ -128,10 +128,10 @@ class _Backwards:
 
     def mark(self, reached: bytearray) -> None:
         """Mark every state from which a marked state is reachable."""
-        waiting = [number for number, mark in enumerate(reached) if mark]
-        while waiting:
-            number = waiting.pop()
+        worklist = [number for number, mark in enumerate(reached) if mark]
+        while worklist:
+            number = worklist.pop()
             for source in self._sources[self._first[number] : self._first[number + 1]]:
                 if not reached[source]:
                     reached[source] = True
-                    waiting.append(source)
+                    worklist.append(source)

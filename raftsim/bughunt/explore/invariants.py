@@ -62,11 +62,11 @@ def judge(history: History, views: Sequence[View], place: int, step: Step, old: 
     committed = history.committed
     committed_in = history.committed_in
     if step.led:
-        before = dict(leaders).get(view.term)
-        if before is not None and before != place:
+        earlier_leader = dict(leaders).get(view.term)
+        if earlier_leader is not None and earlier_leader != place:
             return Violation("election safety", f"term {view.term} already had a different leader")
-        kept = sum(term < view.term for term in history.committed_in)
-        if view.log[:kept] != committed[:kept]:
+        required = sum(term < view.term for term in history.committed_in)
+        if view.log[:required] != committed[:required]:
             return Violation(
                 "leader completeness",
                 f"the new leader's log {view.log} is missing entries from the committed log {committed}",
@@ -77,20 +77,20 @@ def judge(history: History, views: Sequence[View], place: int, step: Step, old: 
         if violation is not None:
             return violation
     if view.commit:
-        known = min(view.commit, len(committed))
-        if view.log[:known] != committed[:known]:
+        overlap = min(view.commit, len(committed))
+        if view.log[:overlap] != committed[:overlap]:
             return Violation(
                 "state machine safety",
-                f"this server committed {view.log[:known]}, but {committed[:known]} was committed earlier",
+                f"this server committed {view.log[:overlap]}, but {committed[:overlap]} was committed earlier",
             )
-        if view.commit > known:
+        if view.commit > overlap:
             committed = view.log[: view.commit]
-            committed_in += (view.term,) * (view.commit - known)
+            committed_in += (view.term,) * (view.commit - overlap)
     for other in views:
         if other is not view and not _match(view.log, other.log):
             return Violation("log matching", f"the logs {view.log} and {other.log} diverge before a matching entry")
-    after = History(leaders, committed, committed_in)
-    return history if after == history else after
+    new_history = History(leaders, committed, committed_in)
+    return history if new_history == history else new_history
 
 
 def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation | None:

@@ -28,21 +28,21 @@ class Orders:
     violation: str
 
 
-def explore_orders(make: Callable[[], Machine], entries: int, most: int) -> Orders:
+def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> Orders:
     """Explore every sequence of up to `entries` commands, stopping after `limit` sequences."""
-    samples = Samples(make())
+    samples = Samples(factory())
     count = 0
     orders = (order for length in range(entries + 1) for order in product(samples.commands, repeat=length))
-    for order in islice(orders, most):
+    for order in islice(orders, limit):
         count += 1
-        if violation := _difference(make, samples, order):
+        if violation := _difference(factory, samples, order):
             return Orders(count, complete=False, violation=violation)
     return Orders(count, complete=next(orders, None) is None, violation="")
 
 
-def _difference(make: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
+def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
     """Apply the commands, then describe how a copy restored from a snapshot responds differently, if it does."""
-    machine, restored = make(), make()
+    machine, restored = factory(), factory()
     for index, data in enumerate(order, 1):
         machine.apply(index, data)
     at_once(restored.restore(iter([b"".join(machine.snapshot())])))
@@ -50,11 +50,11 @@ def _difference(make: Callable[[], Machine], samples: Samples, order: Sequence[b
     requests: list[bytes | tuple[Any, ...]] = [*queries, *samples.commands, *queries]
     for index, request in enumerate(requests, len(order) + 1):
         expected = plain_answer(_ask(machine, index, request))
-        answer = plain_answer(_ask(restored, index, request))
-        if answer != expected:
-            before = ", ".join(f"'{request_text(data)}'" for data in order) or "no commands"
-            answers = f"'{request_text(request)}' returned {answer!r} instead of {expected!r}"
-            return f"after applying {before} and restarting from a snapshot, {answers}"
+        actual = plain_answer(_ask(restored, index, request))
+        if actual != expected:
+            commands = ", ".join(f"'{request_text(data)}'" for data in order) or "no commands"
+            mismatch = f"'{request_text(request)}' returned {actual!r} instead of {expected!r}"
+            return f"after applying {commands} and restarting from a snapshot, {mismatch}"
     return ""
 
 

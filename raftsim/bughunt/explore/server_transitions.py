@@ -104,8 +104,8 @@ class Servers:
 
     def act(self, state: int, action: str) -> tuple[Step, ...]:
         """Fire a timer or propose a command. Return no steps if that isn't possible in this state."""
-        leads = self.views[state].role == LEADER
-        is_possible = not leads if action == TIMEOUT else leads
+        is_leader = self.views[state].role == LEADER
+        is_possible = not is_leader if action == TIMEOUT else is_leader
         if not is_possible:
             return ()
         if action == PROPOSE:
@@ -122,16 +122,16 @@ class Servers:
 
     # Running Raft
 
-    def _take(self, state: int, what: int | str, act: Callable[[Raft], object]) -> tuple[Step, ...]:
-        steps = self._steps.get((state, what))
+    def _take(self, state: int, trigger: int | str, act: Callable[[Raft], object]) -> tuple[Step, ...]:
+        steps = self._steps.get((state, trigger))
         if steps is None:
-            steps = self._steps[state, what] = self._run(state, act)
+            steps = self._steps[state, trigger] = self._run(state, act)
         return steps
 
     def _run(self, state: int, act: Callable[[Raft], object]) -> tuple[Step, ...]:
         raft = self._load(state)
-        before = _durable(raft)
-        was_leading = raft.role == LEADER
+        durable = _durable(raft)
+        was_leader = raft.role == LEADER
         sent: list[Message] = []
         crashes: list[Step] = []
         committed = 0
@@ -140,15 +140,15 @@ class Servers:
             while (output := raft.drain(0.0)) is not None:
                 committed = max(committed, _committed(output))
                 if output.write is not None and sent + output.send:
-                    lost = self._restart(raft.id, before)
-                    crashes.append(self._crashed(state, lost, self._number(sent + output.send)))
+                    restarted = self._restart(raft.id, durable)
+                    crashes.append(self._crashed(state, restarted, self._number(sent + output.send)))
                 sent += output.send + output.send_after_sync
                 if output.write is not None:
                     raft.persisted(output.write.seq, 0.0)
-                    before = _durable(raft)
+                    durable = _durable(raft)
         except Exception as error:  # noqa: BLE001 - every exception is a finding
             return (Step(state, (), error=f"{type(error).__name__}: {error}"),)
-        led = raft.role == LEADER and not was_leading
+        led = raft.role == LEADER and not was_leader
         after = self._intern(raft)
         shows = led or committed > 0 or self._shows(state, after)
         return (Step(after, self._number(sent), led=led, committed=committed, shows=shows), *crashes)

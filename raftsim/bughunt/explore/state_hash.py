@@ -71,16 +71,16 @@ def freeze(value: Any) -> Frozen:
 _FIELDS: dict[type, tuple[str, ...]] = {}
 
 
-def _names(kind: type, value: Any) -> tuple[str, ...]:
-    names = _FIELDS.get(kind)
+def _names(cls: type, value: Any) -> tuple[str, ...]:
+    names = _FIELDS.get(cls)
     if names is None:
         if is_dataclass(value):
-            fields_of_kind = [field.name for field in fields(value)]
+            declared = [field.name for field in fields(value)]
         else:
             # A compiled class lists its own and inherited fields in `__mypyc_attrs__` instead of `__slots__`.
-            slots = [name for each in kind.__mro__ for name in getattr(each, "__slots__", ())]
-            fields_of_kind = slots or list(getattr(kind, "__mypyc_attrs__", ()))
-        names = _FIELDS[kind] = tuple(name for name in fields_of_kind or vars(value) if name not in IGNORED)
+            slots = [name for base in cls.__mro__ for name in getattr(base, "__slots__", ())]
+            declared = slots or list(getattr(cls, "__mypyc_attrs__", ()))
+        names = _FIELDS[cls] = tuple(name for name in declared or vars(value) if name not in IGNORED)
     return names
 
 

@@ -79,7 +79,7 @@ class Explorer:
         return result
 
     def _next_level(self, level: list[World], result: Result) -> list[World]:
-        following: list[World] = []
+        next_level: list[World] = []
         level.reverse()
         while level:
             world = level.pop()  # popping lets the state be freed
@@ -88,21 +88,21 @@ class Explorer:
                 if isinstance(after, Violation):
                     result.violation = after
                     result.story = [*self._story(world.number), (world, action)]
-                    return following
+                    return next_level
                 if after is not None:
                     result.steps += 1
-                    self._meet(world, choice, action, after, following, result)
-        return following
+                    self._meet(world, choice, action, after, next_level, result)
+        return next_level
 
     def _meet(
-        self, world: World, choice: int, action: Action, after: World, following: list[World], result: Result
+        self, world: World, choice: int, action: Action, after: World, next_level: list[World], result: Result
     ) -> None:
         if not self._is_new(after):
             return
         after.number = len(self._parents)
         self._parents.append(world.number)
         self._choices.append(choice)
-        following.append(after)
+        next_level.append(after)
         result.states += 1
         if action.step is not None and (world.servers[action.place] != after.servers[action.place]):
             views = self.worlds.views(world), self.worlds.views(after)
@@ -110,12 +110,12 @@ class Explorer:
 
     def _is_new(self, world: World) -> bool:
         """Return whether this state hasn't been explored yet, with either the same or a larger remaining budget."""
-        least = self.worlds.prints.least(world.print)
-        left = self._left(world)
-        known = self._known.get(least, 0)
-        if known >> left & 1:
+        key = self.worlds.prints.least(world.print)
+        budget = self._left(world)
+        known = self._known.get(key, 0)
+        if known >> budget & 1:
             return False
-        self._known[least] = known | self._covered[left]
+        self._known[key] = known | self._covered[budget]
         return True
 
     def _left(self, world: World) -> int:
@@ -128,14 +128,14 @@ class Explorer:
         while number:
             choices.append(self._choices[number])
             number = self._parents[number]
-        story = []
-        here: World | Violation | None = self.worlds.first()
+        path = []
+        current: World | Violation | None = self.worlds.first()
         for choice in reversed(choices):
-            assert isinstance(here, World)
-            action = self.worlds.actions(here)[choice]
-            story.append((here, action))
-            here = self.worlds.after(here, action)
-        return story
+            assert isinstance(current, World)
+            action = self.worlds.actions(current)[choice]
+            path.append((current, action))
+            current = self.worlds.after(current, action)
+        return path
 
 
 def _covered(bounds: Bounds, *, covering: bool) -> list[int]:
@@ -145,10 +145,10 @@ def _covered(bounds: Bounds, *, covering: bool) -> list[int]:
     depends on the bounds. An explored state therefore doesn't need to be explored again with a smaller budget. The
     shortest path is still found, because a breadth-first search reaches the state with the larger budget first.
     """
-    lefts = [(crashes, entries) for crashes in range(bounds.crashes + 1) for entries in range(bounds.entries + 1)]
+    budgets = [(crashes, entries) for crashes in range(bounds.crashes + 1) for entries in range(bounds.entries + 1)]
     if not covering:
-        return [1 << place for place in range(len(lefts))]
+        return [1 << index for index in range(len(budgets))]
     return [
-        sum(1 << place for place, less in enumerate(lefts) if less[0] <= left[0] and less[1] <= left[1])
-        for left in lefts
+        sum(1 << index for index, other in enumerate(budgets) if other[0] <= budget[0] and other[1] <= budget[1])
+        for budget in budgets
     ]

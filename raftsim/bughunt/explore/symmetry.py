@@ -28,8 +28,8 @@ class Prints:
 
     def least(self, print: int) -> int:
         """Return the key of the state with this fingerprint."""
-        numbers: tuple[int, ...] = self._unpack(print.to_bytes(self._bytes, "little"))
-        return min(numbers)
+        hashes: tuple[int, ...] = self._unpack(print.to_bytes(self._bytes, "little"))
+        return min(hashes)
 
     def server(self, place: int, state: state_hash.Frozen) -> int:
         return self._joined(("server", order[place], state_hash.rename(state, names)) for order, names in self._pairs())

@@ -24,47 +24,47 @@ from raftsim.sim.server_config import Observer
 
 
 def play(
-    scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None = None
+    scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], look: Look | None = None
 ) -> Report:
     """Run a scenario once, calling `emit` with each line of output as soon as it's available.
 
     If `options.report` is set, this also fills in `report.page`. A simulated run then writes a trace to build it from.
     """
     if options.report is None:
-        return _play(scenario, seed, options, tell, look)
+        return _play(scenario, seed, options, emit, look)
     lines: list[Line] = []
 
-    def keep(line: Line) -> None:
+    def record_line(line: Line) -> None:
         lines.append(line)
-        tell(line)
+        emit(line)
 
-    with TemporaryDirectory(prefix="raftsim-") as folder:
+    with TemporaryDirectory(prefix="raftsim-") as directory:
         if not (options.live or options.trace):
-            options = replace(options, trace=f"{folder}/trace.jsonl.gz")
-        report = _play(scenario, seed, options, keep, look)
+            options = replace(options, trace=f"{directory}/trace.jsonl.gz")
+        report = _play(scenario, seed, options, record_line, look)
         report.page = page_of(scenario, report, options, lines)
     return report
 
 
 def _play(
-    scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None
+    scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], look: Look | None
 ) -> Report:
     story = RunStory()
-    report = _observed(scenario, seed, options, tell, look, story)
+    report = _observed(scenario, seed, options, emit, look, story)
     report.story = story.tell(report)
     return report
 
 
 def _observed(
-    scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None, story: RunStory
+    scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], look: Look | None, story: RunStory
 ) -> Report:
-    def look_too(now_s: float, line: int, view: View) -> None:
+    def observe_state(now_s: float, line: int, view: View) -> None:
         story.look(now_s, line, view)
         if look is not None:
             look(now_s, line, view)
 
     if options.live:
-        return play_live(scenario, seed, options.slack, tell, look_too, options.until_s)
+        return play_live(scenario, seed, options.slack, emit, observe_state, options.until_s)
     play: Play = play_simulated
     if options.mutant:  # imported lazily, because the mutant catalog is slow to load
         from raftsim.bughunt.mutants import run_with_mutant
@@ -72,13 +72,13 @@ def _observed(
         play = run_with_mutant.player(options.mutant)
 
     def player(
-        scenario: Scenario, seed: int, tell: Tell, observers: Iterable[Observer] = (), *more: Any, **named: Any
+        scenario: Scenario, seed: int, emit: Tell, observers: Iterable[Observer] = (), *args: Any, **kwargs: Any
     ) -> Report:
-        return play(scenario, seed, tell, [*observers, story], *more, **named)
+        return play(scenario, seed, emit, [*observers, story], *args, **kwargs)
 
     if options.trace is not None:
         try:
-            return play_traced(scenario, seed, tell, options.trace, player, options.mutant, look, options.until_s)
+            return play_traced(scenario, seed, emit, options.trace, player, options.mutant, look, options.until_s)
         except OSError as error:
             raise Failure(f"can't write the trace to {options.trace}: {error.strerror}", code=BAD_INPUT) from None
-    return player(scenario, seed, tell, (), look, options.until_s, digested=options.digested)
+    return player(scenario, seed, emit, (), look, options.until_s, digested=options.digested)

@@ -33,9 +33,11 @@ def _has_majority(leader: ServerStatus | None) -> bool:
     if leader is None:
         return False
     voters = {server["id"] for server in leader["configuration"]["servers"] if server["voter"]}
-    heard = {leader["id"]}
-    heard.update(follower["id"] for follower in leader["followers"] if (follower["last_contact_s"] or 0.0) < _SILENCE_S)
-    return 2 * len(voters & heard) > len(voters)
+    in_contact = {leader["id"]}
+    in_contact.update(
+        follower["id"] for follower in leader["followers"] if (follower["last_contact_s"] or 0.0) < _SILENCE_S
+    )
+    return 2 * len(voters & in_contact) > len(voters)
 
 
 class RunStory:
@@ -73,15 +75,15 @@ class RunStory:
         """Return the summary. Call this after the run has ended."""
         self._roles.finish()
         self._faults.finish()
-        led = [*self._led, *(Span(name, LEADER, "", since, None) for name, since in self._leading.items())]
+        leader_spans = [*self._led, *(Span(name, LEADER, "", since, None) for name, since in self._leading.items())]
         elections = self._roles.elections(Names({})) or tuple(
-            Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in led
+            Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in leader_spans
         )
         trace = Trace(
             servers=tuple(filter(None, self._servers)),
             end_s=self._now,
             events=0,
-            roles=(*self._roles.spans, *led),
+            roles=(*self._roles.spans, *leader_spans),
             faults=tuple(self._faults.spans),
             elections=elections,
             traffic=Traffic({}, {}, 0, 0, 0),

@@ -24,12 +24,12 @@ def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequ
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
         return Run(facts, clients(report.histories, report.judgement, lines[-1].time_s), None)
-    trace, traced = read_trace(options.trace, report.violation, decode_command)
-    written = clients(report.histories, report.judgement, trace.end_s)
+    trace, traced_clients = read_trace(options.trace, report.violation, decode_command)
+    recorded_clients = clients(report.histories, report.judgement, trace.end_s)
     recorded = recording(options.trace)
     if recorded is not None and is_lecture(scenario):
         recorded = replace(recorded, lecture=titles.title(scenario))
-    return Run(facts, written or traced, trace, recorded)
+    return Run(facts, recorded_clients or traced_clients, trace, recorded)
 
 
 def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Facts:

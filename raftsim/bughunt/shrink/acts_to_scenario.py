@@ -14,7 +14,7 @@ from raftsim.scenario.language.yaml_output import Document, Step, duration
 from raftsim.scenario.model.operator_calls import CHANGES
 from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 
-_WORDS: Final = {op: word for word, op in CHANGES.items()}
+_WORDS: Final = {op: keyword for keyword, op in CHANGES.items()}
 
 
 def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
@@ -28,12 +28,12 @@ def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
         now_s = max(now_s, act.time_s)
         if act.verb == "add":
             names += act.what
-        added = _steps_of(act, names)
+        new_steps = _steps_of(act, names)
         if act.verb == "put" and steps and "put" in steps[-1] and steps[-1]["via"] == act.what[0]:
             put = steps.pop()["put"]
             count = int(put["count"] if isinstance(put, dict) else put) + 1
-            added = [{**added[0], "put": {"count": count, "clients": count}}]
-        steps += added
+            new_steps = [{**new_steps[0], "put": {"count": count, "clients": count}}]
+        steps += new_steps
     if judge in (LIVENESS, DURABILITY):
         steps.append({"until": {"converged": True}, "within": duration(CONVERGE_S)})
     else:
@@ -52,19 +52,19 @@ def _steps_of(act: Act, names: Sequence[str]) -> list[Step]:
 
 def _cut(names: Sequence[str], pairs: Sequence[tuple[str, str]]) -> Iterator[Step]:
     """Yield a partition step if the cuts separate one or two servers from the rest. Otherwise, cut each link."""
-    for few in [*combinations(names, 1), *combinations(names, 2)]:
-        rest = [name for name in names if name not in few]
-        apart = {pair for pair in permutations(names, 2) if (pair[0] in few) != (pair[1] in few)}
-        if rest and apart == set(pairs):
-            yield {"partition": [list(few), rest]}
+    for group in [*combinations(names, 1), *combinations(names, 2)]:
+        rest = [name for name in names if name not in group]
+        crossing_links = {pair for pair in permutations(names, 2) if (pair[0] in group) != (pair[1] in group)}
+        if rest and crossing_links == set(pairs):
+            yield {"partition": [list(group), rest]}
             return
     for src, dst in pairs:
         if {src, dst} <= set(names):
             yield {"link": {"from": src, "to": dst, "cut": True}}
 
 
-def _mend(names: Sequence[str], mended: Sequence[str]) -> Iterator[Step]:
-    known = [name for name in names if name in mended]
+def _mend(names: Sequence[str], repaired: Sequence[str]) -> Iterator[Step]:
+    known = [name for name in names if name in repaired]
     targets = ["all"] if known == names else known
     for target in targets:
         yield {"disk": {"node": target, "mend": True}}

@@ -14,11 +14,11 @@ class CandidateRunner:
     """The functions that run candidates, taken from the package with `mutant`, or from this package if that's empty."""
 
     def __init__(self, mutant: str = "") -> None:
-        there = package(mutant)
+        target_package = package(mutant)
         self.mutant = mutant
-        self.record: Record = there.module("bughunt.shrink.swarm_recording").record
-        self.play: Play = there.module("bughunt.shrink.play_candidate").play
-        self.replay: Replay = there.module("bughunt.shrink.swarm_replay").replay
+        self.record: Record = target_package.module("bughunt.shrink.swarm_recording").record
+        self.play: Play = target_package.module("bughunt.shrink.play_candidate").play
+        self.replay: Replay = target_package.module("bughunt.shrink.swarm_replay").replay
 
     def is_to_blame(self, judge: str, run: Callable[[CandidateRunner], Played | Replayed | None]) -> bool:
         """Return whether the mutant causes this failure, meaning that `run` doesn't fail the same check without it.
@@ -27,5 +27,5 @@ class CandidateRunner:
         """
         if not self.mutant:
             return True
-        healthy = run(CandidateRunner())
-        return healthy is None or healthy.judge != judge
+        baseline = run(CandidateRunner())
+        return baseline is None or baseline.judge != judge

@@ -96,7 +96,7 @@ class FaultMeter:
             self._fault(event, *event.subject)
 
     def condition(self, now: float, election_s: float, servers: int) -> Condition:
-        broken = {what: len(places) for what, places in sorted(self._broken.items()) if places}
+        broken = {kind: len(targets) for kind, targets in sorted(self._broken.items()) if targets}
         return Condition(
             broken=broken,
             calm=(now - self._last) / election_s,
@@ -107,14 +107,14 @@ class FaultMeter:
             servers=servers,
         )
 
-    def _fault(self, event: Event, verb: str, *what: str) -> None:
+    def _fault(self, event: Event, verb: str, *args: str) -> None:
         self._last = event.time
         if verb == "heal":
             self._broken.pop("cut", None)
         elif verb == "restart":  # even if the server fails to start
-            self._mended("down", what[0])
+            self._mended("down", args[0])
         elif verb == "disk":
-            name, fault = what[:2]
+            name, fault = args[:2]
             if fault == "mend":
                 self._mended("disk", name)
             else:
@@ -123,16 +123,16 @@ class FaultMeter:
                 self._forgetful.add(name)
             if fault == "rot":
                 self._rotten = True
-        elif verb == "link" and what[-1] == "None":
-            self._mended("link", what[:2])
+        elif verb == "link" and args[-1] == "None":
+            self._mended("link", args[:2])
         elif verb in ("cut", "link", "clog"):
-            self._note(event, verb, what[:2])
+            self._note(event, verb, args[:2])
         elif verb in ("hold", "clock", "slow apply"):
-            self._note(event, verb, what)
+            self._note(event, verb, args)
 
-    def _note(self, event: Event, what: str, place: object) -> None:
+    def _note(self, event: Event, kind: str, target: object) -> None:
         self._last = event.time
-        self._broken.setdefault(what, set()).add(place)
+        self._broken.setdefault(kind, set()).add(target)
 
-    def _mended(self, what: str, place: object) -> None:
-        self._broken.get(what, set()).discard(place)
+    def _mended(self, kind: str, target: object) -> None:
+        self._broken.get(kind, set()).discard(target)

@@ -32,11 +32,11 @@ class Search:
     original run, and `runs` counts the runs so far.
     """
 
-    def __init__(self, text: str, seed: int, play: Otherwise, tell: Tell) -> None:
+    def __init__(self, text: str, seed: int, play: Otherwise, progress: Tell) -> None:
         self._text = text
         self._seed = seed
         self._play = play
-        self._tell = tell
+        self._tell = progress
         self.runs = 1
         self.failed: Course = play(text, seed, None)
         if not self.failed.judge:
@@ -48,20 +48,20 @@ class Search:
         Returns None if the run can't pass even from the start. A continuation that passes from one point is also
         available from every earlier point, so this uses binary search.
         """
-        last = next((moment for moment in map(self._look, self._beginnings()) if moment.way), None)
-        if last is None:
+        last_passing = next((moment for moment in map(self._look, self._beginnings()) if moment.way), None)
+        if last_passing is None:
             return None
-        lost = self.failed.events
-        without = Moment(lost, "")
-        while last.events + 1 < lost:
-            middle = (last.events + lost) // 2
+        upper_bound = self.failed.events
+        first_failing = Moment(upper_bound, "")
+        while last_passing.events + 1 < upper_bound:
+            middle = (last_passing.events + upper_bound) // 2
             future = self._look(middle)
             if future.way:
-                last = future
+                last_passing = future
             else:
-                lost = middle
-                without = future
-        return last, without
+                upper_bound = middle
+                first_failing = future
+        return last_passing, first_failing
 
     def _beginnings(self) -> Iterator[int]:
         """Yield the points to try first, beginning with the start of the run.
@@ -72,16 +72,16 @@ class Search:
         yield 0
         events = self.failed.events
         if self.failed.line is not None:
-            yield from (events - (events >> halved) for halved in range(1, events.bit_length()))
+            yield from (events - (events >> shift) for shift in range(1, events.bit_length()))
 
     def _look(self, events: int) -> Moment:
         """Look for a passing continuation from the first point after `events` events at which a server's turn is over."""
-        for chance in range(1, CHANCES + 1):
+        for attempt in range(1, CHANCES + 1):
             for way in (NOTHING_MORE, OTHER_CHANCES):
-                turn = Turn(self.failed, events, chance, alone=way == NOTHING_MORE)
-                course = self._play(self._text, self._seed, turn)
+                branch = Turn(self.failed, events, attempt, alone=way == NOTHING_MORE)
+                outcome = self._play(self._text, self._seed, branch)
                 self.runs += 1
                 self._tell(f"run {self.runs}, at event {events:,} of {self.failed.events:,}")
-                if course.passed:
-                    return Moment(course.turned, way)
-        return Moment(course.turned or self.failed.events, "")
+                if outcome.passed:
+                    return Moment(outcome.turned, way)
+        return Moment(outcome.turned or self.failed.events, "")

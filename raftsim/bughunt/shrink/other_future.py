@@ -64,29 +64,29 @@ class _Alone(BaseException):
     """Aborts a scenario's remaining steps. It's a BaseException so that no step catches it."""
 
 
-def play(text: str, seed: int, turn: Turn | None) -> Course:
+def play(text: str, seed: int, branch: Turn | None) -> Course:
     """Run the scenario in `text`, switching to a different continuation at `branch` if one is given."""
     scenario = _scenario(text, seed)
 
-    def go_otherwise() -> None:
-        assert turn is not None
-        other = f"{seed}/{turn.chance}"
-        target.redraw(other)
-        stage.redraw(other)
-        if turn.alone:
+    def diverge() -> None:
+        assert branch is not None
+        new_seed = f"{seed}/{branch.chance}"
+        target.redraw(new_seed)
+        context.redraw(new_seed)
+        if branch.alone:
             raise _Alone
 
-    target = _Target(scenario, seed, turn.events if turn else inf, go_otherwise)
-    stage = RunContext(target, Report(scenario.name, "", seed), lambda _: None)
+    target = _Target(scenario, seed, branch.events if branch else inf, diverge)
+    context = RunContext(target, Report(scenario.name, "", seed), lambda _: None)
     try:
-        report = run_until_complete(runner.play(scenario, stage, target.look))
+        report = run_until_complete(runner.play(scenario, context, target.look))
     except _Alone:
-        assert turn is not None
-        ends_well = run_until_complete(_ends_well(scenario, stage, turn.failed))
+        assert branch is not None
+        passed = run_until_complete(_ends_well(scenario, context, branch.failed))
         return Course(
             judge="",
             reason="",
-            passed=ends_well,
+            passed=passed,
             time_s=target.now(),
             line=None,
             events=target.count,
@@ -113,11 +113,11 @@ def _scenario(text: str, seed: int) -> Scenario:
 class _Target(SimTarget):
     """Calls `on_branch` once the trace has `events` events, either between two simulation events or before a step."""
 
-    def __init__(self, scenario: Scenario, seed: int, events: float, turn: Callable[[], None]) -> None:
+    def __init__(self, scenario: Scenario, seed: int, events: float, on_branch: Callable[[], None]) -> None:
         self.count = 0
         self.turned = 0
         self._events = events
-        self._turn = turn
+        self._turn = on_branch
         super().__init__(scenario, seed, [self._note])
 
     def _note(self, _: Event) -> None:
@@ -130,35 +130,35 @@ class _Target(SimTarget):
             self._turn()
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
-        def looked() -> bool:
+        def branch_and_test() -> bool:
             self.look()
             return predicate()
 
-        return super().wait(looked, limit_s)
+        return super().wait(branch_and_test, limit_s)
 
 
 def _asked(scenario: Scenario, report: Report, now: float) -> tuple[int | None, float]:
     """Return the `line` and `time_s` fields for the outcome of a run that has just ended."""
     if report.violation is not None or report.line in [condition.line for condition in scenario.always]:
         return None, now
-    began = [time_s for line, time_s in report.taken if line == report.line]
-    return report.line, began[-1] if began else now
+    start_times = [time_s for line, time_s in report.taken if line == report.line]
+    return report.line, start_times[-1] if start_times else now
 
 
-async def _ends_well(scenario: Scenario, stage: RunContext, failed: Course) -> bool:
+async def _ends_well(scenario: Scenario, context: RunContext, failed: Course) -> bool:
     """Return whether the run gets past the time of the original failure without a violation if no more steps start."""
-    wait_s = max(0.0, failed.time_s - stage.target.now())
+    wait_s = max(0.0, failed.time_s - context.target.now())
     try:
         if failed.line is None:
-            await stage.spend(lambda _: False, wait_s + GRACE_S)
-            stage.view()
+            await context.spend(lambda _: False, wait_s + GRACE_S)
+            context.view()
             return True
-        await stage.spend(lambda _: False, wait_s)
-        asking = [step for step in scenario.steps if step.line == failed.line]
-        for step in asking:
-            await run_phases.take(stage, step)
-        if not asking:
-            await run_phases.finish(stage, scenario)
+        await context.spend(lambda _: False, wait_s)
+        asserting_steps = [step for step in scenario.steps if step.line == failed.line]
+        for step in asserting_steps:
+            await run_phases.take(context, step)
+        if not asserting_steps:
+            await run_phases.finish(context, scenario)
     except Ended as end:
         return end.verdict == VACUOUS  # a fault didn't have time to take effect
     except InvariantBroken:

@@ -16,7 +16,7 @@ from raftsim.sim.reference_machine import EQUAL_ANSWERS
 
 
 def shrink_subject(
-    subject: Swarm | Story, seed: int, runs: Budget, *, show: Callable[[str], None], hint: Callable[[str], None]
+    subject: Swarm | Story, seed: int, budget: Budget, *, show: Callable[[str], None], hint: Callable[[str], None]
 ) -> tuple[Shrinker, bool]:
     """Search for the smallest scenario. Return the shrinker, which has the result, and whether Ctrl-C stopped it.
 
@@ -28,22 +28,22 @@ def shrink_subject(
         recording = runner.record(seed, subject.storm_s, subject.machine)
         if recording.judge == EQUAL_ANSWERS:
             with suppress(DoesNotFail):
-                simple = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, runs, show)
-                if simple.first.judge == EQUAL_ANSWERS:
-                    return simple, _is_interrupted(simple.run)
+                restart_shrinker = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, budget, show)
+                if restart_shrinker.first.judge == EQUAL_ANSWERS:
+                    return restart_shrinker, _is_interrupted(restart_shrinker.run)
         storm_s = min(subject.storm_s, ceil(recording.end_s))
         record = partial(runner.record, storm_s=storm_s, machine=subject.machine)
-        acts = first_that_replays(recording, seed, record, runner, runs, show)
-        if acts.seed != seed:
+        swarm_shrinker = first_that_replays(recording, seed, record, runner, budget, show)
+        if swarm_shrinker.seed != seed:
             hint(
-                f"The failure of seed {seed} doesn't reproduce on replay. Shrinking -seed={acts.seed} "
+                f"The failure of seed {seed} doesn't reproduce on replay. Shrinking -seed={swarm_shrinker.seed} "
                 f"-storm={storm_s:g}s instead, which fails the same way."
             )
-        interrupted = _is_interrupted(acts.run)
-        text, seed = acts.scenario()
+        interrupted = _is_interrupted(swarm_shrinker.run)
+        text, seed = swarm_shrinker.scenario()
     else:
         text = text_from_here(subject.text, subject.file)
-    shrinker = Shrinker(text, seed, runner, runs, show)
+    shrinker = Shrinker(text, seed, runner, budget, show)
     return shrinker, interrupted or _is_interrupted(shrinker.run)
 
 

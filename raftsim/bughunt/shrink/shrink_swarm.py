@@ -47,7 +47,9 @@ def restart_scenario(name: str, machine: str) -> str:
 class SwarmShrinker:
     """Removes actions from a recording for as long as the remaining ones still fail."""
 
-    def __init__(self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
+    def __init__(
+        self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, progress: Tell
+    ) -> None:
         """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or Spent."""
         if not recording.judge:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
@@ -57,10 +59,12 @@ class SwarmShrinker:
         self._head = recording.head
         self._runner = runner
         self._budget = budget
-        self._tell = tell
+        self._tell = progress
         seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
-        timed = [act for act in recording.acts if act.verb != LEAD]  # most failures don't depend on who the leader is
-        replays = (self._replay(acts, other) for acts in (timed, recording.acts) for other in seeds)
+        without_elections = [
+            act for act in recording.acts if act.verb != LEAD
+        ]  # most failures don't depend on who the leader is
+        replays = (self._replay(acts, other) for acts in (without_elections, recording.acts) for other in seeds)
         replayed = next(filter(None, replays), None)
         if replayed is None:
             raise NoScenario(_why_not(recording))
@@ -125,7 +129,12 @@ def _signature(recording: Recording) -> str:
 
 
 def first_that_replays(
-    first: Recording, seed: int, record: Callable[[int], Recording], runner: CandidateRunner, budget: Budget, tell: Tell
+    first: Recording,
+    seed: int,
+    record: Callable[[int], Recording],
+    runner: CandidateRunner,
+    budget: Budget,
+    progress: Tell,
 ) -> SwarmShrinker:
     """Return a shrinker for `first`, the recording of `seed`. Raises DoesNotFail, NoScenario, or Spent.
 
@@ -133,16 +142,16 @@ def first_that_replays(
     is spent looking for a later seed that fails the same way.
     """
     try:
-        return SwarmShrinker(first, seed, runner, budget, tell)
+        return SwarmShrinker(first, seed, runner, budget, progress)
     except NoScenario:
-        for other in range(seed + 1, seed + budget.runs):
+        for later_seed in range(seed + 1, seed + budget.runs):
             if first.judge in OF_CLIENTS or 2 * budget.done >= budget.runs:
                 break
             budget.done += 1
-            tell(f"run {budget.done:,} of {budget.runs:,}, seed {seed} doesn't reproduce, trying seed {other}")
-            if _signature(recording := record(other)) == _signature(first):
+            progress(f"run {budget.done:,} of {budget.runs:,}, seed {seed} doesn't reproduce, trying seed {later_seed}")
+            if _signature(recording := record(later_seed)) == _signature(first):
                 with suppress(NoScenario):
-                    return SwarmShrinker(recording, other, runner, budget, tell)
+                    return SwarmShrinker(recording, later_seed, runner, budget, progress)
         raise
 
 

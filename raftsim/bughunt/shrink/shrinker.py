@@ -58,14 +58,14 @@ class Shrinker:
     document, and `first` is the result of running it.
     """
 
-    def __init__(self, text: str, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
+    def __init__(self, text: str, seed: int, runner: CandidateRunner, budget: Budget, progress: Tell) -> None:
         """Run the original scenario once. Raises DoesNotFail."""
         document = {key: value for key, value in read(text).items() if key not in ("about", "paper")}
         document["name"] = f"{document['name'].removesuffix(SUFFIX)[: 64 - len(SUFFIX)]}{SUFFIX}"
         self.mutant = runner.mutant  # empty if there's no mutant
         self._runner = runner
         self._budget = budget
-        self._tell = tell
+        self._tell = progress
         self._tried: set[tuple[str, int]] = set()
         text = write(document)
         played = runner.play(text, seed)
@@ -115,14 +115,14 @@ class Shrinker:
         self._one_by_one(places, tries)
         return self.best.document != before
 
-    def _one_by_one(self, options: Callable[[Document], Iterable[Document]], tries: int) -> None:
+    def _one_by_one(self, variants: Callable[[Document], Iterable[Document]], tries: int) -> None:
         """Accept the first variant that still fails, then continue from the same index in the new document's variants."""
-        place = 0
+        index = 0
         while True:
-            candidates = list(options(self.best.document))
-            while place < len(candidates) and not self._accept(candidates[place], tries):
-                place += 1
-            if place >= len(candidates):
+            candidates = list(variants(self.best.document))
+            while index < len(candidates) and not self._accept(candidates[index], tries):
+                index += 1
+            if index >= len(candidates):
                 return
 
     def _accept(self, document: Document, tries: int) -> bool:

@@ -59,10 +59,10 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     best, mutant = shrinker.best, shrinker.mutant
     played, document = best.played, best.document
     account = played.account
-    planted = f" with the mutant {mutant}" if mutant else ""
+    with_mutant = f" with the mutant {mutant}" if mutant else ""
     if len(account) > ACCOUNT:
         account = (*account[: ACCOUNT // 2], f"{'…':>9}", *account[-ACCOUNT // 2 + 1 :])
-    comment = [*wrap(f"Fails the {played.judge!r} check{planted}: {played.reason}", _WIDTH), "", *account, ""]
+    comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}: {played.reason}", _WIDTH), "", *account, ""]
     if failing is not None:
         comment.append(f"Fails this way with {failing} of {SEEDS} seeds (0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")

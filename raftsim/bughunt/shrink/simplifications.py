@@ -32,8 +32,8 @@ def places(document: Document) -> Iterator[Document]:
         yield rest
         yield from ({**document, "expect": value} for value in _simpler(expect, "expect", times=False) if value)
     for number, step in enumerate(document["steps"]):
-        for other in _simpler_steps(step):
-            yield {**document, "steps": [*document["steps"][:number], other, *document["steps"][number + 1 :]]}
+        for simpler_step in _simpler_steps(step):
+            yield {**document, "steps": [*document["steps"][:number], simpler_step, *document["steps"][number + 1 :]]}
 
 
 def fewer_servers(document: Document) -> Iterator[Document]:
@@ -41,35 +41,35 @@ def fewer_servers(document: Document) -> Iterator[Document]:
     nodes = document.get("cluster", {}).get("nodes", Cluster().nodes)
     names = list(Cluster.numbered(nodes)) if isinstance(nodes, int) else [server["id"] for server in nodes]
     for count in (1, 2):
-        for gone in combinations(reversed(names), count):
-            if len(gone) < len(names):
-                yield _without_servers(document, nodes, names, set(gone))
+        for removed in combinations(reversed(names), count):
+            if len(removed) < len(names):
+                yield _without_servers(document, nodes, names, set(removed))
 
 
-def _without_servers(document: Document, nodes: Any, names: list[str], gone: set[str]) -> Document:
-    left = [name for name in names if name not in gone]
-    renamed = dict(zip(left, Cluster.numbered(len(left)), strict=True)) if isinstance(nodes, int) else {}
-    steps = [_without(step, gone) for step in document["steps"]]
+def _without_servers(document: Document, nodes: Any, names: list[str], removed: set[str]) -> Document:
+    remaining = [name for name in names if name not in removed]
+    renamed = dict(zip(remaining, Cluster.numbered(len(remaining)), strict=True)) if isinstance(nodes, int) else {}
+    steps = [_without(step, removed) for step in document["steps"]]
     smaller = with_steps(document, [step for step in steps if step is not _GONE])
-    expect = _without(smaller.pop("expect", []), gone)
+    expect = _without(smaller.pop("expect", []), removed)
     if expect and expect is not _GONE:
         smaller["expect"] = expect
     smaller = _renamed(smaller, renamed)
-    less = len(left) if isinstance(nodes, int) else [server for server in nodes if server["id"] in left]
-    return {**smaller, "cluster": {**smaller.get("cluster", {}), "nodes": less}}
+    new_nodes = len(remaining) if isinstance(nodes, int) else [server for server in nodes if server["id"] in remaining]
+    return {**smaller, "cluster": {**smaller.get("cluster", {}), "nodes": new_nodes}}
 
 
-def _without(value: Any, gone: set[str]) -> Any:
+def _without(value: Any, removed: set[str]) -> Any:
     """Return what's left of a value once these servers are removed from it."""
     if isinstance(value, list):
-        reduced = [_without(item, gone) for item in value]
-        left = [item for item in reduced if item is not _GONE]
-        return left if left or not value else _GONE
+        reduced = [_without(item, removed) for item in value]
+        remaining = [item for item in reduced if item is not _GONE]
+        return remaining if remaining or not value else _GONE
     if isinstance(value, dict):
-        items = {key: _without(item, gone) for key, item in value.items() if key not in gone}
+        items = {key: _without(item, removed) for key, item in value.items() if key not in removed}
         items = {key: item for key, item in items.items() if not (item is _GONE and key in ("via", "not"))}
         return items if items and _GONE not in items.values() else _GONE
-    return _GONE if value in gone else value
+    return _GONE if value in removed else value
 
 
 def _renamed(value: Any, names: dict[str, str]) -> Any:
@@ -104,8 +104,8 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
                 yield value[:number] + value[number + 1 :]
             yield from ([*value[:number], other, *value[number + 1 :]] for other in _simpler(item, key, times=times))
     elif isinstance(value, int) and not isinstance(value, bool) and key in COUNTS:
-        less = [1, int(_rounded(value / 2, 1)), value - 1 if value <= FEW else int(_rounded(value, 1))]
-        yield from dict.fromkeys(number for number in less if 0 < number < value)
+        smaller_values = [1, int(_rounded(value / 2, 1)), value - 1 if value <= FEW else int(_rounded(value, 1))]
+        yield from dict.fromkeys(number for number in smaller_values if 0 < number < value)
     elif times and isinstance(value, str) and (match := DURATION.fullmatch(value)) and match[2] in SECONDS:
         yield from _shorter(float(match[1]) * SECONDS[match[2]], value)
 
@@ -114,9 +114,9 @@ def _shorter(seconds: float, text: str) -> Iterator[str]:
     """Yield shorter, round durations, shortest first. Then yield the same duration rounded, if that takes fewer digits."""
     round_times = [time for time in TIMES_S if time < seconds]
     for time in [*round_times, seconds / 2]:
-        less = _rounded(time, 1)
-        if less < seconds:
-            yield duration(less)
+        shorter_s = _rounded(time, 1)
+        if shorter_s < seconds:
+            yield duration(shorter_s)
     for digits in (1, 2):
         rounded = duration(_rounded(seconds, digits))
         if len(rounded) < len(text):

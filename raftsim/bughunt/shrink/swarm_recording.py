@@ -96,19 +96,19 @@ class _Recorder:
         elif event.kind == events.REQUEST and self._relayed.pop(node, None) is not subject[1]:
             self._request(event, node, subject[1])
 
-    def _fault(self, event: Event, verb: str, *what: str) -> None:
+    def _fault(self, event: Event, verb: str, *args: str) -> None:
         if verb in _FROM_FAULT:
-            self._act(event, verb, *what)
+            self._act(event, verb, *args)
         elif verb == "stop":
-            self._act(event, "crash", *what)
+            self._act(event, "crash", *args)
         elif verb == "cut":
-            self._act(event, verb, what)
+            self._act(event, verb, args)
         elif verb == "clog":
-            self._act(event, verb, what[0], what[1], float(what[2]))
+            self._act(event, verb, args[0], args[1], float(args[2]))
         elif verb == "clock":
-            self._act(event, verb, what[0], round(float(what[1]), 9))
+            self._act(event, verb, args[0], round(float(args[1]), 9))
         elif verb == "disk":
-            name, fault, *value = what
+            name, fault, *value = args
             if fault == "mend":
                 self._act(event, "mend", name)
             else:
@@ -123,11 +123,11 @@ class _Recorder:
             changes = tuple((op, self.name_of(id)) for op, id, _ in request.changes)
             self._act(event, "change", node, changes)
 
-    def _act(self, event: Event, verb: str, *what: Any) -> None:
+    def _act(self, event: Event, verb: str, *args: Any) -> None:
         time_s = round(event.time, 6)
         if verb in MERGED and self.acts and (self.acts[-1].time_s, self.acts[-1].verb) == (time_s, verb):
-            what = self.acts.pop().what + what
-        self.acts.append(Act(time_s, verb, what))
+            args = self.acts.pop().what + args
+        self.acts.append(Act(time_s, verb, args))
 
 
 def head_of(storm: Storm, name: str) -> Document:
@@ -143,24 +143,24 @@ def head_of(storm: Storm, name: str) -> Document:
         "check_quorum": settings.check_quorum,
         "raft_protocol": storm.raft_protocol,
     }
-    parts = {type(part): part for part in (settings, weather.node_settings)}
-    given = {}
-    for key, (of, field, _) in SETTINGS.items():
-        value = getattr(parts[of], field)
-        if value != getattr(of(), field):
-            given[key] = duration(value) if field.endswith("_s") else value
+    settings_by_class = {type(part): part for part in (settings, weather.node_settings)}
+    overrides = {}
+    for key, (settings_class, field, _) in SETTINGS.items():
+        value = getattr(settings_by_class[settings_class], field)
+        if value != getattr(settings_class(), field):
+            overrides[key] = duration(value) if field.endswith("_s") else value
     return {
         "name": name,
         "cluster": cluster,
-        **({"settings": given} if given else {}),
+        **({"settings": overrides} if overrides else {}),
         "network": _network(weather.network),
         "disks": _disks(weather.disk, storm.form),
     }
 
 
 def _network(model: NetworkModel) -> Document:
-    shares = {"loss": model.loss, "duplicate": model.duplicate}
-    network = {"delay": _delay(model.delay), **{key: share for key, share in shares.items() if share}}
+    rates = {"loss": model.loss, "duplicate": model.duplicate}
+    network = {"delay": _delay(model.delay), **{key: rate for key, rate in rates.items() if rate}}
     if model.fifo:
         network["reorder"] = False
     return network

@@ -64,20 +64,20 @@ def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replay
     If `judge` is an end-of-run check, all faults are cleared after the last action, and the cluster must recover.
     """
     world = world_of(parse(write({**head, "steps": [{"run": "1s"}]}), ""), seed, strict=True)
-    done: list[Act] = []
+    performed: list[Act] = []
     failed = reason = ""  # `failed` is the name of the failed check
     try:
         for act in _in_time(world, acts):
             if perform(world, act):
-                done.append(act)  # noqa: PERF401  (keep the partial list if a violation ends the loop)
+                performed.append(act)  # noqa: PERF401  (keep the partial list if a violation ends the loop)
         world.run(TAIL_S)
         if judge in OF_THE_END.values():
-            done += [act for act in mending(world) if perform(world, act)]
+            performed += [act for act in mending(world) if perform(world, act)]
             failed = _end(world)
-    except InvariantViolated as violated:
-        failed = violated.violation.invariant
-        reason = violation_message(failed, violated.violation.detail)
-    return Replayed(seed, failed, reason, tuple(done))
+    except InvariantViolated as error:
+        failed = error.violation.invariant
+        reason = violation_message(failed, error.violation.detail)
+    return Replayed(seed, failed, reason, tuple(performed))
 
 
 def _in_time(world: World, acts: Sequence[Act]) -> Iterator[Act]:
@@ -86,13 +86,13 @@ def _in_time(world: World, acts: Sequence[Act]) -> Iterator[Act]:
     Elections finish at different times in a replay, so later actions are shifted accordingly. If a different server
     wins, it swaps roles with the original winner in the later actions.
     """
-    late_s = 0.0
+    offset_s = 0.0
     names = {name: name for name in world.names}  # name in the recording -> name in this simulation
     for act in acts:
         if act.verb != LEAD:
-            world.run(max(0.0, act.time_s + late_s - world.now))
+            world.run(max(0.0, act.time_s + offset_s - world.now))
         elif world.run_until(lambda: world.leader() is not None, TAIL_S):
-            late_s = world.now - act.time_s
+            offset_s = world.now - act.time_s
             expected = names.setdefault(act.what[0], act.what[0])
             winner = world.leader() or ""
             names.setdefault(winner, winner)
@@ -101,8 +101,8 @@ def _in_time(world: World, acts: Sequence[Act]) -> Iterator[Act]:
         yield _with_target(world, Act(round(world.now, 6), act.verb, _renamed(act.what, names)))
 
 
-def _renamed(what: Any, names: Mapping[str, str]) -> Any:
-    return tuple(_renamed(part, names) for part in what) if isinstance(what, tuple) else names.get(what, what)
+def _renamed(value: Any, names: Mapping[str, str]) -> Any:
+    return tuple(_renamed(part, names) for part in value) if isinstance(value, tuple) else names.get(value, value)
 
 
 def _with_target(world: World, act: Act) -> Act:
@@ -113,7 +113,7 @@ def _with_target(world: World, act: Act) -> Act:
     raft = raft_of(world, act.what[0]) if act.verb == "transfer" and act.what[0] in world.hosts else None
     if raft is None or act.what[1]:
         return act
-    voters = {id: each.match for id, each in raft.progress.items() if id in raft.config.voters}
+    voters = {id: progress.match for id, progress in raft.progress.items() if id in raft.config.voters}
     if not voters:
         return act
     most_advanced = max(voters, key=voters.__getitem__)
@@ -157,8 +157,8 @@ def perform(world: World, act: Act) -> bool:
 
 
 def _fault(world: World, act: Act) -> bool:
-    words: list[Any] = [act.verb, *act.what]
-    match words:
+    parts: list[Any] = [act.verb, *act.what]
+    match parts:
         case ["add", name]:
             world.add(name)
         case ["heal"]:
@@ -184,8 +184,8 @@ def _fault(world: World, act: Act) -> bool:
     return True
 
 
-def _ask(world: World, verb: str, name: str, *what: Any) -> bool:
-    request = _REQUESTS[verb](world, *what) if name in world.alive else None
+def _ask(world: World, verb: str, name: str, *args: Any) -> bool:
+    request = _REQUESTS[verb](world, *args) if name in world.alive else None
     if request is not None:
         world.submit(name, request)
     return request is not None
