@@ -1,11 +1,12 @@
-"""Detects a cluster that a membership change has blocked, and decides whether the leader could have avoided that.
+"""Detects when a membership change has blocked the cluster, and decides whether the leader could have avoided it.
 
-A server uses the latest configuration in its log, committed or not. If that configuration needs a server that is gone
-for good, and the leader fails before it rolls the change back, no server can be elected and only peers.json helps.
+A server uses the latest configuration in its log, whether or not it's committed. Suppose that configuration depends on
+a permanently lost server, and the leader fails before rolling the change back. Then no server can be elected, and the
+only way to recover is with peers.json.
 
-A leader needs an election timeout to notice a failure. So a block is unavoidable only if the change started within an
-election timeout of a failure that it needed. Even then, a leader that could have rolled the change back must not have
-resigned, handed over, or stayed leader without doing so. Any other block is a bug.
+It takes a leader an election timeout to detect a failure. A block is therefore unavoidable only if the change started
+within an election timeout of the failure that caused the block. Even then, a leader that could have rolled the change
+back must do so, rather than step down, transfer leadership, or carry on. Any other block is a bug.
 """
 
 from __future__ import annotations
@@ -23,10 +24,10 @@ from raftsim.sim.world import World
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A configuration that prevents every election.
+    """A configuration under which no server can be elected.
 
-    `started` is the start of its change, -inf for the initial configuration. `lost_voters` has the time of each loss,
-    by server name.
+    `started` is when the change to this configuration started, or -inf for the initial configuration. `lost_voters`
+    maps the name of each lost voter to the time it was lost.
     """
 
     started: float
@@ -44,7 +45,8 @@ def find_block(world: World, losses: Losses) -> Block | None:
     survivors = [raft for name in world.names if (raft := raft_of(world, name)) is not None]
     if any(_is_electable(candidate, survivors) for candidate in survivors):
         return None
-    # The most up-to-date log decides, because its server votes for no other candidate. It may be a non-voter's, though.
+    # The most up-to-date log is decisive, because its server won't vote for any candidate with an older log. That
+    # server might be a non-voter, though, so also check the servers that can campaign.
     candidates = [raft for raft in survivors if _campaigns(raft)]
     for group in (survivors, candidates):
         newest = max(group, key=lambda raft: (raft.log.last_term, raft.log.last_index), default=None)
@@ -54,7 +56,8 @@ def find_block(world: World, losses: Losses) -> Block | None:
 
 
 def holds_committed_log(world: World) -> bool:
-    """Return whether some server that is up has every committed entry, so that peers.json would lose nothing."""
+    """Return whether a running server has every committed entry, so that recovering with peers.json would lose nothing.
+    """
     expected = expected_state(world)
     return any(expected.node(name).log.agrees(expected.committed, expected.committed.last) for name in world.alive)
 

@@ -1,4 +1,4 @@
-"""Faults at points of a membership change that random faults rarely hit."""
+"""Faults timed to hit the points in a membership change that random faults rarely reach."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from raftsim.server.faults.message_match import Match
 from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, TransferLeadership
 from raftsim.sim.world import World
 
-TRIES: Final = 9  # to choose disks without that of the leader
-ROUNDS: Final = 10  # of heartbeats that a follower refuses
-TURNS: Final = 20  # its refusals are delivered so often in each round
-STEPS_PER_TIMEOUT: Final = 20  # reads that keep an isolated leader busy
-LEASE_READS: Final = 40  # reads of a leader that may have a lease
+TRIES: Final = 9  # attempts to choose disks that don't include the leader's
+ROUNDS: Final = 10  # heartbeat intervals during which a follower rejects every Append
+TURNS: Final = 20  # how many times per interval those rejections are delivered
+STEPS_PER_TIMEOUT: Final = 20  # reads per election timeout, to keep an isolated leader busy
+LEASE_READS: Final = 40  # reads sent to a leader that may hold a lease
 
 
 class ChangeFaults:
@@ -34,12 +34,12 @@ class ChangeFaults:
         self._rng = Random(f"{seed}/change faults")
 
     def strike(self) -> None:
-        """Inject each fault that the settings and the membership allow."""
+        """Inject every fault that the settings and the current membership allow."""
         for fault in (self.hand_over_twice, self.lose_disks, self.remove_healthy_voters, self.leave_one_voter):
             self.inject(fault)
 
     def inject(self, fault: Callable[[str], None]) -> None:
-        """Clear other faults, wait until lost votes are back, and call `fault` with the leader if there is one."""
+        """Clear other faults, wait for lost votes to be restored, and call `fault` with the leader if there is one."""
         world, dead = self._world, self._losses.dead
         mend(world, dead)
         world.run_until(lambda: all_voters_have_their_disks(world, dead), ELECT_S)
@@ -47,8 +47,9 @@ class ChangeFaults:
             fault(world.leader() or "")
 
     def leave_one_voter(self, leader: str) -> None:
-        """The leader removes all voters but one, and does not hear that this one has agreed and restarts. It may hold a
-        lease from this server.
+        """Have the leader remove all voters but one, which then restarts before the leader learns that it agreed.
+
+        The old leader may still hold a lease that this server granted.
         """
         world, others = self._world, self._others(leader)
         if not self._settings.lease_reads or not others:
@@ -73,14 +74,14 @@ class ChangeFaults:
         world.heal()
 
     def lose_disks(self, leader: str) -> None:
-        """Lose disks, and have the leader start a change that needs one of them. Half of the time it is isolated."""
+        """Wipe disks, then have the leader start a change that depends on one. The leader is isolated half the time."""
         self.change_after_loss(leader, isolated=self._rng.random() < 0.5)
 
     def change_after_loss(self, leader: str, *, isolated: bool) -> None:
-        """Wipe a minority of the voters, and take away so many other votes that the wiped servers are half of the rest.
+        """Wipe a minority of the voters, then demote or remove others until the wiped servers make up half of the rest.
 
-        Only this leader can roll the change back. If nothing can depose it, it must do so, and any block is a
-        violation. Otherwise the end of the run classifies a block (blocks.py).
+        Only the current leader can roll this change back. If nothing can depose that leader, it must do so, and any
+        block is a violation. Otherwise, a block is classified at the end of the run (see blocks.py).
         """
         world, rng = self._world, self._rng
         is_secure = self._wait_until_secure(leader)
@@ -102,12 +103,13 @@ class ChangeFaults:
         if isolated:
             world.run(2 * self._settings.election_timeout_max_s)
             world.heal()
-        recovered = world.run_until(lambda: settled(world), STUCK_S)  # a voter may need a snapshot in tiny chunks first
+        # A voter may first need to receive a snapshot in tiny chunks.
+        recovered = world.run_until(lambda: settled(world), STUCK_S)
         problem = f"the loss of {', '.join(lost)} during a change blocks the cluster"
         demand(world, recovered or not is_secure, CONVERGENCE, problem)
 
     def _choose_disks(self, followers: Sequence[str]) -> list[str]:
-        """Return random followers whose disks may be lost together now. The list is empty if none were found."""
+        """Return random followers whose disks can all be lost right now, or an empty list if none were found."""
         for _ in range(TRIES):
             lost = [name for name in self._losses.choose_disks() if name in followers]
             if lost:
@@ -115,7 +117,7 @@ class ChangeFaults:
         return []
 
     def _wait_until_secure(self, leader: str) -> bool:
-        """Wait for earlier elections to end. Return whether no other server can depose the leader now."""
+        """Wait for earlier elections to finish, and return whether the leader is then safe from being deposed."""
         world = self._world
         if not (self._settings.stickiness and self._settings.pre_vote):
             return False
@@ -127,10 +129,10 @@ class ChangeFaults:
         return world.leader() == leader and max(terms) == leading(world).term and settled(world)
 
     def remove_healthy_voters(self, leader: str) -> None:
-        """Ask the leader to remove all healthy followers while another follower is dead, and repeat a removal.
+        """Ask the leader to remove all healthy followers while another follower is dead, then repeat one removal.
 
-        The leader may or may not have noticed the failure. It is then isolated, has to hand over, or has a stalled
-        disk. The end of the run classifies a block (blocks.py).
+        The leader may or may not have detected the failure. It's also isolated, asked to transfer leadership, or given
+        a stalled disk. Any resulting block is classified at the end of the run (see blocks.py).
         """
         world = self._world
         rng = self._rng
@@ -142,7 +144,7 @@ class ChangeFaults:
         if not healthy or (victim is None and not has_dead_voter):
             return
         trouble = rng.choice(["isolation", "isolation", "transfer", "stall"])
-        if trouble == "stall":  # the stall begins first, so that the leader notices it before the dead follower
+        if trouble == "stall":  # stall first, so that the leader detects the stall before the dead follower
             world.disk(leader).stall(2 * timeout_s)
             world.submit(leader, write(world, "removal", ""))
             world.run(timeout_s / 2)
@@ -150,7 +152,7 @@ class ChangeFaults:
             losses.kill_for_good(victim)
         if trouble == "isolation":
             world.run(rng.choice([0, 2 * timeout_s]))
-        # A transfer needs a healthy target that keeps its vote, so the leader leaves instead of it.
+        # A transfer needs a healthy target that keeps its vote, so remove the leader instead of the target.
         removed = [leader, *healthy[1:]] if trouble == "transfer" else healthy
         self._change(leader, REMOVE, removed)
         world.run(rng.uniform(0, timeout_s / 2))
@@ -170,7 +172,7 @@ class ChangeFaults:
         world.isolate(leader)
         config_index = raft.config_index
         for _ in range(2 * STEPS_PER_TIMEOUT):
-            world.submit(leader, read(world, "removal"))  # every request makes the leader retry a waiting change
+            world.submit(leader, read(world, "removal"))  # each request makes the leader retry a pending change
             world.run(self._settings.election_timeout_max_s / STEPS_PER_TIMEOUT)
             if raft.config_index != config_index:
                 world.crash(leader)
@@ -179,7 +181,8 @@ class ChangeFaults:
         world.heal()
 
     def hand_over_twice(self, leader: str) -> None:
-        """A leader dies while it hands over in a joint configuration. So does the next one, which is cut off."""
+        """Crash a leader that's transferring leadership in a joint configuration, then isolate its successor likewise.
+        """
         world, others = self._world, self._others(leader)
         if self._settings.check_quorum or len(others) < 4:
             return
@@ -198,8 +201,9 @@ class ChangeFaults:
         world.restart(leader)
 
     def refuse_for_ever(self) -> None:
-        """A follower refuses every Append, as one of release 0.1.0 does that has lost its last entry. The leader must
-        not answer each refusal with another Append.
+        """Make a follower reject every Append, as a 0.1.0 follower does after losing its last entry.
+
+        The leader must not respond to each rejection with another Append.
         """
         world, leader = self._world, self._world.leader()
         others = [] if leader is None else self._others(leader)
@@ -223,7 +227,10 @@ class ChangeFaults:
         demand(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, sentence)
 
     def lose_majority(self) -> None:
-        """The last fault of a run. A leader that needs no quorum to stay keeps running, and can commit nothing."""
+        """Wipe all the other voters, as the last fault of a run.
+
+        Without check-quorum, the leader stays in charge but can't commit anything.
+        """
         world, leader = self._world, self._world.leader()
         others = self._others(leader) if leader else []
         if not self._settings.check_quorum and leader == min(world.names) and len(others) > 1:
@@ -245,7 +252,7 @@ class ChangeFaults:
 
 
 def remove_peer(world: World, via: str, name: str) -> None:
-    """Ask server `via` to remove a peer. "Not found" is a violation if the peer was a committed member throughout."""
+    """Ask server `via` to remove a peer. "Not found" is a violation if the peer was a committed member all along."""
     id = world.ids[name]
     committed = expected_state(world).committed
     index_at_request, _ = committed.config_at(committed.last)

@@ -1,4 +1,4 @@
-"""Records when each membership change of a simulated run started, and whether its leader abandoned it."""
+"""Records when each membership change in a simulated run started, and whether its leader abandoned it."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ def expected_state(world: World) -> ExpectedState:
 class ConfigEntry:
     """A configuration that a leader appended after `previous`.
 
-    `started` is when the change that chose its voters started. `abandoned` means that the leader resigned or handed
-    over leadership while this was its latest configuration and uncommitted.
+    `started` is the start time of the change that chose this configuration's voters. `abandoned` means that the leader
+    stepped down or transferred leadership while this was its latest configuration and still uncommitted.
     """
 
     index: int
@@ -38,8 +38,8 @@ class ConfigEntry:
 class ChangeHistory:
     def __init__(self, world: World) -> None:
         self._world = world
-        self._entries: dict[tuple[int, int], ConfigEntry] = {}  # by index and term
-        self._latest: dict[str, ConfigEntry] = {}  # of each current leader, by its name
+        self._entries: dict[tuple[int, int], ConfigEntry] = {}  # keyed by index and term
+        self._latest: dict[str, ConfigEntry] = {}  # each current leader's latest entry, keyed by name
         world.listeners[CONFIG].append(self._record)
         world.listeners[ROLE].append(self._on_role)
         world.listeners[SEND].append(self._on_send)
@@ -51,7 +51,7 @@ class ChangeHistory:
         return self._entries.get((config_index, log.terms[config_index]))
 
     def started(self, log: ReferenceLog, index: int) -> float:
-        """Return the start of the change that chose the voters in effect at `index`, or -inf for the initial voters."""
+        """Return when the change that chose the voters at `index` started, or -inf for the initial voters."""
         entry = self.entry_at(log, index)
         return -inf if entry is None else entry.started
 
@@ -67,9 +67,10 @@ class ChangeHistory:
             return
         index, config = event.subject.index, event.subject.config
         previous_index, previous = server.log.config_at(index - 1)
-        if previous_index > server.commit:  # a rollback restores the voters of an earlier change
+        if previous_index > server.commit:  # a rollback restores the voters from an earlier change
             started = self.started(server.log, previous_index - 1)
-        elif previous.joint or previous.voters == config.voters:  # the second half of a change, or only non-voters
+        # The second half of a joint change, or a change that only affects non-voters.
+        elif previous.joint or previous.voters == config.voters:
             started = self.started(server.log, previous_index)
         else:
             started = event.time
@@ -79,7 +80,7 @@ class ChangeHistory:
 
     def _on_role(self, event: Event) -> None:
         entry = self._latest.pop(event.node, None)
-        if entry is not None and event.subject.term == entry.term:  # a higher term would have deposed it
+        if entry is not None and event.subject.term == entry.term:  # with a higher term, it was deposed instead
             self._abandon(event.node, entry)
 
     def _on_send(self, event: Event) -> None:

@@ -16,16 +16,16 @@ def get(path: str) -> Query:
 
 
 def write(world: World, path: str, value: str) -> Command:
-    """Write the variable, or send the next sample command to an own machine."""
+    """Return a write to the variable, or the next sample command if the cluster runs a custom state machine."""
     return put(path, value) if world.samples is None else world.samples.command()
 
 
 def read(world: World, path: str) -> Query:
-    """Read the variable, or send the next sample query to an own machine."""
+    """Return a read of the variable, or the next sample query if the cluster runs a custom state machine."""
     return get(path) if world.samples is None else world.samples.query()
 
 
 def index_of(outcome: Outcome) -> int:
-    """The log index of the value that was written or read; 0 if there is no value."""
+    """Return the log index of the value that was written or read, or 0 if there's no value."""
     variable = outcome.value["variable"]
     return 0 if variable is None else int(variable["ModifyIndex"])

@@ -1,4 +1,4 @@
-"""Read-only questions about a simulated cluster: its leader, its members, and whether it has converged."""
+"""Read-only queries about a simulated cluster, such as its leader, its members, and whether it has converged."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def all_voters_have_their_disks(world: World, dead: Collection[str] = ()) -> boo
         name = world.name_of(id)
         if name in dead:
             continue
-        # The leader may take a vote away even if the server has proved since then that it is a founder.
+        # The leader may revoke a vote even if the server has since proved that it's one of the initial servers.
         if id in raft.config.returning or (id in raft.progress and raft.progress[id].lost_disk):
             return False
         server = raft_of(world, name)
@@ -49,7 +49,7 @@ def all_voters_have_their_disks(world: World, dead: Collection[str] = ()) -> boo
 
 
 def leading(world: World) -> Raft:
-    """The Raft state of the leader."""
+    """Return the leader's Raft state."""
     leader = world.leader()
     raft = raft_of(world, leader) if leader else None
     assert raft is not None, "no leader"
@@ -57,17 +57,17 @@ def leading(world: World) -> Raft:
 
 
 def members(world: World) -> list[str]:
-    """The members of the cluster, as its leader sees them."""
+    """Return the names of the cluster's members, according to the leader."""
     return [world.name_of(id) for id in leading(world).config.members()]
 
 
 def settled(world: World) -> bool:
-    """Whether one leader is ready and no change of the membership is under way."""
+    """Return whether a leader is ready and no membership change is in progress."""
     return world.leader() is not None and leading(world).open_to_change
 
 
 def converged(world: World, broken: Collection[str] = ()) -> bool:
-    """Whether the cluster is settled and every member except the `broken` ones has applied the whole log."""
+    """Return whether the cluster is settled and every member that isn't in `broken` has applied the whole log."""
     if not settled(world):
         return False
     nodes = [world.hosts[name].node for name in members(world) if name not in broken]

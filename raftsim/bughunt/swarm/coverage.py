@@ -1,4 +1,7 @@
-"""Coverage of a run: counts rare events. A rare event that many runs never show is not tested by them."""
+"""Counts the rare events in a run. If an event never occurs across many runs, those runs don't test it.
+
+The event names are JSON keys in the output of `raftsim sweep`.
+"""
 
 from __future__ import annotations
 
@@ -56,18 +59,18 @@ FACTS: Final = (
 
 
 class Coverage:
-    """Give every event to `observe`; `seen` counts how often each of the FACTS happened.
+    """Counts how often each of the FACTS occurs, in `seen`. Pass every event to `observe`.
 
-    The swarm itself counts TORN, ROTTEN, KILLED_FOR_GOOD, and SLOW_FAILOVER, which have no event.
+    TORN, ROTTEN, KILLED_FOR_GOOD, and SLOW_FAILOVER have no trace event, so the swarm counts them itself.
     """
 
     def __init__(self) -> None:
         self.seen: Counter[str] = Counter()
         self._started: dict[str, float] = {}
-        self._asked: dict[str, float] = {}  # when the last read arrived
+        self._asked: dict[str, float] = {}  # server -> when its last read arrived
         self._resumed: dict[str, float] = {}
-        self._leads: dict[str, int] = {}  # server -> term
-        self._last: dict[str, int] = {}  # the last index of its log, by its writes
+        self._leads: dict[str, int] = {}  # leader -> its term
+        self._last: dict[str, int] = {}  # server -> its last log index, based on its writes
         self._configs: dict[str, Any] = {}
         self._on: dict[str, Any] = {
             events.CONFIG: self._config,
@@ -112,7 +115,7 @@ class Coverage:
         self._see(STALE_DATA, fault[0] == "stale data")
 
     def _restore(self, node: str, now: float, _: Any) -> None:
-        self._see(INSTALLED, now > self._started[node])  # at a start, a server restores its own snapshot
+        self._see(INSTALLED, now > self._started[node])  # a restore at startup is the server's own snapshot
 
     def _send(self, _: str, __: float, message: Any) -> None:
         self._see(FORCED, getattr(message, "force", False))
@@ -147,9 +150,10 @@ class Coverage:
             self._asked[node] = now
 
     def _read(self, node: str, now: float, _: Any) -> None:
-        """Count a read that was answered without a round of messages.
+        """Count a read that was served without a round of messages.
 
-        A round takes time, except in a cluster of one voter, or if everything that happened meanwhile had to wait.
+        A round always takes time, unless the cluster has a single voter or the server has just resumed and is
+        processing its backlog.
         """
         config = self._configs.get(node)
         alone = config is None or len(config.voters) == 1

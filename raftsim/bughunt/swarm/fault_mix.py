@@ -1,4 +1,4 @@
-"""The random mix of faults and settings of one swarm run."""
+"""The random mix of faults and settings for one swarm run."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.disk import DiskModel
 
-LITTLE_ROOM_BYTES: Final = 600  # a dozen writes
+LITTLE_ROOM_BYTES: Final = 600  # about a dozen writes
 
 
 @dataclass(frozen=True)
 class Weather:
-    """The probability of each fault in a step, and the settings of the world."""
+    """The per-step probability of each fault, and the simulation's settings."""
 
     crash: float
     cut: float
@@ -33,20 +33,20 @@ class Weather:
 
     @property
     def protected(self) -> bool:
-        """Whether a server that does not know of its removal cannot disturb the others (dissertation 4.2.3)."""
+        """Whether a server that's unaware of its removal is unable to disrupt the others (dissertation 4.2.3)."""
         return self.settings.stickiness and (self.settings.pre_vote or self.settings.check_quorum)
 
     def with_leases(self, drift: float) -> Weather:
-        """The same mix, with lease reads and the settings that they require."""
+        """Return a copy with lease reads enabled, along with the settings that they require."""
         settings = replace(self.settings, lease_reads=True, max_clock_drift=drift, stickiness=True, fast_failover=False)
         return replace(self, settings=settings)
 
     def with_little_room(self) -> Weather:
-        """The same mix, with leaders that soon refuse writes that they cannot commit."""
+        """Return a copy in which a leader that can't commit soon starts rejecting writes."""
         return replace(self, settings=replace(self.settings, max_uncommitted_bytes=LITTLE_ROOM_BYTES))
 
     def with_sizes(self, apply_batch_entries: int, max_command_bytes: int) -> Weather:
-        """The same mix, with servers that apply so many entries in a turn and take no larger commands."""
+        """Return a copy with these limits on the entries applied per turn and on the size of a command."""
         settings = replace(
             self.node_settings, apply_batch_entries=apply_batch_entries, max_command_bytes=max_command_bytes
         )

@@ -1,4 +1,4 @@
-"""A random schedule of faults, drawn from a seed, while all checkers watch."""
+"""Injects a random schedule of faults, generated from a seed, with all checkers enabled."""
 
 from __future__ import annotations
 
@@ -27,20 +27,20 @@ from raftsim.sim.world import World
 
 MAX_SERVERS: Final = 7
 SIZES: Final = (3, 4, 5)
-BURST: Final = 25  # requests to one server: a leader that is cut off appends entries that are never committed
-LARGEST_BYTES: Final = 2_000  # of a command; servers must refuse larger ones
-FEW: Final = 0.2  # the share of runs with a low limit of uncommitted bytes on leaders
-CHANGING: Final = 0.25  # the share of runs with leases, many membership changes and many lost disks
-DEATHS: Final = (0, 1, 1, 2)  # how many servers crash for good in a run with membership changes
+BURST: Final = 25  # requests sent to one server at a time, so that an isolated leader appends entries that never commit
+LARGEST_BYTES: Final = 2_000  # the maximum command size; servers must reject anything larger
+FEW: Final = 0.2  # the fraction of runs in which leaders have a low limit on uncommitted bytes
+CHANGING: Final = 0.25  # the fraction of runs with leases, frequent membership changes, and frequent disk loss
+DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with membership changes
 OPS: Final = (VOTER, VOTER, LEARNER, REMOVE)
 
 
 @dataclass(frozen=True, slots=True)
 class Steadiness:
-    """The least time that a server stays up, or down.
+    """The minimum time that a server stays up or down.
 
-    `windows`: the probability that a crash lasts from half of the shortest election timeout to twice that. When the
-    server comes back, there may be a new leader just then, or none yet.
+    `windows` is the probability that a crash lasts between half and twice the minimum election timeout. The server then
+    returns just before or just as a new leader is elected.
     """
 
     up_s: float = 0.0
@@ -49,10 +49,11 @@ class Steadiness:
 
 
 class Storm:
-    """A world with faults. `seen` counts rare events. `sizes`: possible numbers of first servers.
+    """A simulation with random faults.
 
-    `keep_copies`: lost disks and dead servers always leave a quorum (losses.py).
-    `machine` makes an own state machine, whose answers are compared.
+    `sizes` lists the possible numbers of initial servers. With `keep_copies`, lost disks and dead servers always leave
+    a quorum intact (see losses.py). `machine` creates a custom state machine, whose responses are compared with a
+    reference copy. `seen` counts rare events.
     """
 
     def __init__(
@@ -67,7 +68,7 @@ class Storm:
     ) -> None:
         self.rng = Random(f"{seed}/chaos")
         self._clocks = Random(f"{seed}/clocks")
-        self.drift = self._clocks.choice([0, 0, 0.01, 0.2, 1])  # 0: no leases
+        self.drift = self._clocks.choice([0, 0, 0.01, 0.2, 1])  # 0 disables leases
         self.changing = Random(f"{seed}/disks").random() < CHANGING
         if self.changing:
             self.drift = self.drift or 0.01
@@ -87,7 +88,7 @@ class Storm:
         self.weather = weather
         self.steadiness = steadiness or Steadiness()
         self._windows = Random(f"{seed}/windows")
-        self._until: dict[str, float] = {}  # server -> when it may go up, or down, again
+        self._until: dict[str, float] = {}  # server -> the earliest time at which it may crash or restart again
         self._storming = False
         self._coverage = Coverage()
         self.seen = self._coverage.seen
@@ -113,7 +114,7 @@ class Storm:
         self.losses = Losses(self.world, self._loss_rng, timeout_s, keep_quorum=keep_copies, founded=self.founded)
 
     def storm(self, for_s: float) -> None:
-        """Inject faults and send requests until `for_s` seconds of virtual time. Raises InvariantViolated."""
+        """Inject faults and send requests until virtual time reaches `for_s` seconds. Raises InvariantViolated."""
         self._storming = True
         deaths = self._loss_rng.choice(DEATHS) if self.weather.change else 0
         death_times = sorted(self._loss_rng.uniform(0, 0.6 * for_s) for _ in range(deaths))
@@ -132,7 +133,7 @@ class Storm:
         self._storming = False
 
     def ask(self) -> None:
-        """Send requests between two faults."""
+        """Send requests between faults."""
         if self.rng.random() < self.weather.burst:
             name = self.rng.choice(self.world.names)
             for number in range(BURST):
@@ -141,7 +142,7 @@ class Storm:
             self.world.submit(self._sizes.choice(self.world.names), write(self.world, "large", "x" * LARGEST_BYTES))
 
     def _break_or_mend(self) -> None:
-        """Repair the cluster, or inject at most one fault. Each fault has its probability in `weather`."""
+        """Either repair the cluster or inject at most one fault, using the probabilities in `weather`."""
         weather = self.weather
         luck = self.rng.random()
         name = self.rng.choice(self.world.names)
@@ -197,7 +198,7 @@ class Storm:
         return self.world.now >= self._until.get(name, 0)
 
     def _break_a_disk(self) -> None:
-        """Inject a disk fault that a server survives, or from which it recovers when the disk is mended."""
+        """Inject a disk fault that the server either survives or recovers from once the fault is cleared."""
         rng = self._disk_rng
         disk = self.world.disk(rng.choice(self.world.names))
         slow: list[Callable[[], None]] = [
@@ -230,7 +231,7 @@ class Storm:
                 world.resume(name)
 
     def _set_clock(self) -> None:
-        """Change the rate of a clock. The difference between two clocks stays within the limit of leases."""
+        """Change a clock's rate, keeping the drift between any two clocks within the limit that leases assume."""
         name = self._clocks.choice(self.world.names)
         rate = self._clocks.choice([1, 1 + self.drift, self._clocks.uniform(1, 1 + self.drift)])
         self.world.set_clock(name, rate=rate)
@@ -242,7 +243,7 @@ class Storm:
         self.world.cut(name, self.rng.choice(self.world.names))
 
     def _kill_for_good(self) -> bool:
-        """Kill a member that never restarts. Return False if the cluster can't tolerate that now."""
+        """Kill a member permanently. Return False if the cluster can't tolerate that right now."""
         name = self.losses.choose_server()
         if name is None:
             return False
@@ -250,7 +251,7 @@ class Storm:
         return True
 
     def _lose_disks(self) -> None:
-        """Wipe some disks, or corrupt their logs where recovery must notice it and refuse to start."""
+        """Wipe some disks, or corrupt their logs at a point where recovery must detect it and refuse to start."""
         for name in self.losses.choose_disks():
             corruptible_bytes = self.world.disk(name).rottable() if name in self.world.alive else 0
             if corruptible_bytes and self._loss_rng.random() < 0.5:
@@ -262,7 +263,7 @@ class Storm:
                     self._restart(name)
 
     def _change(self, name: str) -> None:
-        """Make one to three changes at once; changes of more than one vote need joint consensus."""
+        """Request one to three membership changes together. Changing more than one vote requires joint consensus."""
         world, rng = self.world, self.rng
         if len(world.names) < MAX_SERVERS and rng.random() < 0.3:
             new = f"n{len(world.names) + 1}"
@@ -279,7 +280,7 @@ class Storm:
         world.submit(name, ChangeMembership(tuple(changes)))
 
     def _remove_with_retry(self, via: str, peer: str) -> None:
-        """Remove a peer the way an impatient script does, which sometimes repeats its request."""
+        """Remove a peer, sometimes repeating the request as an impatient script would."""
         remove_peer(self.world, via, peer)
         if self.rng.random() < 0.5:
             delay_s = self.rng.uniform(0, self.weather.settings.election_timeout_min_s)

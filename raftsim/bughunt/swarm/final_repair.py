@@ -1,6 +1,6 @@
-"""The end of every run: all faults are cleared, and the cluster must recover.
+"""The last phase of every run, in which all faults are cleared and the cluster must recover.
 
-A cluster that does not recover raises InvariantViolated, as a violation of safety does.
+If the cluster doesn't recover, these functions raise InvariantViolated, just as a safety violation would.
 """
 
 from __future__ import annotations
@@ -18,11 +18,12 @@ from raftsim.sim.world import World
 # Scripts import `get`, `put`, `leading`, and `members` from here, along with `elected`.
 __all__ = ["elected", "get", "leading", "members", "put"]
 
-CALM_S: Final = 6.0  # requests that waited for a leader (up to 5 s) are done or given up, removals too
+# Long enough for requests that were waiting for a leader (up to 5 s), including removals, to finish or time out.
+CALM_S: Final = 6.0
 AGREE_S: Final = 20.0
-LOOKS: Final = 5  # at the logs, while there is no lasting leader
-CONVERGE_S: Final = 600.0  # a log is long where Appends hold one entry each, and so is a snapshot in tiny chunks
-STUCK_S: Final = 60.0  # a cluster must make progress towards convergence in this time
+LOOKS: Final = 5  # how many times to inspect the logs while there's no stable leader
+CONVERGE_S: Final = 600.0  # catching up is slow with one entry per Append, or with tiny snapshot chunks
+STUCK_S: Final = 60.0  # the cluster must make some progress toward convergence within this time
 ELECT_S: Final = 10.0
 
 CONVERGENCE: Final = "convergence"
@@ -31,7 +32,7 @@ DURABILITY: Final = "durability"
 
 
 def settle(world: World, *, retire: bool = False, dead: Collection[str] = (), corrupt: Collection[str] = ()) -> None:
-    """Clear all faults, then demand one leader, equal logs, a fresh write and read, and every acknowledged write.
+    """Clear all faults, then require a single leader, identical logs, a successful write and read, and no lost writes.
 
     See `repair` and `recover` for the arguments.
     """
@@ -40,7 +41,7 @@ def settle(world: World, *, retire: bool = False, dead: Collection[str] = (), co
 
 
 def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> None:
-    """Clear all faults and let pending requests end. `dead` servers stay down, and `corrupt` ones get empty disks."""
+    """Clear all faults and let pending requests finish. `dead` servers stay down, and `corrupt` ones are wiped."""
     mend(world, dead)
     for name in world.names:
         if name in corrupt and name not in dead and name not in world.alive:
@@ -50,23 +51,24 @@ def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> Non
 
 
 def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:
-    """Demand that a repaired cluster converges and serves requests without its `dead` servers.
+    """Require a repaired cluster to converge and serve requests without its `dead` servers.
 
-    With `retire`, servers that aren't members are stopped first, as an operator would. Without pre-vote and similar
-    protection, a server that doesn't know of its removal disturbs the others indefinitely.
+    With `retire`, servers that are no longer members are stopped first, as an operator would do. Without pre-vote and
+    similar protections, a server that's unaware of its removal disrupts the others indefinitely.
     """
     if retire:
         demand(world, _agree(world, dead), CONVERGENCE, "there are no agreed members")
         _keep_only(world, members(world), dead)
-        world.run(1)  # its last messages are still on their way
+        world.run(1)  # the stopped servers' last messages are still in flight
     converge(world, dead)
     serve(world, dead)
 
 
 def _agree(world: World, dead: Collection[str]) -> bool:
-    """Whether a leader becomes ready. While there is none, servers that the longest log does not name are shut down.
+    """Return whether a leader becomes ready. Until one does, stop the servers that aren't in the newest log.
 
-    They may be the reason why there is no leader. The next look at the logs may find that they are needed.
+    Those servers may be what's preventing an election. If the next inspection shows that they're needed after all,
+    they're restarted.
     """
     for _ in range(LOOKS):
         if world.run_until(lambda: settled(world), AGREE_S):
@@ -78,7 +80,7 @@ def _agree(world: World, dead: Collection[str]) -> bool:
 
 
 def _keep_only(world: World, names: Collection[str], dead: Collection[str]) -> None:
-    """Stop all other servers, and start these unless they are `dead`."""
+    """Stop every server that isn't in `names`, and start the ones that are, unless they're `dead`."""
     for name in world.names:
         if name in world.alive and name not in names:
             world.stop(name)
@@ -87,7 +89,7 @@ def _keep_only(world: World, names: Collection[str], dead: Collection[str]) -> N
 
 
 def mend(world: World, broken: Collection[str] = ()) -> None:
-    """Make the network calm and let every server run, except the `broken` ones."""
+    """Clear all network faults, and get every server that isn't in `broken` running again."""
     world.network.model = NetworkModel()
     world.heal()
     for name in world.names:
@@ -101,14 +103,14 @@ def mend(world: World, broken: Collection[str] = ()) -> None:
 
 
 def converge(world: World, broken: Collection[str] = ()) -> None:
-    """Wait for one leader, and for all members except the `broken` ones to have applied the whole log."""
+    """Wait until there's a single leader and every member that isn't in `broken` has applied the whole log."""
     began = world.now
     reached = _comes_together(world, broken)
     demand(world, reached, CONVERGENCE, f"the cluster has not converged after {world.now - began:.0f} s of calm")
 
 
 def _comes_together(world: World, broken: Collection[str]) -> bool:
-    """Wait until the cluster has converged. Returns False if it makes no progress within STUCK_S."""
+    """Wait for the cluster to converge. Return False if it makes no progress for STUCK_S or runs out of time."""
     end = world.now + CONVERGE_S
     before = _distance(world)
     while world.now < end:
@@ -122,7 +124,7 @@ def _comes_together(world: World, broken: Collection[str]) -> bool:
 
 
 def _distance(world: World) -> tuple[int, int]:
-    """The distance from convergence: the number of missing entries, then the received bytes of snapshots (negative)."""
+    """Return the distance from convergence, as (unapplied entries, negated snapshot bytes received)."""
     nodes = [host.node for host in world.hosts.values() if host.node is not None]
     last = max((node.raft.log.last_index for node in nodes), default=0)
     received = sum(node.raft.incoming[1] for node in nodes if node.raft.incoming is not None)
@@ -130,7 +132,7 @@ def _distance(world: World) -> tuple[int, int]:
 
 
 def serve(world: World, broken: Collection[str] = ()) -> None:
-    """Demand that a fresh write and a read succeed and reach every member, and that no acknowledged write is lost."""
+    """Require that a new write and read succeed, the write reaches every member, and no acknowledged write is lost."""
     name = next(name for name in members(world) if name not in broken)
     written = _answer(world, name, write(world, "fresh", str(world.now)), broken)
     answer = _answer(world, name, read(world, "fresh"), broken)
@@ -150,7 +152,7 @@ def demand(world: World, holds: bool, judge: str, sentence: str) -> None:
 
 
 def elected(world: World) -> str:
-    """Wait for a leader. Returns its name."""
+    """Wait for a leader to be elected, and return its name."""
     demand(world, world.run_until(lambda: world.leader() is not None, ELECT_S), CONVERGENCE, "there is no leader")
     leader = world.leader()
     assert leader is not None
@@ -158,9 +160,10 @@ def elected(world: World) -> str:
 
 
 def _answer(world: World, name: str, request: Command | Query, broken: Collection[str]) -> Outcome:
-    """The server's answer. The request must succeed.
+    """Send a request that must succeed, and return its outcome.
 
-    A server may refuse it while it receives a snapshot: in tiny chunks, that takes longer than a request waits.
+    The request is retried once if it's rejected while the server is receiving a snapshot. With tiny chunks, the
+    transfer can take longer than the request timeout.
     """
     outcome = world.ask(name, request)
     node = world.hosts[name].node

@@ -1,4 +1,4 @@
-"""Faults aimed at the leader. Faults on random servers would seldom hit it at the right time."""
+"""Faults that target the leader. Faults on randomly chosen servers would rarely hit it at the right time."""
 
 from __future__ import annotations
 
@@ -12,14 +12,15 @@ from raftsim.server.requests import TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.events import CONFIG, Event
 
-DOUBTS: Final = 60  # reads of a leader that is cut off
+DOUBTS: Final = 60  # reads sent to an isolated leader
 KEY: Final = "doubt"
 
 
 class LeaderFaults:
-    """`odds`: the probability of a fault in each step of the storm. `timeout_s`: the longest election timeout.
+    """Injects faults at the current leader.
 
-    `change` asks a server for a random change of the membership, and `crash` kills it, if the run has such faults.
+    `probability` is the chance of a fault in each step of the storm, and `timeout_s` is the maximum election timeout.
+    `change` asks a server for a random membership change if the run includes those, and `crash` kills a server.
     """
 
     def __init__(
@@ -40,24 +41,24 @@ class LeaderFaults:
             self._rng.choice([self._delay, self._doubt])(leader)
 
     def end(self) -> None:
-        """Cancel the later steps of all faults."""
+        """Cancel the remaining steps of any faults in progress."""
         self._striking = False
 
     def _interrupt_change(self, event: Event) -> None:
-        """Sometimes kill a leader right after it has appended a configuration, so that it can't roll it back."""
+        """Occasionally kill a leader right after it appends a configuration, so that it can't roll the change back."""
         if self._striking and event.node == self._world.leader() and self._rng.random() < self.odds:
             self._after(self._rng.uniform(0, self._timeout_s / 10), partial(self._crash, event.node))
 
     def _delay(self, leader: str) -> None:
-        """Clog one direction of a link of the leader: messages arrive late, maybe in another term."""
+        """Clog one direction of one of the leader's links, so that messages arrive late, possibly in a later term."""
         link = leader, self._rng.choice([name for name in self._world.names if name != leader])
         src, dst = link if self._rng.random() < 0.5 else reversed(link)
         self._world.clog(src, dst, self._timeout_s * self._rng.uniform(0.2, 3))
 
     def _doubt(self, leader: str) -> None:
-        """Cut the leader off, perhaps during a transfer or a membership change, and send it many reads.
+        """Isolate the leader, possibly during a transfer or a membership change, and send it many reads.
 
-        Its new entries are never committed, while the other servers commit writes that it cannot know.
+        Its new entries are never committed, while the other servers commit writes that it doesn't know about.
         """
         world, rng = self._world, self._rng
         luck = rng.random()

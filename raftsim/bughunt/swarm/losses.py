@@ -1,9 +1,9 @@
-"""Permanent losses: servers that crash for good, and disks that are wiped or corrupt.
+"""Permanent losses: servers that never restart, and disks that are wiped or corrupt.
 
-No consensus protocol survives the loss of a quorum. So a loss must leave a quorum in the committed configuration, and
-in any uncommitted one that is older than an election timeout. Nothing else restricts losses: they happen just before
-and during membership changes, and while other servers are down. blocks.py classifies the runs in which that blocks the
-cluster.
+No consensus protocol can survive losing a quorum. A loss must therefore leave a quorum in the committed configuration,
+and in any uncommitted configuration that's older than an election timeout. That's the only restriction: losses can
+happen just before or during membership changes, and while other servers are down. blocks.py classifies the runs in
+which this blocks the cluster.
 """
 
 from __future__ import annotations
@@ -20,16 +20,18 @@ from raftsim.sim.world import World
 
 
 def has_quorum(config: Config, ids: Collection[str]) -> bool:
-    """Return whether the servers with these IDs are a quorum of `config`."""
+    """Return whether the servers with these IDs form a quorum of `config`."""
     return vote_result(config.voters, config.outgoing, dict.fromkeys(ids, True)) == "won"
 
 
 class Losses:
     """Chooses, injects, and records permanent losses.
 
-    `timeout_s` is the longest election timeout. Without `keep_quorum`, any disk may be lost at any time, and `beyond`
-    says why later failures aren't bugs once a quorum is gone. Pass `founded=False` if the initial servers still have to
-    confirm each other (raft/disk_incarnation.py): until then, a mere crash can cost a server its vote.
+    `timeout_s` is the maximum election timeout. Without `keep_quorum`, any disk can be lost at any time. Once the
+    quorum is gone, `quorum_loss` explains why later failures aren't bugs.
+
+    Pass `founded=False` if the initial servers still have to confirm each other (see raft/disk_incarnation.py). Until
+    they do, a simple crash can cost a server its vote.
     """
 
     def __init__(
@@ -45,7 +47,7 @@ class Losses:
         self._keep_quorum = keep_quorum
         self._founded = founded
         self._initial = world.names
-        self._lost_disks: dict[tuple[str, int], float] = {}  # when each was lost, by server name and incarnation
+        self._lost_disks: dict[tuple[str, int], float] = {}  # (server name, incarnation) -> when that disk was lost
 
     def lost_at(self, config: Config, id: str) -> float:
         """Return when the vote that `config` gives to server `id` was lost, or inf if it wasn't."""
@@ -63,7 +65,7 @@ class Losses:
         return has_quorum(config, remaining)
 
     def tolerates(self, names: Collection[str]) -> bool:
-        """Return whether the cluster has to survive the loss of these servers now."""
+        """Return whether the cluster is required to survive losing these servers right now."""
         committed = self._committed_config()
         if committed is None or not self._is_founded():
             return False
@@ -72,7 +74,7 @@ class Losses:
         return all(self.keeps_quorum(config, without=names) for config in (committed, *older_changes))
 
     def choose_disks(self) -> list[str]:
-        """Return random members whose disks may be lost together now. The list is empty if none may."""
+        """Return random members whose disks can all be lost right now, or an empty list if there are none."""
         candidates = [name for name in self._shuffled_members() if name not in self.corrupt]
         wanted = candidates[: self._rng.randint(1, max(len(candidates), 1))]
         if not self._keep_quorum:
@@ -84,11 +86,11 @@ class Losses:
         return chosen
 
     def choose_server(self) -> str | None:
-        """Return a random member that may crash for good now, or None."""
+        """Return a random member that can be killed permanently right now, or None."""
         return next((name for name in self._shuffled_members() if self.tolerates([name])), None)
 
     def kill_for_good(self, name: str) -> None:
-        """Kill a server that nothing may restart."""
+        """Kill a server and mark it as dead, so that it's never restarted."""
         self.dead[name] = self._world.now
         if name in self._world.alive:
             self._world.crash(name)
@@ -111,9 +113,9 @@ class Losses:
             self.corrupt.add(name)
 
     def record_lost_disk(self, name: str) -> None:
-        """Record that a server loses its disk now. Call this before the disk is replaced."""
+        """Record that a server is losing its disk. Call this before the disk is replaced."""
         incarnation = expected_state(self._world).node(name).incarnation
-        for lost in (0, incarnation):  # 0 is a founder's vote, which a server may have had without knowing it
+        for lost in (0, incarnation):  # 0 is an initial server's vote, which it may have held without knowing
             self._lost_disks.setdefault((name, lost), self._world.now)
         if self._keep_quorum or self.beyond:
             return
@@ -136,17 +138,17 @@ class Losses:
         return [name for name in names if name not in self.dead]
 
     def _is_founded(self) -> bool:
-        """Return whether there has been a time when all voters had their votes on disk."""
+        """Return whether all voters have, at some point, had their votes on disk at the same time."""
         if not self._founded and all_voters_have_their_disks(self._world):
             rafts = [raft_of(self._world, name) for name in self._initial]
             self._founded = all(raft is not None and raft.durable.hard == raft.hard for raft in rafts)
         return self._founded
 
     def _spares_a_founder(self, names: Collection[str]) -> bool:
-        """Return whether an initial server that remembers a term would remain without these disks.
+        """Return whether losing these disks would still leave an initial server with a term on its disk.
 
-        Otherwise the initial servers take each other for new and bootstrap again (raft/disk_incarnation.py). A server
-        that has lost a disk before counts only while every voter has its vote.
+        Otherwise, the initial servers would all appear new to each other and bootstrap again (see
+        raft/disk_incarnation.py). A server that has already lost a disk only counts while every voter has its vote.
         """
         world = self._world
         all_votes_back = all_voters_have_their_disks(world)

@@ -1,4 +1,5 @@
-"""Checks that a healthy cluster replaces its leader when messages take a large part of an election timeout."""
+"""Checks that a healthy cluster replaces its leader when network latency is a large fraction of the election timeout.
+"""
 
 from __future__ import annotations
 
@@ -14,20 +15,20 @@ from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
-DELAYS: Final = (0.05, 0.15, 0.25)  # one way, as fractions of the shortest election timeout
+DELAYS: Final = (0.05, 0.15, 0.25)  # one-way, as fractions of the minimum election timeout
 JITTERS: Final = (0.05, 0.5)  # as fractions of the delay
 
-# How many of the longest election timeouts a failover may take. Randomized timeouts split the vote repeatedly by
-# chance, so their limit is far above the usual time. Fast failover doesn't depend on chance to break a tie.
+# How long a failover may take, in maximum election timeouts. Randomized timeouts can split the vote several times in a
+# row, so their limit is far above the typical time. Fast failover doesn't rely on chance to break a tie.
 FAST_FAILOVER_TIMEOUTS: Final = 12
 PLAIN_TIMEOUTS: Final = 60
 
 
 def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, broken: Collection[str] = ()) -> None:
-    """Slow the network down, kill the leader, and demand a new one that commits. Raises InvariantViolated.
+    """Slow down the network, kill the leader, and require a new leader that can commit. Raises InvariantViolated.
 
-    The cluster must have converged, apart from the `broken` servers. If it has no quorum without the leader, the leader
-    restarts immediately.
+    The cluster must already have converged, apart from the `broken` servers. If there's no quorum without the old
+    leader, it's restarted immediately.
     """
     old_leader = world.name_of(leading(world).id)
     config = leading(world).config
@@ -54,7 +55,7 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
 
 
 def _shortest_timeout_s(settings: Settings) -> float:
-    """Return the shortest election timeout in true time. Runs with leases have clocks that run fast."""
+    """Return the minimum election timeout in true time. In runs with leases, clocks can run fast."""
     return settings.lease_s if settings.lease_reads else settings.election_timeout_min_s
 
 

@@ -1,4 +1,4 @@
-"""A swarm fault: a server restarts with a data directory from an earlier cluster on the same addresses."""
+"""A swarm fault in which a server restarts with data from an earlier cluster that used the same addresses."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
 
 SHARE_OF_RUNS: Final = 0.2
-ROUNDS: Final = 10  # of requests while the stale server is up
+ROUNDS: Final = 10  # rounds of requests while the stale server is up
 KEY: Final = "stale"
 
 
 def maybe_restart_with_stale_data(world: World, losses: Losses, initial_size: int, seed: int) -> None:
     """Inject the fault in some runs, if the cluster can tolerate losing a disk. The cluster must be healthy.
 
-    Skips clusters that started with one server. That server's stale data is a working cluster of its own.
+    Clusters that started with one server are skipped, because that server's stale data is itself a working cluster.
     """
     rng = Random(f"{seed}/stale data")
     if rng.random() >= SHARE_OF_RUNS or initial_size < 2:

@@ -1,8 +1,9 @@
-"""One run of the swarm: everything in it is drawn from the seed, and it must end well.
+"""A single swarm run, which is generated entirely from its seed and must pass every check.
 
-First a storm, with clients at work: safety. Then all faults are mended, or only those of a random majority while the
-rest stays broken. The healthy servers must converge within a bound, and serve: liveness. In the end every acknowledged
-write must be there, or have been replaced, and the clients' history must be linearizable.
+The run starts with a storm of faults under client load, which tests safety. Next, the faults are cleared, either on all
+servers or on a random majority while the rest stay broken. The healthy servers must converge within a time limit and
+serve requests, which tests liveness. Finally, every acknowledged write must still be present or have been overwritten,
+and the client history must be linearizable.
 """
 
 from __future__ import annotations
@@ -37,28 +38,30 @@ from raftsim.trace.file import Header, TraceWriter
 
 STORM_S: Final = 60.0
 SIZES: Final = (1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7)
-RETURN_S: Final = 10.0  # until a server that lost its disk has its vote again
-SLOW_FAILOVER_SHARE: Final = 0.5  # of the runs
-LINES: Final = 1024  # that are added to the digest at once
-# The limit for the events of a run: thirty times the maximum of a hundred runs. More is an avalanche of messages.
+RETURN_S: Final = 10.0  # how long a server that lost its disk has to regain its vote
+SLOW_FAILOVER_SHARE: Final = 0.5  # the fraction of runs that test a slow failover
+LINES: Final = 1024  # how many lines are added to the digest at a time
+# The event limit is 30 times the maximum seen in 100 runs. Exceeding it indicates a runaway message loop.
 MOST_EVENTS: Final = 1_000_000
 MOST_EVENTS_PER_S: Final = 30_000
-IDLE_S: Final = 20.0  # until the last call has ended: more than any client's patience and any server's
+IDLE_S: Final = 20.0  # how long to wait for the last call to finish, which exceeds every client and server timeout
 
 UNAVOIDABLE_BLOCK: Final = "unavoidable block"
-TRACE_NAME: Final = "swarm"  # stands in the header of a trace, in place of a scenario's name
+TRACE_NAME: Final = "swarm"  # used in the trace header instead of a scenario name
 
 Verdict = Literal["pass", "violated", "undecided", "unrecoverable", "blocked"]
 
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """The result of a run. `judge` and `text` say which check failed or could not be decided, and why.
+    """The result of a run. `judge` is the check that failed or was undecided, and `text` explains why.
 
-    `unrecoverable` is no bug: it came after more disks were lost than leave a quorum's copies, and `text` names them.
-    Neither is `blocked`: a membership change raced a failure that the leader couldn't see yet (blocks.py).
-    `facts` counts rare events. `drawn` has the random choices of the run as plain data. The same seed gives the same
-    ending, including `digest`.
+    Two verdicts don't indicate a bug. `unrecoverable` means that the failure came after too many disks were lost to
+    leave a quorum, and `text` lists those disks. `blocked` means that a membership change raced a failure that the
+    leader couldn't have detected yet (see blocks.py).
+
+    `facts` counts rare events, and `drawn` holds the run's random choices as plain data. A given seed always produces
+    the same result, including `digest`.
     """
 
     verdict: Verdict
@@ -75,10 +78,11 @@ class Ending:
 def play(
     seed: int, for_s: float = STORM_S, *, keep_copies: bool = True, machine: Callable[[], Machine] | None = None
 ) -> Ending:
-    """Play the run of `seed`, with `for_s` seconds of faults in virtual time.
+    """Run the swarm with `seed`, injecting faults for `for_s` seconds of virtual time.
 
-    `machine` makes an own state machine, in place of Nomad's variables. Without `keep_copies` disks are lost beyond
-    repair, too; a failure after that is `unrecoverable`, which is correct.
+    `machine` creates a custom state machine to use instead of Nomad's variables. With `keep_copies=False`, the run may
+    lose more disks than the cluster can tolerate. A failure after that point is expected, and is reported as
+    `unrecoverable`.
     """
     return Run(seed, keep_copies=keep_copies, machine=machine).play(for_s)
 
@@ -86,12 +90,12 @@ def play(
 def play_traced(
     seed: int, for_s: float, path: str, mutant: str = "", machine: Callable[[], Machine] | None = None
 ) -> tuple[Ending, Violation | None]:
-    """As `play`, and write every event to the file `path`. Its header names the planted bug `mutant`.
+    """Like `play`, but also write every event to a trace at `path`, with `mutant` recorded in the header.
 
-    Also returns the first violation that the judges of the servers found. Raises OSError when the file cannot be
-    written.
+    Returns the result along with the first violation that the server checkers found. Raises OSError if the file can't
+    be written.
     """
-    # Its servers and settings are drawn as well, and the file begins with them.
+    # The header needs the servers and settings, which are also generated from the seed.
     storm = Run(seed, machine=machine).storm
     settings = storm.weather.settings
     header = Header(
@@ -114,7 +118,7 @@ def play_traced(
 
 
 class Run:
-    """One run of the swarm, to be played once. The `observers` are called with every event of its `storm`."""
+    """A swarm run, which can only be executed once. The `observers` are called with every event in its `storm`."""
 
     def __init__(
         self,
@@ -127,9 +131,9 @@ class Run:
         rng = Random(f"{seed}/swarm")
         self._seed = seed
         self._hash = blake2b(digest_size=16)
-        self._lines: list[str] = []  # not in the digest yet
-        self._told = 0  # events that are in the digest
-        self._time = -1.0  # of the last event
+        self._lines: list[str] = []  # not yet added to the digest
+        self._told = 0  # the number of events in the digest
+        self._time = -1.0  # the time of the last event
         self._stamp = ""  # that time as text, cached because many events have the same time
         steady = {
             "up_s": rng.choice([0, 0.2, 2]),
@@ -179,7 +183,7 @@ class Run:
         )
 
     def _play(self, for_s: float) -> tuple[Verdict, str, str]:
-        """Return the verdict, and the check and the reason unless it's a pass. Raises InvariantViolated."""
+        """Return the verdict and, unless it's a pass, the check and the reason. Raises InvariantViolated."""
         world, storm = self.world, self.storm
         storm.storm(for_s)
         faults = ChangeFaults(world, storm.weather.settings, storm.losses, self._seed)
@@ -198,7 +202,7 @@ class Run:
         idle = world.run_until(lambda: self.clients.idle, IDLE_S)
         demand(world, idle, final_repair.SERVICE, "a client never has an answer, not even that there is none")
 
-        if world.reference is None:  # which has compared all answers
+        if world.reference is None:  # a reference machine would already have checked every response
             undecided = self._check_clients(self._final() if block is None else None)
             if undecided:
                 return "undecided", LINEARIZABILITY, undecided
@@ -217,11 +221,11 @@ class Run:
 
     @property
     def _unavailable(self) -> frozenset[str]:
-        """The servers that the cluster has to do without after the storm."""
+        """The servers that remain unavailable after the storm."""
         return self.broken.union(self.storm.losses.dead)
 
     def _recover_with_all_survivors(self) -> Block | None:
-        """Repair every server that isn't dead, and check that the cluster works. Return an unavoidable block."""
+        """Repair every server that isn't dead, and check that the cluster works. Return any unavoidable block."""
         world = self.world
         weather = self.storm.weather
         losses = self.storm.losses
@@ -231,7 +235,7 @@ class Run:
             demand(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
             demand(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
             return block
-        # A wiped server has heard of no leader yet, so a removed one can disturb the others through it.
+        # A wiped server hasn't heard from a leader yet, so a removed server can use it to disrupt the others.
         through_wiped = weather.wipe > 0 and not weather.settings.pre_vote
         final_repair.recover(world, retire=not weather.protected or through_wiped, dead=losses.dead)
         returned = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), RETURN_S)
@@ -247,18 +251,19 @@ class Run:
         world.run(final_repair.CALM_S)
         self._hand_over_to_the_broken()
         well = next(name for name in world.names if name not in broken)
-        # This write shows a leader that its disk hangs. It may be lost.
+        # This write lets a leader discover that its disk has stalled. It's allowed to fail.
         world.ask(well, client_requests.write(world, "first", ""))
         final_repair.converge(world, broken)
         final_repair.serve(world, broken)
 
     def _break_for_good(self, name: str) -> None:
-        """Break a server for the rest of the run: it is dead, frozen or cut off.
+        """Break a server for the rest of the run by killing, pausing, or isolating it.
 
-        With check-quorum there are two more ways: its disk hangs, or only one other server, which is no quorum, can
-        reach it. Without check-quorum such a leader would stay in office for ever. Without pre-vote such a candidate
-        raises the term of that other server for ever, and each time the leader resigns. Then not even that server can
-        reach it.
+        Check-quorum allows two more options: the server's disk stalls, or it can only reach one other server, which
+        isn't a quorum. Without check-quorum, a leader in either situation would never step down.
+
+        Without pre-vote, a candidate with a single link would keep raising its peer's term, forcing the leader to step
+        down each time. In that case, the last link is cut as well.
         """
         world, settings = self.world, self.storm.weather.settings
         ways = ["dead", "frozen", "alone"]
@@ -282,13 +287,13 @@ class Run:
                 world.cut(other, name)
 
     def _hand_over_to_the_broken(self) -> None:
-        """Sometimes ask for a transfer of leadership to a broken server. It fails, and must not stop the others."""
+        """Sometimes request a leadership transfer to a broken server. It fails, but must not stall the cluster."""
         world, leader = self.world, self.world.leader()
         if leader is not None and self._rng.random() < 0.5:
             world.submit(leader, TransferLeadership(id=world.ids[min(self.broken)]))
 
     def _final(self) -> dict[str, Any]:
-        """The last value of every key of the clients."""
+        """Read the final value of every key that the clients used."""
         final = {}
         for key in self.load.mix.names():
             outcome = self.world.ask(final_repair.elected(self.world), client_requests.get(key))
@@ -300,9 +305,9 @@ class Run:
         return final
 
     def _check_clients(self, final: Mapping[str, Any] | None) -> str:
-        """Check the clients' history, and the `final` values if the cluster could be read. Raises InvariantViolated.
+        """Check the client history, and the `final` values if the cluster could be read. Raises InvariantViolated.
 
-        Return the reason if linearizability couldn't be decided, or else an empty string.
+        Returns the reason if linearizability couldn't be decided, or an empty string otherwise.
         """
         history = self.clients.history()
         model = Map()
@@ -317,7 +322,10 @@ class Run:
         return str(judgement) if judgement.verdict == UNKNOWN else ""
 
     def _broken(self, rng: Random) -> frozenset[str]:
-        """Choose a minority that stays broken after the storm. Runs with changes lose servers during it instead."""
+        """Choose a minority that stays broken after the storm.
+
+        Runs with membership changes lose servers during the storm instead.
+        """
         weather, names = self.storm.weather, self.world.names
         most = (len(names) - 1) // 2
         if weather.change or weather.wipe or not self.storm.founded or not most or rng.random() < 0.3:
@@ -325,9 +333,7 @@ class Run:
         return frozenset(rng.sample(names, rng.randint(1, most)))
 
     def _with_the_leader(self) -> frozenset[str]:
-        """The servers that stay broken. Half of the time the present leader is one of them, because its loss matters
-        most.
-        """
+        """Return the servers that stay broken. Half the time, include the leader, since losing it matters most."""
         leader = self.world.leader()
         if self.broken and leader is not None and self._rng.random() < 0.5:
             self.broken = (self.broken - {min(self.broken)}) | {leader}
@@ -368,11 +374,11 @@ class Run:
 
 
 def _load(rng: Random) -> Load:
-    """Random numbers of clients and settings; together they send a few requests a second, or a few dozen."""
+    """Choose a random client load, which totals between a few and a few dozen requests per second."""
     clients = rng.choice([1, 2, 4, 8])
     rate = rng.choice([3, 12, 36])
     answer_timeout_s, patience_s = rng.choice([(0.05, 0.2), (0.5, 5.0), (2.0, 5.0)])
-    # An open loop sends requests even if the cluster cannot answer, which is slow to simulate: not too often.
+    # An open loop keeps sending even when the cluster can't respond. That's slow to simulate, so use it sparingly.
     open_loop = rng.random() < 0.3
     return Load(
         clients=clients,

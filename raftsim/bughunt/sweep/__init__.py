@@ -1,14 +1,17 @@
-"""Sweeps: run many seeds of a scenario or of the swarm in parallel, and summarize the results.
+"""Sweeps, which run many seeds of a scenario or the swarm in parallel and summarize the results.
 
 - `subjects.py`: what a sweep can run
-- `sweep_job.py`: runs one sweep; `sweep_report.py`: its HTML reports
+- `sweep_job.py`: runs one sweep
+- `sweep_report.py`: writes a sweep's HTML reports
 - `many_scenarios.py`: runs several scenarios in parallel, once each
-- `process_pool.py`: runs the seeds in parallel; `named_executors.py`: Dask and custom executors
+- `process_pool.py`: runs the seeds in parallel
+- `named_executors.py`: Dask and custom executors
 - `seed_result.py`: the result of one seed, and the signature that groups failures
-- `tally.py`: the combined results; `saved_state.py`: the files from which a sweep resumes
+- `tally.py`: the combined results
+- `saved_state.py`: the files that let a sweep resume
 - `sweep_output.py`: the final result as JSON or, using `junit_xml.py`, as JUnit XML
 - `mutant_hunt.py`: how many seeds the swarm needs to find a mutant
 
-A result depends on the subject and the seed alone, and the tally does not depend on the order of results. So it does
-not matter where a sweep runs.
+Each result depends only on the subject and the seed, and the tally doesn't depend on the order of the results. A sweep
+therefore gives the same answer wherever it runs.
 """

@@ -1,4 +1,4 @@
-"""Writes results as JUnit XML, which CI servers read."""
+"""Writes results as JUnit XML for CI servers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _NO_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010
 
 
 class Case(NamedTuple):
-    """One run. `kind`: FAILURE, ERROR, SKIPPED, or empty for a pass. The last three fields give the reason."""
+    """A single run. `kind` is FAILURE, ERROR, SKIPPED, or empty for a pass. The last three fields give the reason."""
 
     group: str
     name: str
@@ -25,7 +25,7 @@ class Case(NamedTuple):
 
 
 def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
-    """The whole file."""
+    """Return the complete XML document."""
     kinds = [case.kind for case in cases]
     totals = {"tests": str(len(cases)), "failures": str(kinds.count(FAILURE)), "errors": str(kinds.count(ERROR))}
     if SKIPPED in kinds:
@@ -43,5 +43,5 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
 
 
 def _printable(text: str) -> str:
-    """The text without characters that XML does not allow."""
+    """Replace any characters that XML doesn't allow."""
     return _NO_XML.sub("�", text)

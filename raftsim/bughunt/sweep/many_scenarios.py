@@ -15,7 +15,7 @@ from raftsim.scenario.steps.run_report import Report
 
 
 def play_at_once(scenarios: Sequence[Scenario], options: RunOptions) -> Iterator[tuple[Scenario, Report, list[Line]]]:
-    """Play simulated runs in one process for each core. The results come in the order of the scenarios."""
+    """Run simulated scenarios with one process per core, and yield the results in the order of `scenarios`."""
     with processes(min(os.cpu_count() or 1, len(scenarios))) as pool:
         texts = [(scenario.text, scenario.file) for scenario in scenarios]
         seeds = [options.draw_seed(scenario) for scenario in scenarios]
@@ -25,6 +25,6 @@ def play_at_once(scenarios: Sequence[Scenario], options: RunOptions) -> Iterator
 
 
 def _play_text(source: tuple[str, str], seed: int, options: RunOptions) -> tuple[Report, list[Line]]:
-    """Play one run in a worker process, which gets the text because a Scenario cannot be pickled."""
+    """Run one scenario in a worker process. The worker gets the text because a Scenario can't be pickled."""
     lines: list[Line] = []
     return play(parse(*source), seed, options, lines.append), lines

@@ -1,8 +1,9 @@
 """Measures how many seeds and how much CPU time the swarm needs to find a mutant.
 
-Every seed finds the bug with the same probability, so the number of seeds from one find to the next is geometric. A
-hunt ends with a given number of finds or with the last of its seeds. The confidence interval is exact in both cases
-(Clopper and Pearson 1934 count finds in a given number of seeds; a given number of finds is the reverse).
+Every seed is equally likely to find the bug, so the number of seeds between detections is geometrically distributed. A
+hunt ends when it reaches a target number of detections or runs out of seeds. The confidence interval is exact in both
+cases. Clopper and Pearson (1934) count successes in a fixed number of trials, and a fixed number of successes is the
+inverse problem.
 """
 
 from __future__ import annotations
@@ -16,16 +17,16 @@ from typing import Any, Final
 
 from raftsim.bughunt.mutants.run_with_mutant import Planted
 
-TAIL: Final = 0.025  # on either side of a 95 % interval
-_HALVINGS: Final = 60  # of an interval: more than a float can tell apart
+TAIL: Final = 0.025  # the probability on each side of a 95% interval
+_HALVINGS: Final = 60  # bisection steps, enough to exceed the precision of a float
 
 
 @dataclass(frozen=True, slots=True)
 class Hunt:
-    """`seeds` were played, `finds` of them found the mutant, `first` was the first of these.
+    """The result of a hunt.
 
-    `wanted`: the number of finds that ends the hunt. `judges`: how often each judge found the mutant. `cpu_s`: of all
-    runs together.
+    Of the `seeds` that were run, `finds` detected the mutant, starting with the seed `first`. `wanted` is the number of
+    detections that ends the hunt. `judges` counts the detections by each check, and `cpu_s` is the total CPU time.
     """
 
     mutant: str
@@ -38,7 +39,7 @@ class Hunt:
 
     @property
     def mean_seeds(self) -> float:
-        """The mean number of seeds to a find, infinite without any."""
+        """The mean number of seeds per detection, or infinity if there were none."""
         return self.seeds / self.finds if self.finds else inf
 
     @property
@@ -47,8 +48,8 @@ class Hunt:
 
     @property
     def interval(self) -> tuple[float, float]:
-        """The 95 % confidence interval of the true mean."""
-        counted = self.finds == self.wanted  # the last seed was a find, because nothing else ends a hunt
+        """The 95% confidence interval for the true mean."""
+        counted = self.finds == self.wanted  # if so, the hunt stopped on a detection
         finds, seeds = (self.finds - 1, self.seeds - 1) if counted else (self.finds, self.seeds)
         most = _falls(lambda chance: at_most(finds, seeds, chance), TAIL)
         if not self.finds:
@@ -57,9 +58,10 @@ class Hunt:
 
 
 def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt:
-    """Play `seeds` of the swarm with this mutant until it was found `wanted` times. Each storm lasts `storm_s`.
+    """Run the swarm with a mutant on each of `seeds` until it has been detected `wanted` times.
 
-    An empty `mutant` plants no bug: every find is a false alarm.
+    Each storm lasts `storm_s` seconds. If `mutant` is empty, no bug is injected, so every detection is a false
+    positive.
     """
     package = Planted(mutant)
     play = package.module("bughunt.swarm.swarm_run").play
@@ -89,7 +91,7 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
 
 
 def _judge(play: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
-    """The judge that found a violation in the run of that seed; empty if there was none."""
+    """Return the check that found a violation with this seed, or an empty string if none did."""
     try:
         ending = play(seed, storm_s)
     except Exception as error:  # noqa: BLE001 - an exception that escapes a run is a finding
@@ -98,7 +100,7 @@ def _judge(play: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
 
 
 def at_most(finds: int, seeds: int, chance: float) -> float:
-    """The probability of that many finds or fewer."""
+    """Return the probability of at most `finds` detections in `seeds` runs."""
     if not 0 < chance < 1:
         return float(chance == 0 or finds >= seeds)
     whole = lgamma(seeds + 1)
@@ -110,7 +112,7 @@ def at_most(finds: int, seeds: int, chance: float) -> float:
 
 
 def _falls(falling: Callable[[float], float], level: float) -> float:
-    """The point in [0, 1] where a falling function goes below `level`; 1 if it never does."""
+    """Return the point in [0, 1] at which a decreasing function drops below `level`, or 1 if it never does."""
     low, high = 0.0, 1.0
     for _ in range(_HALVINGS):
         middle = (low + high) / 2

@@ -13,12 +13,12 @@ CONNECT_S: Final = 10.0
 
 
 class BadExecutor(Exception):
-    """There is no such executor. The message says why, in one line."""
+    """The executor can't be created. The message gives the reason in one line."""
 
 
 @contextmanager
 def executor_of(name: str) -> Iterator[Executor]:
-    """The executor, until the context is left. Raises BadExecutor."""
+    """Create the executor, and shut it down when the context exits. Raises BadExecutor."""
     if name.startswith(DASK):
         with _dask(name.removeprefix(DASK)) as executor:
             yield executor
@@ -33,7 +33,7 @@ def executor_of(name: str) -> Iterator[Executor]:
 @contextmanager
 def _dask(address: str) -> Iterator[Executor]:
     try:
-        distributed: Any = importlib.import_module("distributed")  # typed in some versions only
+        distributed: Any = importlib.import_module("distributed")  # only some versions have type hints
     except ImportError:
         raise BadExecutor(f"{DASK} needs dask: pip install 'raftsim[dask]'") from None
     try:

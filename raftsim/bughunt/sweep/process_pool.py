@@ -1,4 +1,4 @@
-"""Runs seeds on an executor of `concurrent.futures`: processes, a cluster, or this very process."""
+"""Runs seeds on a `concurrent.futures` executor: a process pool, a compute cluster, or the current process."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from raftsim.base import system
 from raftsim.bughunt.sweep.seed_result import Result
 from raftsim.bughunt.sweep.subjects import Subject, run_seeds
 
-BATCH: Final = 4  # seeds that a worker does at a time
-AHEAD: Final = 4  # batches that wait for each worker: enough to keep it at work, few enough to stop soon
+BATCH: Final = 4  # seeds per job
+AHEAD: Final = 4  # batches queued per worker: enough to keep it busy, but few enough to stop quickly
 
 
 class Inline(Executor):
@@ -36,10 +36,10 @@ class Inline(Executor):
 def spread(
     subject: Subject, seeds: Iterable[int], executor: Executor, workers: int, take: Callable[[Result], None]
 ) -> None:
-    """Run all seeds and give each result to `take`, in the order in which results arrive.
+    """Run all seeds, and call `on_result` with each result as it arrives.
 
-    `workers`: how many the executor may have. If an exception ends this early, jobs that have not begun are cancelled.
-    Raises the executor's exception when it fails.
+    `workers` is the executor's maximum number of workers. If an exception ends the loop early, jobs that haven't
+    started are canceled. If the executor fails, its exception propagates.
     """
     rest = iter(seeds)
     most = 1 if isinstance(executor, Inline) else AHEAD * workers
@@ -63,7 +63,7 @@ class _Processes(ProcessPoolExecutor):
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if kind is not None and not issubclass(kind, Exception):  # Ctrl-C ends running jobs, too
+        if kind is not None and not issubclass(kind, Exception):  # on Ctrl-C, also kill the running jobs
             for child in active_children():
                 child.kill()
         elif kind is not None:
@@ -72,31 +72,31 @@ class _Processes(ProcessPoolExecutor):
 
 
 def processes(count: int) -> ProcessPoolExecutor:
-    """That many processes, which leave Ctrl-C to this one and end with it, even if it is killed."""
+    """Return a pool of `count` workers that ignore Ctrl-C and exit with this process, even if it's killed."""
     return _Processes(count, initializer=_serve)
 
 
 def _serve() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    gc.freeze()  # the collector need not scan the modules, nor a run so often while it grows
+    gc.freeze()  # The collector doesn't need to scan imported modules, or to keep rescanning a run while it grows.
     gc.set_threshold(10_000, 5, 2)
     owner = parent_process()
     assert owner is not None, "this is no worker"
     if not system.die_with_parent() or os.getppid() != owner.pid:
-        # The start method `forkserver` makes workers that are children of another process, which they keep alive.
+        # With the `forkserver` start method, workers are children of the fork server, and they keep it alive.
         Thread(target=_end_with, args=(owner.sentinel,), daemon=True).start()
 
 
 def _end_with(sentinel: int) -> None:
-    """End this process when the one behind the sentinel has ended."""
+    """Exit as soon as the process that the sentinel belongs to has exited."""
     connection.wait([sentinel])
     os._exit(1)
 
 
 def run_tasks(jobs: int, tasks: Mapping[str, tuple[Any, ...]], on_progress: Callable[[int], None]) -> dict[str, Any]:
-    """Run tasks in `jobs` processes, and return the results of those that end before Ctrl-C.
+    """Run tasks in `jobs` processes, and return the results of those that finish before any Ctrl-C.
 
-    A task is a function and its arguments. Calls `on_progress` with the number of finished tasks.
+    Each task is a function followed by its arguments. Calls `on_progress` with the number of finished tasks.
     """
     results: dict[str, Any] = {}
     with processes(jobs) as executor:

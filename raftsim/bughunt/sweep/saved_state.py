@@ -13,15 +13,15 @@ from raftsim.bughunt.sweep.tally import Tally
 
 STATE_SCHEMA: Final = "raftsim.sweep-state/1"
 FILE: Final = "state.json"
-MAX_BYTES: Final = 64 << 20  # a larger file is no state file
+MAX_BYTES: Final = 64 << 20  # anything larger can't be a state file
 
 
 class BadState(Exception):
-    """There is no state to resume from. The message says why, in one line."""
+    """There's no usable state to resume from. The message gives the reason in one line."""
 
 
 class Folder:
-    """The folder in which a sweep of `subject` over `seeds` keeps its files. Methods raise OSError."""
+    """The directory that holds the files for a sweep of `subject` over `seeds`. Its methods can raise OSError."""
 
     def __init__(self, path: Path, subject: Subject, seeds: range) -> None:
         self.path = path
@@ -29,7 +29,7 @@ class Folder:
         self._identity: dict[str, Any] = identity
 
     def begin(self) -> None:
-        """Make the folder, and delete the results of an earlier sweep from it."""
+        """Create the directory, and delete any results from an earlier sweep."""
         self.path.mkdir(parents=True, exist_ok=True)
         for old in self.path.glob("seed-*.json"):
             old.unlink()
@@ -41,7 +41,7 @@ class Folder:
         fresh.replace(self.path / FILE)
 
     def load(self) -> Tally:
-        """The saved state. Raises BadState if it is missing, damaged, or of another sweep."""
+        """Load the saved state. Raises BadState if it's missing, corrupt, or from a different sweep."""
         file = self.path / FILE
         try:
             if file.stat().st_size > MAX_BYTES:
@@ -61,5 +61,5 @@ class Folder:
         return tally
 
     def keep(self, result: Result) -> None:
-        """Write a result to a file of its own."""
+        """Write a result to its own file."""
         (self.path / f"seed-{result.seed}.json").write_text(json.dumps(result.plain(), indent=2) + "\n", "utf-8")

@@ -9,10 +9,10 @@ from typing import Any, Final
 
 PASS: Final = "pass"
 FAILED: Final = "failed"  # an invariant or an expectation was violated
-VACUOUS: Final = "vacuous"  # the run proves nothing, or could not be decided
+VACUOUS: Final = "vacuous"  # the run proves nothing, or its result couldn't be decided
 BLOCKED: Final = "blocked"  # a membership change blocked the cluster, and no leader could have avoided that
 
-_SHOWN: Final = 160  # characters of a signature
+_SHOWN: Final = 160  # the maximum length of a signature
 _QUOTED: Final = re.compile(r"b?'(?:[^'\\]|\\.)*'|b?\"(?:[^\"\\]|\\.)*\"")
 _NAME: Final = re.compile(
     r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # an id in raft protocol 3
@@ -25,10 +25,9 @@ _RUN: Final = re.compile(r"#(?:(?:, | and |-)#)+")
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The result of one seed. `judge` and `text` explain a failure. `facts` counts rare events.
+    """The result of one seed. `judge` and `text` explain a failure, and `facts` counts rare events.
 
-    `drawn` has the random choices of the run, if the seed draws any. Every field but `wall_s` is the same on every
-    machine.
+    `drawn` holds the run's random choices, if it made any. Every field except `wall_s` is identical on every machine.
     """
 
     seed: int
@@ -45,20 +44,21 @@ class Result:
 
     @property
     def signature(self) -> str:
-        """The judge, and the text without the details that differ between two seeds with the same bug."""
+        """The failed check and its message, without the details that vary between seeds with the same bug."""
         return signature(self.judge, self.text if self.problem is None else self.problem)
 
     def plain(self) -> dict[str, Any]:
-        """The result as JSON values."""
+        """Return the result as JSON data."""
         values = asdict(self)
         del values["problem"]
         return {"schema": "raftsim.seed/1", "signature": self.signature, **values}
 
 
 def signature(judge: str, text: str) -> str:
-    """`judge: text` in one line, with `#` for every number, name, id and quoted value, or a row of them, even none.
+    """Return `judge: text` on one line, with every number, name, ID, and quoted value replaced by `#`.
 
-    Pass a `text` without the cluster state, which differs between runs with the same bug.
+    A list of these values also becomes a single `#`, even if it's empty. Pass a `text` without the cluster state, which
+    varies between runs with the same bug.
     """
     text = " ".join(text.split())
     text = _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", text))).replace("()", "(#)")

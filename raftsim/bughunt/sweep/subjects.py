@@ -1,4 +1,4 @@
-"""The subjects of a sweep: the swarm, or a scenario. A subject is plain data, because it is sent to other processes."""
+"""What a sweep can run: the swarm or a scenario. Subjects are plain data, because they're sent to other processes."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from raftsim.scenario.steps import run_report as reports
 
 SWARM: Final = "swarm"
 EXCEPTION: Final = "exception"
-_VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # a run with another verdict proves nothing
+_VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # any other verdict is treated as vacuous
 
 
 class Subject(Protocol):
-    """`name` is for people; `facts` are the rare events that its runs may show."""
+    """Something that a sweep can run. `name` is for display, and `facts` lists the rare events that can occur."""
 
     @property
     def name(self) -> str: ...
@@ -36,23 +36,23 @@ class Subject(Protocol):
     def facts(self) -> Sequence[str]: ...
 
     def identity(self) -> dict[str, Any]:
-        """The values that two sweeps of the same subject have in common."""
+        """Return the values that must match for two sweeps to have the same subject."""
 
     def run(self, seed: int) -> Result:
-        """The run of `seed`."""
+        """Run one seed."""
 
     def replay(self, seed: int) -> str:
-        """The command line that plays the run again."""
+        """Return the command that repeats the run."""
 
     def shrink(self, seed: int) -> str:
-        """The command line that shrinks the run, empty if it cannot be shrunk."""
+        """Return the command that shrinks the run, or an empty string if it can't be shrunk."""
 
 
 @dataclass(frozen=True, slots=True)
 class Swarm:
     storm_s: float = STORM_S
-    mutant: str = ""  # the planted bug
-    machine: str = ""  # the name of an own state machine
+    mutant: str = ""  # empty if there's no mutant
+    machine: str = ""  # the name of a custom state machine
     name: ClassVar[str] = SWARM
     facts: ClassVar[Sequence[str]] = FACTS
 
@@ -91,7 +91,7 @@ class Swarm:
 
 
 def machine_in(there: Planted, name: str) -> Callable[[], Machine] | None:
-    """The own state machine `name`, with the classes of that package; None for an empty name."""
+    """Load the custom state machine `name` using the classes in `target_package`. Return None if `name` is empty."""
     if not name:
         return None
     machine: Callable[[], Machine] = there.module("agent.import_state_machine").NamedMachine(name)
@@ -99,13 +99,13 @@ def machine_in(there: Planted, name: str) -> Callable[[], Machine] | None:
 
 
 def machine_flag(name: str) -> str:
-    """The option that names an own state machine in a command. Empty for an empty name."""
+    """Return the command-line flag that selects a custom state machine, or an empty string if `name` is empty."""
     return f" -machine={shlex.quote(name)}" if name else ""
 
 
 @dataclass(frozen=True, slots=True)
 class Story:
-    """A scenario, as the text of its file: the file may not exist on the machine that runs it."""
+    """A scenario to sweep. It includes the file's text, because the file may not exist on the machine that runs it."""
 
     file: str
     text: str
@@ -148,7 +148,7 @@ class Story:
 
 
 def run_seeds(subject: Subject, seeds: Sequence[int]) -> list[Result]:
-    """Run some seeds in this process. A run that raises an exception is a failure like any other."""
+    """Run seeds in the current process. An exception in a run is reported like any other failure."""
     return [_run(subject, seed) for seed in seeds]
 
 

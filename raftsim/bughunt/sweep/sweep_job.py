@@ -20,9 +20,9 @@ SAVE_EVERY_S: Final = 5.0
 
 
 class SweepJob:
-    """One sweep: its subject, its seeds, the results so far, and their directory.
+    """A single sweep, with its subject, seeds, results so far, and output directory.
 
-    `keep` selects the results that are saved as files: "failures", "all", or "none". `flags` are the options that a
+    `keep` selects which results are saved as files: "failures", "all", or "none". `flags` holds the options that a
     replay with `raftsim sweep` must repeat.
     """
 

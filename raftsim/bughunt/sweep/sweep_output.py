@@ -1,4 +1,4 @@
-"""The result of a whole sweep as JSON and as JUnit XML."""
+"""Formats the result of a sweep as JSON or JUnit XML."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ SCHEMA: Final = "raftsim.sweep/1"
 
 
 def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> dict[str, Any]:
-    """The result for `-json`."""
+    """Return the result as JSON data for `-json`."""
     return {
         "schema": SCHEMA,
         "subject": subject.name,
@@ -46,7 +46,7 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> dict[s
 
 
 def junit(subject: Subject, tally: Tally, wall_s: float) -> str:
-    """One test case for each seed that was run; a vacuous run is an error, and a blocked one is skipped."""
+    """Return JUnit XML with one test case per seed. A vacuous run is an error, and a blocked run is skipped."""
     group_of = {seed: (name, group) for name, group in tally.groups.items() for seed in group.seeds}
     cases = []
     for seed in sorted(tally.done):
@@ -62,5 +62,5 @@ def junit(subject: Subject, tally: Tally, wall_s: float) -> str:
 
 
 def never_seen(subject: Subject, tally: Tally) -> list[str]:
-    """The rare events that happened with no seed."""
+    """Return the rare events that didn't occur with any seed."""
     return [fact for fact in subject.facts if fact not in tally.seen]

@@ -1,4 +1,4 @@
-"""`raftsim sweep -report`: writes an index of all failures, and a report on the smallest seed of each."""
+"""Implements `raftsim sweep -report`, which writes an index of failures and a report on the lowest seed of each."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ from raftsim.scenario.run_options import RunOptions
 if TYPE_CHECKING:
     from raftsim.bughunt.swarm.swarm_run import Ending
 
-MOST: Final = 20  # reports; the terminal shows as many failures
+MOST: Final = 20  # matches the number of failures that the terminal shows
 ABOUT: Final = "Servers, settings, network, disks, clients and faults: all of it was drawn from the seed."
 
 
 def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, Any]) -> None:
-    """Write the reports. `result` is the result of the sweep as `-json` prints it. Raises Failure."""
+    """Write the reports. `result` is the sweep's result in the format that `-json` prints. Raises Failure."""
     path = Path(file)
     seeds = [failure["first_seed"] for failure in result["failures"][:MOST] if failure["judge"] != EXCEPTION]
     names = {seed: f"{path.stem}-seed-{seed}.html" for seed in seeds}
@@ -45,7 +45,7 @@ def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, A
 
 
 def _play_seed(subject: Swarm | Story, seed: int) -> Run:
-    """Play the run of this seed again, in a worker process."""
+    """Rerun this seed in a worker process."""
     return _story(subject, seed) if isinstance(subject, Story) else _swarm(subject, seed)
 
 

@@ -8,13 +8,13 @@ from typing import Any, Final
 
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, Result
 
-MAX_GROUPS: Final = 1_000  # kinds of failures; the rest is counted together
+MAX_GROUPS: Final = 1_000  # distinct failures; any beyond this limit are grouped together
 OTHERS: Final = "others: too many different ones to be told apart"
 
 
 @dataclass(slots=True)
 class Group:
-    """Runs that ended with the same signature. `judge` and `text` are those of the lowest seed."""
+    """Runs that ended with the same signature. `judge` and `text` come from the lowest seed."""
 
     verdict: str
     judge: str
@@ -29,7 +29,7 @@ class Group:
 
 @dataclass(slots=True)
 class Tally:
-    """`seen`: for each rare event, the number of seeds that showed it, and the lowest of them."""
+    """The combined results. `seen` maps each rare event to the number of seeds that hit it and the lowest such seed."""
 
     done: set[int] = field(default_factory=set)
     passed: int = 0
@@ -37,10 +37,10 @@ class Tally:
     seen: dict[str, tuple[int, int]] = field(default_factory=dict)
     events: int = 0
     virtual_s: float = 0.0
-    work_s: float = 0.0  # of all processes together
+    work_s: float = 0.0  # summed across all processes
 
     def add(self, result: Result) -> None:
-        """Count a result. A seed that was counted before does not count again."""
+        """Count a result, unless its seed has already been counted."""
         if result.seed in self.done:
             return
         self.done.add(result.seed)
@@ -66,7 +66,7 @@ class Tally:
             self.groups[name] = Group(result.verdict, result.judge, result.text, [result.seed])
 
     def count(self, verdict: str) -> int:
-        """How many runs ended with a verdict other than `pass`."""
+        """Return how many runs ended with `verdict`, which can be anything but `pass`."""
         return sum(len(group.seeds) for group in self.groups.values() if group.verdict == verdict)
 
     def blocked_seeds(self) -> list[int]:
@@ -74,21 +74,21 @@ class Tally:
         return sorted(seed for group in self.groups.values() if group.verdict == BLOCKED for seed in group.seeds)
 
     def ordered(self) -> list[tuple[str, Group]]:
-        """The groups of failed and vacuous runs: violations first, frequent ones before rare ones."""
+        """Return the groups of failed and vacuous runs, with violations first and then by descending frequency."""
         return sorted(
             ((name, group) for name, group in self.groups.items() if group.verdict != BLOCKED),
             key=lambda item: (item[1].verdict != FAILED, -len(item[1].seeds), min(item[1].seeds)),
         )
 
     def plain(self) -> dict[str, Any]:
-        """The tally as JSON values, for `from_plain`."""
+        """Return the tally as JSON data that `from_plain` can read."""
         groups = {name: [group.verdict, group.judge, group.text, group.seeds] for name, group in self.groups.items()}
         numbers = {"passed": self.passed, "events": self.events, "virtual_s": self.virtual_s, "work_s": self.work_s}
         return {"done": ranges(self.done), **numbers, "groups": groups, "seen": self.seen}
 
     @staticmethod
     def from_plain(plain: dict[str, Any]) -> Tally:
-        """Raises KeyError, TypeError or ValueError for a value that is no tally."""
+        """Rebuild a tally from JSON data. Raises KeyError, TypeError, or ValueError if the data is invalid."""
         tally = Tally({seed for first, last in plain["done"] for seed in range(first, last + 1)})
         tally.passed = int(plain["passed"])
         tally.events = int(plain["events"])
@@ -103,7 +103,7 @@ class Tally:
 
 
 def ranges(seeds: Iterable[int]) -> list[tuple[int, int]]:
-    """The seeds as ranges (first, last) without gaps."""
+    """Compress the seeds into contiguous (first, last) ranges."""
     ranges: list[tuple[int, int]] = []
     for seed in sorted(seeds):
         if ranges and ranges[-1][1] == seed - 1:
