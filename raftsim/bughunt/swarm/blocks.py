@@ -35,7 +35,11 @@ class Block:
     unavoidable: bool
 
     def __str__(self) -> str:
-        change = "the initial configuration" if self.started == -inf else f"a change started at {self.started:.3f} s"
+        change = (
+            "the initial configuration"
+            if self.started == -inf
+            else f"the configuration change that started at {self.started:.3f} s"
+        )
         lost = ", ".join(f"{name} (lost at {time:.3f} s)" for name, time in sorted(self.lost_voters.items()))
         return f"no server can be elected: {change} has no quorum without {lost}"
 
@@ -56,8 +60,7 @@ def find_block(world: World, losses: Losses) -> Block | None:
 
 
 def holds_committed_log(world: World) -> bool:
-    """Return whether a running server has every committed entry, so that recovering with peers.json would lose nothing.
-    """
+    """Return whether a running server has every committed entry, so that recovering with peers.json would lose nothing."""
     expected = expected_state(world)
     return any(expected.node(name).log.agrees(expected.committed, expected.committed.last) for name in world.alive)
 

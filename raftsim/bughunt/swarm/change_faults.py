@@ -105,7 +105,7 @@ class ChangeFaults:
             world.heal()
         # A voter may first need to receive a snapshot in tiny chunks.
         recovered = world.run_until(lambda: settled(world), STUCK_S)
-        problem = f"the loss of {', '.join(lost)} during a change blocks the cluster"
+        problem = f"losing the data on {', '.join(lost)} during a membership change blocked the cluster"
         demand(world, recovered or not is_secure, CONVERGENCE, problem)
 
     def _choose_disks(self, followers: Sequence[str]) -> list[str]:
@@ -181,7 +181,9 @@ class ChangeFaults:
         world.heal()
 
     def hand_over_twice(self, leader: str) -> None:
-        """Crash a leader that's transferring leadership in a joint configuration, then isolate its successor likewise.
+        """Interrupt two leadership transfers in a joint configuration.
+
+        The first leader crashes during its transfer, and the next leader is isolated during its own.
         """
         world, others = self._world, self._others(leader)
         if self._settings.check_quorum or len(others) < 4:
@@ -223,7 +225,9 @@ class ChangeFaults:
             if replies.held:
                 replies.deliver(len(replies.held))
         replies.drop()
-        sentence = f"{others[0]} refused {replies.caught} Appends within {ROUNDS} heartbeats"
+        sentence = (
+            f"the leader kept resending: {others[0]} rejected {replies.caught} Appends within {ROUNDS} heartbeats"
+        )
         demand(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, sentence)
 
     def lose_majority(self) -> None:
@@ -260,7 +264,7 @@ def remove_peer(world: World, via: str, name: str) -> None:
     def check(outcome: Outcome) -> None:
         configs = [config for index, config in committed.configs if index >= index_at_request]
         if outcome.reason == NOT_FOUND and all(id in config.members() for config in configs):
-            problem = f"{via} reported {name} as not found, but it is in the committed configuration"
+            problem = f"{via} reported that {name} wasn't found, but {name} is in the committed configuration"
             world.violations.append(Violation(SERVICE, world.now, via, problem))
 
     world.submit(via, RemovePeer(id=id), check)

@@ -57,7 +57,7 @@ def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:
     similar protections, a server that's unaware of its removal disrupts the others indefinitely.
     """
     if retire:
-        demand(world, _agree(world, dead), CONVERGENCE, "there are no agreed members")
+        demand(world, _agree(world, dead), CONVERGENCE, "the servers never agreed on the membership")
         _keep_only(world, members(world), dead)
         world.run(1)  # the stopped servers' last messages are still in flight
     converge(world, dead)
@@ -65,7 +65,7 @@ def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:
 
 
 def _agree(world: World, dead: Collection[str]) -> bool:
-    """Return whether a leader becomes ready. Until one does, stop the servers that aren't in the newest log.
+    """Return whether a leader becomes ready. Until one does, stop the non-members according to the newest log.
 
     Those servers may be what's preventing an election. If the next inspection shows that they're needed after all,
     they're restarted.
@@ -106,7 +106,7 @@ def converge(world: World, broken: Collection[str] = ()) -> None:
     """Wait until there's a single leader and every member that isn't in `broken` has applied the whole log."""
     began = world.now
     reached = _comes_together(world, broken)
-    demand(world, reached, CONVERGENCE, f"the cluster has not converged after {world.now - began:.0f} s of calm")
+    demand(world, reached, CONVERGENCE, f"the cluster didn't converge after {world.now - began:.0f} s without faults")
 
 
 def _comes_together(world: World, broken: Collection[str]) -> bool:
@@ -137,12 +137,12 @@ def serve(world: World, broken: Collection[str] = ()) -> None:
     written = _answer(world, name, write(world, "fresh", str(world.now)), broken)
     answer = _answer(world, name, read(world, "fresh"), broken)
     same = world.samples is not None or index_of(answer) == index_of(written)
-    demand(world, same, SERVICE, f"{name} answered a read with an older state than its last write made")
-    demand(world, _comes_together(world, broken), SERVICE, "a fresh write does not reach every member")
+    demand(world, same, SERVICE, f"{name} served a read that didn't reflect its last write")
+    demand(world, _comes_together(world, broken), SERVICE, "a new write didn't reach every member")
     assert world.judges is not None
     for name in members(world):
         lost = [] if name in broken else world.judges.durability.lost(name)
-        demand(world, not lost, DURABILITY, f"{name} lost {len(lost)} acknowledged writes, of them {lost[:1]}")
+        demand(world, not lost, DURABILITY, f"{name} lost acknowledged writes (count: {len(lost)}, first: {lost[:1]})")
 
 
 def demand(world: World, holds: bool, judge: str, sentence: str) -> None:
@@ -153,7 +153,7 @@ def demand(world: World, holds: bool, judge: str, sentence: str) -> None:
 
 def elected(world: World) -> str:
     """Wait for a leader to be elected, and return its name."""
-    demand(world, world.run_until(lambda: world.leader() is not None, ELECT_S), CONVERGENCE, "there is no leader")
+    demand(world, world.run_until(lambda: world.leader() is not None, ELECT_S), CONVERGENCE, "no leader was elected")
     leader = world.leader()
     assert leader is not None
     return leader
@@ -171,5 +171,5 @@ def _answer(world: World, name: str, request: Command | Query, broken: Collectio
         _comes_together(world, broken)
         outcome = world.ask(name, request)
     what = "write" if isinstance(request, Command) else "read"
-    demand(world, outcome.kind == OK, SERVICE, f"{name} did not answer a {what}: {outcome.kind}, {outcome.reason}")
+    demand(world, outcome.kind == OK, SERVICE, f"a {what} through {name} failed ({outcome.kind}: {outcome.reason})")
     return outcome

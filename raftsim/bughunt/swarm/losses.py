@@ -123,7 +123,7 @@ class Losses:
         if config is not None and not self.keeps_quorum(config):
             voters = sorted({*config.voters, *config.outgoing})
             gone = [id for id in voters if self.lost_at(config, id) < inf]
-            self.beyond = f"{self._names(gone)} of {self._names(voters)} lost their disks, which leaves no quorum"
+            self.beyond = f"quorum lost: {self._names(gone)} lost their disks (voters: {self._names(voters)})"
 
     def _committed_config(self) -> Config | None:
         committed = expected_state(self._world).committed

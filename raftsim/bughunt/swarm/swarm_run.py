@@ -200,7 +200,7 @@ class Run:
         else:
             block = self._recover_with_all_survivors()
         idle = world.run_until(lambda: self.clients.idle, IDLE_S)
-        demand(world, idle, final_repair.SERVICE, "a client never has an answer, not even that there is none")
+        demand(world, idle, final_repair.SERVICE, "a client operation never completed, not even with an error")
 
         if world.reference is None:  # a reference machine would already have checked every response
             undecided = self._check_clients(self._final() if block is None else None)
@@ -239,7 +239,7 @@ class Run:
         through_wiped = weather.wipe > 0 and not weather.settings.pre_vote
         final_repair.recover(world, retire=not weather.protected or through_wiped, dead=losses.dead)
         returned = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), RETURN_S)
-        demand(world, returned, final_repair.CONVERGENCE, "a lost vote is not given back")
+        demand(world, returned, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
         return None
 
     def _recover_with_a_majority(self) -> None:
@@ -298,7 +298,10 @@ class Run:
         for key in self.load.mix.names():
             outcome = self.world.ask(final_repair.elected(self.world), client_requests.get(key))
             demand(
-                self.world, outcome.kind == OK, final_repair.SERVICE, f"a last read: {outcome.kind}, {outcome.reason}"
+                self.world,
+                outcome.kind == OK,
+                final_repair.SERVICE,
+                f"a final read failed ({outcome.kind}: {outcome.reason})",
             )
             variable = outcome.value["variable"]
             final[key] = variable and variable["Items"][ITEM]
@@ -365,7 +368,7 @@ class Run:
             self._flush()
             self._told += LINES
             if self._told > MOST_EVENTS + MOST_EVENTS_PER_S * event.time:
-                sentence = f"the servers never come to rest: {self._told} events"
+                sentence = f"the servers never went idle ({self._told} events)"
                 self.world.violations.append(Violation(final_repair.CONVERGENCE, event.time, "", sentence))
 
     def _flush(self) -> None:

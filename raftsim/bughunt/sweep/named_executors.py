@@ -35,11 +35,11 @@ def _dask(address: str) -> Iterator[Executor]:
     try:
         distributed: Any = importlib.import_module("distributed")  # only some versions have type hints
     except ImportError:
-        raise BadExecutor(f"{DASK} needs dask: pip install 'raftsim[dask]'") from None
+        raise BadExecutor(f"{DASK} requires Dask. Install it with: pip install 'raftsim[dask]'") from None
     try:
         client = distributed.Client(f"tcp://{address}", timeout=CONNECT_S, set_as_default=False)
     except (OSError, ValueError) as error:
-        raise BadExecutor(f"{DASK}{address}: {_line(error)}") from None
+        raise BadExecutor(f"can't connect to {DASK}{address}: {_line(error)}") from None
     with client:
         executor: Executor = client.get_executor(pure=False)
         yield executor
@@ -48,20 +48,22 @@ def _dask(address: str) -> Iterator[Executor]:
 def _made(name: str) -> Executor:
     module_name, colon, factory_name = name.partition(":")
     if not (module_name and colon and factory_name):
-        raise BadExecutor(f"{name}: neither {DASK}HOST:PORT nor module:factory")
+        raise BadExecutor(f"expected {DASK}HOST:PORT or module:factory, got {name!r}")
     try:
         module = importlib.import_module(module_name)
     except Exception as error:  # third-party code may raise anything
-        raise BadExecutor(f"{name}: cannot import {module_name}: {_line(error)}") from error
+        raise BadExecutor(f"{name}: can't import {module_name}: {_line(error)}") from error
     factory: Any = getattr(module, factory_name, None)
     if not callable(factory):
-        raise BadExecutor(f"{name}: {module_name} has no factory called {factory_name}")
+        raise BadExecutor(f"{name}: module {module_name} has no callable named {factory_name!r}")
     try:
         executor = factory()
     except Exception as error:  # third-party code may raise anything
-        raise BadExecutor(f"{name}: it failed: {_line(error)}") from error
+        raise BadExecutor(f"{name}: the factory raised {_line(error)}") from error
     if not isinstance(executor, Executor):
-        raise BadExecutor(f"{name}: it made a {type(executor).__name__}, which is no concurrent.futures.Executor")
+        raise BadExecutor(
+            f"{name}: the factory must return a concurrent.futures.Executor, got {type(executor).__name__}"
+        )
     return executor
 
 

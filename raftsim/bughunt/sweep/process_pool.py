@@ -81,7 +81,7 @@ def _serve() -> None:
     gc.freeze()  # The collector doesn't need to scan imported modules, or to keep rescanning a run while it grows.
     gc.set_threshold(10_000, 5, 2)
     owner = parent_process()
-    assert owner is not None, "this is no worker"
+    assert owner is not None, "not running in a worker process"
     if not system.die_with_parent() or os.getppid() != owner.pid:
         # With the `forkserver` start method, workers are children of the fork server, and they keep it alive.
         Thread(target=_end_with, args=(owner.sentinel,), daemon=True).start()

@@ -45,19 +45,21 @@ class Folder:
         file = self.path / FILE
         try:
             if file.stat().st_size > MAX_BYTES:
-                raise BadState(f"{file}: larger than {MAX_BYTES >> 20} MiB")
+                raise BadState(f"can't resume: {file} is larger than {MAX_BYTES >> 20} MiB")
             saved = json.loads(file.read_text("utf-8"))
             sweep, schema = saved["sweep"], saved["schema"]
             tally = Tally.from_plain(saved["tally"])
         except FileNotFoundError:
-            raise BadState(f"{file}: there is no such file, so there is nothing to resume") from None
+            raise BadState(f"nothing to resume: {file} doesn't exist") from None
         except (ValueError, KeyError, TypeError, AttributeError):
-            raise BadState(f"{file}: not the state of a sweep") from None
+            raise BadState(f"can't resume: {file} isn't a valid sweep state file") from None
         if schema != STATE_SCHEMA:
-            raise BadState(f"{file}: written by another version of raftsim")
+            raise BadState(f"can't resume: {file} was written by a different version of raftsim")
         differing = sorted(key for key in {*sweep, *self._identity} if sweep.get(key) != self._identity.get(key))
         if differing:
-            raise BadState(f"{file}: the state of another sweep, which differs in: {', '.join(differing)}")
+            raise BadState(
+                f"can't resume: {file} is from a different sweep (mismatched fields: {', '.join(differing)})"
+            )
         return tally
 
     def keep(self, result: Result) -> None:

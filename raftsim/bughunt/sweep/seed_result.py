@@ -15,7 +15,7 @@ BLOCKED: Final = "blocked"  # a membership change blocked the cluster, and no le
 _SHOWN: Final = 160  # the maximum length of a signature
 _QUOTED: Final = re.compile(r"b?'(?:[^'\\]|\\.)*'|b?\"(?:[^\"\\]|\\.)*\"")
 _NAME: Final = re.compile(
-    r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # an id in raft protocol 3
+    r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # a server ID in Raft protocol 3
     r"|\b\d+\.\d+\.\d+\.\d+:\d+\b"
     r"|\b[nc]\d+(?:\.\d+)?\b"
     r"|(?<![\w#])-?\d[\d,]*(?:\.\d+)?(?:e-?\d+)?\b"

@@ -44,8 +44,8 @@ class SweepJob:
             try:
                 self.folder.begin()
             except OSError as error:
-                reason = f"{self.folder.path} cannot be written: {error.strerror}"
-                raise Failure(f"{reason}. -dir chooses another folder", code=BAD_INPUT) from None
+                reason = f"can't write to {self.folder.path}: {error.strerror}"
+                raise Failure(f"{reason}. Use -dir to choose a different directory.", code=BAD_INPUT) from None
             return
         with failing(BadState, code=BAD_INPUT):
             self.tally = self.folder.load()

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from raftsim.bughunt.swarm.swarm_run import Ending
 
 MOST: Final = 20  # matches the number of failures that the terminal shows
-ABOUT: Final = "Servers, settings, network, disks, clients and faults: all of it was drawn from the seed."
+ABOUT: Final = "The servers, settings, network, disks, clients, and faults were all generated from the seed."
 
 
 def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, Any]) -> None:
@@ -71,7 +71,7 @@ def _facts_of_swarm(subject: Swarm, seed: int, ending: Ending) -> Facts:
     verdict = {"pass": "pass", "violated": "violated"}.get(ending.verdict, "unknown")
     return Facts(
         name=subject.name,
-        file=f"drawn from seed {seed}",
+        file=f"generated from seed {seed}",
         about=ABOUT,
         scenario=json.dumps(ending.drawn, indent=2),
         verdict=verdict,
@@ -83,5 +83,5 @@ def _facts_of_swarm(subject: Swarm, seed: int, ending: Ending) -> Facts:
         mutant=subject.mutant,
         digest=ending.digest,
         replay=subject.replay(seed),
-        summary=f"{ending.operations:,} requests, {ending.events:,} events, {ending.virtual_s:,.0f} virtual s",
+        summary=f"{ending.operations:,} requests, {ending.events:,} events, {ending.virtual_s:,.0f} s of virtual time",
     )

@@ -9,7 +9,7 @@ from typing import Any, Final
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, Result
 
 MAX_GROUPS: Final = 1_000  # distinct failures; any beyond this limit are grouped together
-OTHERS: Final = "others: too many different ones to be told apart"
+OTHERS: Final = "other failures (too many distinct kinds to list)"
 
 
 @dataclass(slots=True)
