@@ -54,21 +54,21 @@ class ChangeFaults:
         world, others = self._world, self._others(leader)
         if not self._settings.lease_reads or not others:
             return
-        last = others[0]
-        self._change(leader, REMOVE, [name for name in world.names if name != last])
+        last_voter = others[0]
+        self._change(leader, REMOVE, [name for name in world.names if name != last_voter])
 
         def agreed() -> bool:
-            raft = raft_of(world, last)
+            raft = raft_of(world, last_voter)
             if raft is None or raft.config.joint or raft.config.voters != (raft.id,):
                 return False
             return raft.durable.index == raft.log.last_index
 
         if world.run_until(agreed, 1.0):
-            world.cut(last, leader)
-            world.crash(last)
-            world.restart(last)
+            world.cut(last_voter, leader)
+            world.crash(last_voter)
+            world.restart(last_voter)
         for number in range(LEASE_READS):
-            world.submit(last, write(world, "lease", str(number)))
+            world.submit(last_voter, write(world, "lease", str(number)))
             world.submit(leader, read(world, "lease"))
             world.run(self._settings.election_timeout_min_s / LEASE_READS)
         world.heal()
@@ -143,23 +143,23 @@ class ChangeFaults:
         has_dead_voter = any(world.name_of(id) in losses.dead for id in leading(world).config.voters)
         if not healthy or (victim is None and not has_dead_voter):
             return
-        trouble = rng.choice(["isolation", "isolation", "transfer", "stall"])
-        if trouble == "stall":  # stall first, so that the leader detects the stall before the dead follower
+        leader_fault = rng.choice(["isolation", "isolation", "transfer", "stall"])
+        if leader_fault == "stall":  # stall first, so that the leader detects the stall before the dead follower
             world.disk(leader).stall(2 * timeout_s)
             world.submit(leader, write(world, "removal", ""))
             world.run(timeout_s / 2)
         if victim is not None and losses.tolerates([victim]):
             losses.kill_for_good(victim)
-        if trouble == "isolation":
+        if leader_fault == "isolation":
             world.run(rng.choice([0, 2 * timeout_s]))
         # A transfer needs a healthy target that keeps its vote, so remove the leader instead of the target.
-        removed = [leader, *healthy[1:]] if trouble == "transfer" else healthy
+        removed = [leader, *healthy[1:]] if leader_fault == "transfer" else healthy
         self._change(leader, REMOVE, removed)
         world.run(rng.uniform(0, timeout_s / 2))
         remove_peer(world, leader, removed[0])
-        if trouble == "transfer":
+        if leader_fault == "transfer":
             world.submit(leader, TransferLeadership(id=world.ids[healthy[0]]))
-        if trouble == "isolation":
+        if leader_fault == "isolation":
             self._isolate_and_restart_on_change(leader)
         else:
             world.run(2 * timeout_s)
@@ -195,9 +195,9 @@ class ChangeFaults:
         world.run(self._settings.election_timeout_min_s * 0.8)
         world.crash(leader)
         if world.run_until(lambda: world.leader() not in {None, leader}, ELECT_S):
-            new = world.leader() or ""
-            world.submit(new, TransferLeadership())
-            world.isolate(new)
+            new_leader = world.leader() or ""
+            world.submit(new_leader, TransferLeadership())
+            world.isolate(new_leader)
             world.run(2 * self._settings.election_timeout_max_s)
         world.heal()
         world.restart(leader)
@@ -225,10 +225,8 @@ class ChangeFaults:
             if replies.held:
                 replies.deliver(len(replies.held))
         replies.drop()
-        sentence = (
-            f"the leader kept resending: {others[0]} rejected {replies.caught} Appends within {ROUNDS} heartbeats"
-        )
-        demand(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, sentence)
+        problem = f"the leader kept resending: {others[0]} rejected {replies.caught} Appends within {ROUNDS} heartbeats"
+        demand(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, problem)
 
     def lose_majority(self) -> None:
         """Wipe all the other voters, as the last fault of a run.

@@ -94,9 +94,9 @@ class Coverage:
         }
 
     def observe(self, event: Event) -> None:
-        act = self._on.get(event.kind)
-        if act is not None:
-            act(event.node, event.time, event.subject)
+        handler = self._on.get(event.kind)
+        if handler is not None:
+            handler(event.node, event.time, event.subject)
 
     def _see(self, fact: str, happened: bool = True) -> None:
         if happened:
@@ -131,8 +131,8 @@ class Coverage:
     def _config(self, node: str, _: float, change: Any) -> None:
         before, config = self._configs.get(node), change.config
         self._configs[node] = config
-        joint = before is not None and before.joint
-        self._see(ENTERED if config.joint else LEFT, joint != config.joint)
+        was_joint = before is not None and before.joint
+        self._see(ENTERED if config.joint else LEFT, was_joint != config.joint)
         if before is not None:
             self._see(RETURNED, any(config.is_voter(id) for id in before.returning))
 
@@ -145,8 +145,8 @@ class Coverage:
         if isinstance(message, Relay) and isinstance(message.request, ReadIndex):
             self._asked[node] = now
 
-    def _request(self, node: str, now: float, asked: Any) -> None:
-        if isinstance(asked[1], Query | ReadIndex):
+    def _request(self, node: str, now: float, subject: Any) -> None:
+        if isinstance(subject[1], Query | ReadIndex):
             self._asked[node] = now
 
     def _read(self, node: str, now: float, _: Any) -> None:
@@ -156,16 +156,16 @@ class Coverage:
         processing its backlog.
         """
         config = self._configs.get(node)
-        alone = config is None or len(config.voters) == 1
+        single_voter = config is None or len(config.voters) == 1
         took_no_time = self._asked.get(node) == now
         just_resumed = self._resumed.get(node) == now
-        self._see(BY_LEASE, not alone and took_no_time and not just_resumed)
+        self._see(BY_LEASE, not single_voter and took_no_time and not just_resumed)
 
     def _resume(self, node: str, now: float, _: None) -> None:
         self._resumed[node] = now
 
-    def _outcome(self, _: str, __: float, answered: Any) -> None:
-        outcome = answered[1]
+    def _outcome(self, _: str, __: float, subject: Any) -> None:
+        outcome = subject[1]
         self._see(DOUBT, outcome.kind == UNKNOWN)
         if isinstance(outcome.value, dict):
             self._see(TRANSFERRED, outcome.value.get("noop") is False)

@@ -83,8 +83,10 @@ class Storm:
         if Random(f"{seed}/limits").random() < FEW:
             weather = weather.with_little_room()
         self._sizes = Random(f"{seed}/sizes")
-        largest = LARGEST_BYTES if machine is None else NodeSettings().max_command_bytes
-        weather = weather.with_sizes(apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=largest)
+        max_command_bytes = LARGEST_BYTES if machine is None else NodeSettings().max_command_bytes
+        weather = weather.with_sizes(
+            apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=max_command_bytes
+        )
         self.weather = weather
         self.steadiness = steadiness or Steadiness()
         self._windows = Random(f"{seed}/windows")
@@ -144,9 +146,9 @@ class Storm:
     def _break_or_mend(self) -> None:
         """Either repair the cluster or inject at most one fault, using the probabilities in `weather`."""
         weather = self.weather
-        luck = self.rng.random()
+        roll = self.rng.random()
         name = self.rng.choice(self.world.names)
-        if luck > 0.85:
+        if roll > 0.85:
             self._mend()
             return
         faults: list[tuple[float, Callable[[str], None]]] = [
@@ -158,10 +160,10 @@ class Storm:
             (weather.wipe, lambda _: self._lose_disks()),
         ]
         for probability, inject in faults:
-            if luck < probability:
+            if roll < probability:
                 inject(name)
                 return
-            luck -= probability
+            roll -= probability
 
     def _cut_links(self, name: str) -> None:
         lose_links = partial(self.world.isolate, refused=True)
@@ -266,17 +268,17 @@ class Storm:
         """Request one to three membership changes together. Changing more than one vote requires joint consensus."""
         world, rng = self.world, self.rng
         if len(world.names) < MAX_SERVERS and rng.random() < 0.3:
-            new = f"n{len(world.names) + 1}"
-            world.add(new)
-            chosen = {new: LEARNER}
+            new_server = f"n{len(world.names) + 1}"
+            world.add(new_server)
+            ops_by_name = {new_server: LEARNER}
         else:
             count = min(rng.choice([1, 1, 2, 3]), len(world.names))
-            chosen = {other: rng.choice(OPS) for other in rng.sample(world.names, count)}
-        if list(chosen.values()) == [REMOVE]:
-            (peer,) = chosen
+            ops_by_name = {other: rng.choice(OPS) for other in rng.sample(world.names, count)}
+        if list(ops_by_name.values()) == [REMOVE]:
+            (peer,) = ops_by_name
             self._remove_with_retry(name, peer)
             return
-        changes = [(op, world.ids[other], world.hosts[other].info.address) for other, op in chosen.items()]
+        changes = [(op, world.ids[other], world.hosts[other].info.address) for other, op in ops_by_name.items()]
         world.submit(name, ChangeMembership(tuple(changes)))
 
     def _remove_with_retry(self, via: str, peer: str) -> None:

@@ -104,22 +104,22 @@ def mend(world: World, broken: Collection[str] = ()) -> None:
 
 def converge(world: World, broken: Collection[str] = ()) -> None:
     """Wait until there's a single leader and every member that isn't in `broken` has applied the whole log."""
-    began = world.now
+    start = world.now
     reached = _comes_together(world, broken)
-    demand(world, reached, CONVERGENCE, f"the cluster didn't converge after {world.now - began:.0f} s without faults")
+    demand(world, reached, CONVERGENCE, f"the cluster didn't converge after {world.now - start:.0f} s without faults")
 
 
 def _comes_together(world: World, broken: Collection[str]) -> bool:
     """Wait for the cluster to converge. Return False if it makes no progress for STUCK_S or runs out of time."""
-    end = world.now + CONVERGE_S
-    before = _distance(world)
-    while world.now < end:
-        if world.run_until(lambda: converged(world, broken), min(STUCK_S, end - world.now)):
+    deadline = world.now + CONVERGE_S
+    previous_distance = _distance(world)
+    while world.now < deadline:
+        if world.run_until(lambda: converged(world, broken), min(STUCK_S, deadline - world.now)):
             return True
         distance = _distance(world)
-        if distance >= before:
+        if distance >= previous_distance:
             return False
-        before = distance
+        previous_distance = distance
     return False
 
 
@@ -134,10 +134,10 @@ def _distance(world: World) -> tuple[int, int]:
 def serve(world: World, broken: Collection[str] = ()) -> None:
     """Require that a new write and read succeed, the write reaches every member, and no acknowledged write is lost."""
     name = next(name for name in members(world) if name not in broken)
-    written = _answer(world, name, write(world, "fresh", str(world.now)), broken)
-    answer = _answer(world, name, read(world, "fresh"), broken)
-    same = world.samples is not None or index_of(answer) == index_of(written)
-    demand(world, same, SERVICE, f"{name} served a read that didn't reflect its last write")
+    write_outcome = _answer(world, name, write(world, "fresh", str(world.now)), broken)
+    read_outcome = _answer(world, name, read(world, "fresh"), broken)
+    is_fresh = world.samples is not None or index_of(read_outcome) == index_of(write_outcome)
+    demand(world, is_fresh, SERVICE, f"{name} served a read that didn't reflect its last write")
     demand(world, _comes_together(world, broken), SERVICE, "a new write didn't reach every member")
     assert world.judges is not None
     for name in members(world):
@@ -145,10 +145,10 @@ def serve(world: World, broken: Collection[str] = ()) -> None:
         demand(world, not lost, DURABILITY, f"{name} lost acknowledged writes (count: {len(lost)}, first: {lost[:1]})")
 
 
-def demand(world: World, holds: bool, judge: str, sentence: str) -> None:
+def demand(world: World, holds: bool, judge: str, message: str) -> None:
     """Raise InvariantViolated unless `holds` is true."""
     if not holds:
-        raise InvariantViolated(Violation(judge, world.now, "", sentence))
+        raise InvariantViolated(Violation(judge, world.now, "", message))
 
 
 def elected(world: World) -> str:
@@ -170,6 +170,8 @@ def _answer(world: World, name: str, request: Command | Query, broken: Collectio
     if outcome.kind == REFUSED and node is not None and node.raft.incoming is not None:
         _comes_together(world, broken)
         outcome = world.ask(name, request)
-    what = "write" if isinstance(request, Command) else "read"
-    demand(world, outcome.kind == OK, SERVICE, f"a {what} through {name} failed ({outcome.kind}: {outcome.reason})")
+    operation = "write" if isinstance(request, Command) else "read"
+    demand(
+        world, outcome.kind == OK, SERVICE, f"a {operation} through {name} failed ({outcome.kind}: {outcome.reason})"
+    )
     return outcome

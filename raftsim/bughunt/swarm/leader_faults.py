@@ -61,24 +61,24 @@ class LeaderFaults:
         Its new entries are never committed, while the other servers commit writes that it doesn't know about.
         """
         world, rng = self._world, self._rng
-        luck = rng.random()
-        if luck < 0.4:
+        roll = rng.random()
+        if roll < 0.4:
             world.submit(leader, TransferLeadership())
-        elif luck < 0.7:
+        elif roll < 0.7:
             self._change(leader)
         self._after(rng.uniform(0, 0.02), lambda: world.isolate(leader))
         for number in range(DOUBTS):
-            moment_s = 3 * self._timeout_s * number / DOUBTS
-            self._after(moment_s, lambda: world.submit(leader, read(world, KEY)))
+            delay_s = 3 * self._timeout_s * number / DOUBTS
+            self._after(delay_s, lambda: world.submit(leader, read(world, KEY)))
             if number % 4 == 0:
-                self._after(moment_s, partial(self._write, rng.choice(world.names)))
+                self._after(delay_s, partial(self._write, rng.choice(world.names)))
 
     def _write(self, name: str) -> None:
         self._world.submit(name, write(self._world, KEY, repr(self._world.now)))
 
-    def _after(self, delay_s: float, act: Callable[[], object]) -> None:
-        def strike() -> None:
+    def _after(self, delay_s: float, action: Callable[[], object]) -> None:
+        def run_if_active() -> None:
             if self._striking:
-                act()
+                action()
 
-        self._world.after(delay_s, strike)
+        self._world.after(delay_s, run_if_active)

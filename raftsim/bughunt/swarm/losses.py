@@ -76,11 +76,11 @@ class Losses:
     def choose_disks(self) -> list[str]:
         """Return random members whose disks can all be lost right now, or an empty list if there are none."""
         candidates = [name for name in self._shuffled_members() if name not in self.corrupt]
-        wanted = candidates[: self._rng.randint(1, max(len(candidates), 1))]
+        picked = candidates[: self._rng.randint(1, max(len(candidates), 1))]
         if not self._keep_quorum:
-            return wanted
+            return picked
         chosen: list[str] = []
-        for name in wanted:
+        for name in picked:
             if self.tolerates([*chosen, name]) and self._spares_a_founder([*chosen, name]):
                 chosen.append(name)
         return chosen
@@ -115,15 +115,18 @@ class Losses:
     def record_lost_disk(self, name: str) -> None:
         """Record that a server is losing its disk. Call this before the disk is replaced."""
         incarnation = expected_state(self._world).node(name).incarnation
-        for lost in (0, incarnation):  # 0 is an initial server's vote, which it may have held without knowing
-            self._lost_disks.setdefault((name, lost), self._world.now)
+        for lost_incarnation in (
+            0,
+            incarnation,
+        ):  # 0 is an initial server's vote, which it may have held without knowing
+            self._lost_disks.setdefault((name, lost_incarnation), self._world.now)
         if self._keep_quorum or self.beyond:
             return
         config = self._committed_config()
         if config is not None and not self.keeps_quorum(config):
             voters = sorted({*config.voters, *config.outgoing})
-            gone = [id for id in voters if self.lost_at(config, id) < inf]
-            self.beyond = f"quorum lost: {self._names(gone)} lost their disks (voters: {self._names(voters)})"
+            lost_voters = [id for id in voters if self.lost_at(config, id) < inf]
+            self.beyond = f"quorum lost: {self._names(lost_voters)} lost their disks (voters: {self._names(voters)})"
 
     def _committed_config(self) -> Config | None:
         committed = expected_state(self._world).committed
@@ -151,11 +154,11 @@ class Losses:
         raft/disk_incarnation.py). A server that has already lost a disk only counts while every voter has its vote.
         """
         world = self._world
-        all_votes_back = all_voters_have_their_disks(world)
+        all_votes_restored = all_voters_have_their_disks(world)
         for name in self._initial:
-            knows_a_term = expected_state(world).node(name).durable_hard[0] > 0
-            intact = name not in self.corrupt and (all_votes_back or (name, 0) not in self._lost_disks)
-            if name not in names and knows_a_term and intact:
+            has_term = expected_state(world).node(name).durable_hard[0] > 0
+            intact = name not in self.corrupt and (all_votes_restored or (name, 0) not in self._lost_disks)
+            if name not in names and has_term and intact:
                 return True
         return False
 

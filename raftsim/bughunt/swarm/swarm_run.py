@@ -111,8 +111,8 @@ def play_traced(
     with TraceWriter(path, header) as trace:
         run = Run(seed, [trace], machine=machine)
         ending = run.play(for_s)
-        broken = ending.verdict == "violated"
-        reason = violation_message(ending.judge, ending.text) if broken else ending.text
+        violated = ending.verdict == "violated"
+        reason = violation_message(ending.judge, ending.text) if violated else ending.text
         trace.end(ending.verdict, reason, run.world.judged)
     return ending, next(iter(run.world.violations), None)
 
@@ -135,12 +135,12 @@ class Run:
         self._told = 0  # the number of events in the digest
         self._time = -1.0  # the time of the last event
         self._stamp = ""  # that time as text, cached because many events have the same time
-        steady = {
+        durations = {
             "up_s": rng.choice([0, 0.2, 2]),
             "down_s": rng.choice([0, 0.2, 2]),
             "windows": rng.choice([0, 0.5, 1]),
         }
-        self.steadiness = Steadiness(**steady)
+        self.steadiness = Steadiness(**durations)
         self.load = _load(rng)
         self.storm = Storm(
             seed,
@@ -159,14 +159,14 @@ class Run:
     def play(self, for_s: float) -> Ending:
         try:
             verdict, judge, text = self._play(for_s)
-        except InvariantViolated as violated:
-            violation = violated.violation
+        except InvariantViolated as error:
+            violation = error.violation
             verdict = "violated"
             judge = violation.invariant
             text = violation.detail
-            if beyond := self.storm.losses.beyond:
+            if quorum_loss := self.storm.losses.beyond:
                 verdict = "unrecoverable"
-                text = f"{beyond}; {text}"
+                text = f"{quorum_loss}; {text}"
         history = self.clients.history()
         self._lines.extend(f"{operation}\n" for operation in history)
         self._flush()
@@ -236,10 +236,10 @@ class Run:
             demand(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
             return block
         # A wiped server hasn't heard from a leader yet, so a removed server can use it to disrupt the others.
-        through_wiped = weather.wipe > 0 and not weather.settings.pre_vote
-        final_repair.recover(world, retire=not weather.protected or through_wiped, dead=losses.dead)
-        returned = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), RETURN_S)
-        demand(world, returned, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
+        disruptable_via_wiped = weather.wipe > 0 and not weather.settings.pre_vote
+        final_repair.recover(world, retire=not weather.protected or disruptable_via_wiped, dead=losses.dead)
+        votes_restored = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), RETURN_S)
+        demand(world, votes_restored, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
         return None
 
     def _recover_with_a_majority(self) -> None:
@@ -250,9 +250,9 @@ class Run:
             self._break_for_good(name)
         world.run(final_repair.CALM_S)
         self._hand_over_to_the_broken()
-        well = next(name for name in world.names if name not in broken)
+        healthy_server = next(name for name in world.names if name not in broken)
         # This write lets a leader discover that its disk has stalled. It's allowed to fail.
-        world.ask(well, client_requests.write(world, "first", ""))
+        world.ask(healthy_server, client_requests.write(world, "first", ""))
         final_repair.converge(world, broken)
         final_repair.serve(world, broken)
 
@@ -266,22 +266,22 @@ class Run:
         down each time. In that case, the last link is cut as well.
         """
         world, settings = self.world, self.storm.weather.settings
-        ways = ["dead", "frozen", "alone"]
+        modes = ["dead", "frozen", "alone"]
         if settings.check_quorum:
-            ways.append("stuck")
+            modes.append("stuck")
             if len(world.names) > 3:
-                ways.append("bridged")
-        how = self._rng.choice(ways)
-        if how == "stuck":
+                modes.append("bridged")
+        mode = self._rng.choice(modes)
+        if mode == "stuck":
             world.disk(name).stall()
             return
-        if name in world.alive and how == "dead":
+        if name in world.alive and mode == "dead":
             world.crash(name)
-        elif name in world.alive and how == "frozen" and not world.hosts[name].paused:
+        elif name in world.alive and mode == "frozen" and not world.hosts[name].paused:
             world.pause(name)
         bridge = self._rng.choice([other for other in world.names if other not in self.broken])
         for other in world.names:
-            is_bridge = other == bridge and how == "bridged" and settings.pre_vote
+            is_bridge = other == bridge and mode == "bridged" and settings.pre_vote
             if other != name and not is_bridge:
                 world.cut(name, other)
                 world.cut(other, name)
@@ -320,9 +320,9 @@ class Run:
             violations += lost_writes(history, final, world.now, model)
         if violations:
             raise InvariantViolated(violations[0])
-        judgement = linearizable(history, model)
-        demand(world, judgement.verdict != "violated", LINEARIZABILITY, str(judgement))
-        return str(judgement) if judgement.verdict == UNKNOWN else ""
+        result = linearizable(history, model)
+        demand(world, result.verdict != "violated", LINEARIZABILITY, str(result))
+        return str(result) if result.verdict == UNKNOWN else ""
 
     def _broken(self, rng: Random) -> frozenset[str]:
         """Choose a minority that stays broken after the storm.
@@ -330,10 +330,10 @@ class Run:
         Runs with membership changes lose servers during the storm instead.
         """
         weather, names = self.storm.weather, self.world.names
-        most = (len(names) - 1) // 2
-        if weather.change or weather.wipe or not self.storm.founded or not most or rng.random() < 0.3:
+        max_broken = (len(names) - 1) // 2
+        if weather.change or weather.wipe or not self.storm.founded or not max_broken or rng.random() < 0.3:
             return frozenset()
-        return frozenset(rng.sample(names, rng.randint(1, most)))
+        return frozenset(rng.sample(names, rng.randint(1, max_broken)))
 
     def _with_the_leader(self) -> frozenset[str]:
         """Return the servers that stay broken. Half the time, include the leader, since losing it matters most."""
@@ -368,8 +368,8 @@ class Run:
             self._flush()
             self._told += LINES
             if self._told > MOST_EVENTS + MOST_EVENTS_PER_S * event.time:
-                sentence = f"the servers never went idle ({self._told} events)"
-                self.world.violations.append(Violation(final_repair.CONVERGENCE, event.time, "", sentence))
+                problem = f"the servers never went idle ({self._told} events)"
+                self.world.violations.append(Violation(final_repair.CONVERGENCE, event.time, "", problem))
 
     def _flush(self) -> None:
         self._hash.update("".join(self._lines).encode())

@@ -34,8 +34,8 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
     for case in cases:
         element = ET.SubElement(suite, "testcase", {"classname": case.group, "name": case.name})
         if case.kind:
-            why = {"type": _printable(case.judge), "message": _printable(case.message)}
-            ET.SubElement(element, case.kind, why).text = _printable(case.text)
+            attributes = {"type": _printable(case.judge), "message": _printable(case.message)}
+            ET.SubElement(element, case.kind, attributes).text = _printable(case.text)
     suites = ET.Element("testsuites")
     suites.append(suite)
     ET.indent(suites)

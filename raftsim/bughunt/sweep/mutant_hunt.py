@@ -49,12 +49,14 @@ class Hunt:
     @property
     def interval(self) -> tuple[float, float]:
         """The 95% confidence interval for the true mean."""
-        counted = self.finds == self.wanted  # if so, the hunt stopped on a detection
-        finds, seeds = (self.finds - 1, self.seeds - 1) if counted else (self.finds, self.seeds)
-        most = _falls(lambda chance: at_most(finds, seeds, chance), TAIL)
+        reached_target = self.finds == self.wanted  # if so, the hunt stopped on a detection
+        finds, seeds = (self.finds - 1, self.seeds - 1) if reached_target else (self.finds, self.seeds)
+        max_probability = _falls(lambda probability: at_most(finds, seeds, probability), TAIL)
         if not self.finds:
-            return 1 / most, inf
-        return 1 / most, 1 / _falls(lambda chance: at_most(self.finds - 1, self.seeds, chance), 1 - TAIL)
+            return 1 / max_probability, inf
+        return 1 / max_probability, 1 / _falls(
+            lambda probability: at_most(self.finds - 1, self.seeds, probability), 1 - TAIL
+        )
 
 
 def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt:
@@ -66,27 +68,27 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     package = Planted(mutant)
     play = package.module("bughunt.swarm.swarm_run").play
     judges: Counter[str] = Counter()
-    played = 0
+    seeds_run = 0
     first = None
-    began = process_time()
+    cpu_start = process_time()
     for seed in seeds:
-        played += 1
+        seeds_run += 1
         if judge := _judge(play, seed, storm_s):
             if first is None:
                 first = seed
             judges[judge] += 1
         if judges.total() == wanted:
             break
-    spent_s = process_time() - began
+    cpu_s = process_time() - cpu_start
     package.close()
     return Hunt(
         mutant,
-        seeds=played,
+        seeds=seeds_run,
         finds=judges.total(),
         wanted=wanted,
         first=first,
         judges=dict(judges.most_common()),
-        cpu_s=spent_s,
+        cpu_s=cpu_s,
     )
 
 
@@ -99,24 +101,24 @@ def _judge(play: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
     return str(ending.judge) if ending.verdict == "violated" else ""
 
 
-def at_most(finds: int, seeds: int, chance: float) -> float:
+def at_most(finds: int, seeds: int, probability: float) -> float:
     """Return the probability of at most `finds` detections in `seeds` runs."""
-    if not 0 < chance < 1:
-        return float(chance == 0 or finds >= seeds)
-    whole = lgamma(seeds + 1)
-    logs = (
-        whole - lgamma(k + 1) - lgamma(seeds - k + 1) + k * log(chance) + (seeds - k) * log1p(-chance)
+    if not 0 < probability < 1:
+        return float(probability == 0 or finds >= seeds)
+    log_factorial = lgamma(seeds + 1)
+    log_terms = (
+        log_factorial - lgamma(k + 1) - lgamma(seeds - k + 1) + k * log(probability) + (seeds - k) * log1p(-probability)
         for k in range(min(finds, seeds) + 1)
     )
-    return min(1.0, sum(map(exp, logs)))
+    return min(1.0, sum(map(exp, log_terms)))
 
 
-def _falls(falling: Callable[[float], float], level: float) -> float:
+def _falls(function: Callable[[float], float], level: float) -> float:
     """Return the point in [0, 1] at which a decreasing function drops below `level`, or 1 if it never does."""
     low, high = 0.0, 1.0
     for _ in range(_HALVINGS):
         middle = (low + high) / 2
-        if falling(middle) > level:
+        if function(middle) > level:
             low = middle
         else:
             high = middle

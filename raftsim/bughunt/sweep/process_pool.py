@@ -34,26 +34,26 @@ class Inline(Executor):
 
 
 def spread(
-    subject: Subject, seeds: Iterable[int], executor: Executor, workers: int, take: Callable[[Result], None]
+    subject: Subject, seeds: Iterable[int], executor: Executor, workers: int, on_result: Callable[[Result], None]
 ) -> None:
     """Run all seeds, and call `on_result` with each result as it arrives.
 
     `workers` is the executor's maximum number of workers. If an exception ends the loop early, jobs that haven't
     started are canceled. If the executor fails, its exception propagates.
     """
-    rest = iter(seeds)
-    most = 1 if isinstance(executor, Inline) else AHEAD * workers
+    remaining = iter(seeds)
+    max_pending = 1 if isinstance(executor, Inline) else AHEAD * workers
     pending: set[Future[list[Result]]] = set()
     try:
         while True:
-            while len(pending) < most and (batch := list(islice(rest, BATCH))):
+            while len(pending) < max_pending and (batch := list(islice(remaining, BATCH))):
                 pending.add(executor.submit(run_seeds, subject, batch))
             if not pending:
                 return
-            done, pending = wait(pending, return_when=FIRST_COMPLETED)
-            for future in done:
+            finished, pending = wait(pending, return_when=FIRST_COMPLETED)
+            for future in finished:
                 for result in future.result():
-                    take(result)
+                    on_result(result)
     finally:
         for future in pending:
             future.cancel()

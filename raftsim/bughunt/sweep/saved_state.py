@@ -36,9 +36,11 @@ class Folder:
 
     def save(self, tally: Tally) -> None:
         """Replace the state file atomically."""
-        fresh = self.path / f"{FILE}.new"
-        fresh.write_text(json.dumps({"schema": STATE_SCHEMA, "sweep": self._identity, "tally": tally.plain()}), "utf-8")
-        fresh.replace(self.path / FILE)
+        temporary = self.path / f"{FILE}.new"
+        temporary.write_text(
+            json.dumps({"schema": STATE_SCHEMA, "sweep": self._identity, "tally": tally.plain()}), "utf-8"
+        )
+        temporary.replace(self.path / FILE)
 
     def load(self) -> Tally:
         """Load the saved state. Raises BadState if it's missing, corrupt, or from a different sweep."""

@@ -62,5 +62,5 @@ def signature(judge: str, text: str) -> str:
     """
     text = " ".join(text.split())
     text = _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", text))).replace("()", "(#)")
-    whole = f"{judge}: {text}"
-    return whole if len(whole) <= _SHOWN else f"{whole[: _SHOWN - 1]}…"
+    line = f"{judge}: {text}"
+    return line if len(line) <= _SHOWN else f"{line[: _SHOWN - 1]}…"

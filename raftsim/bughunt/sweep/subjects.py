@@ -57,13 +57,13 @@ class Swarm:
     facts: ClassVar[Sequence[str]] = FACTS
 
     def identity(self) -> dict[str, Any]:
-        own = {"machine": self.machine} if self.machine else {}
-        return {"subject": SWARM, "storm_s": self.storm_s, "mutant": self.mutant, **own}
+        custom_machine = {"machine": self.machine} if self.machine else {}
+        return {"subject": SWARM, "storm_s": self.storm_s, "mutant": self.mutant, **custom_machine}
 
     def run(self, seed: int) -> Result:
-        there = package(self.mutant)
-        ending = there.module("bughunt.swarm.swarm_run").play(
-            seed, self.storm_s, machine=machine_in(there, self.machine)
+        target_package = package(self.mutant)
+        ending = target_package.module("bughunt.swarm.swarm_run").play(
+            seed, self.storm_s, machine=machine_in(target_package, self.machine)
         )
         verdict = {"pass": PASS, "violated": FAILED, "blocked": BLOCKED}.get(ending.verdict, VACUOUS)
         return Result(
@@ -90,11 +90,11 @@ class Swarm:
         return storm + flag(self.mutant) + machine_flag(self.machine)
 
 
-def machine_in(there: Planted, name: str) -> Callable[[], Machine] | None:
+def machine_in(target_package: Planted, name: str) -> Callable[[], Machine] | None:
     """Load the custom state machine `name` using the classes in `target_package`. Return None if `name` is empty."""
     if not name:
         return None
-    machine: Callable[[], Machine] = there.module("agent.import_state_machine").NamedMachine(name)
+    machine: Callable[[], Machine] = target_package.module("agent.import_state_machine").NamedMachine(name)
     return machine
 
 
@@ -153,14 +153,14 @@ def run_seeds(subject: Subject, seeds: Sequence[int]) -> list[Result]:
 
 
 def _run(subject: Subject, seed: int) -> Result:
-    began = perf_counter()
+    start = perf_counter()
     try:
         result = subject.run(seed)
     except Exception as error:  # noqa: BLE001 - an exception that escapes a run is a failure
         frame = traceback.extract_tb(error.__traceback__)[-1]
         text = f"{type(error).__name__}: {error} ({frame.name}, line {frame.lineno})"
         result = Result(seed, FAILED, EXCEPTION, text)
-    return replace(result, wall_s=perf_counter() - began)
+    return replace(result, wall_s=perf_counter() - start)
 
 
 @lru_cache(maxsize=4)

@@ -54,14 +54,14 @@ class SweepJob:
     def run(self, executor: Executor, workers: int, on_result: Callable[[], None]) -> None:
         """Run the remaining seeds, and call `on_result` after each one. Raises BrokenExecutor."""
 
-        def take(result: Result) -> None:
+        def handle_result(result: Result) -> None:
             self._add(result)
             on_result()
             if time.monotonic() - self._saved_at > SAVE_EVERY_S:
                 self.save()
 
         remaining = (seed for seed in self.seeds if seed not in self.tally.done)
-        spread(self.subject, remaining, executor, workers, take)
+        spread(self.subject, remaining, executor, workers, handle_result)
 
     def save(self) -> None:
         """Save the results so far, so that the sweep can resume from here."""

@@ -57,11 +57,11 @@ def _story(subject: Story, seed: int) -> Run:
 
 
 def _swarm(subject: Swarm, seed: int) -> Run:
-    with TemporaryDirectory(prefix="raftsim-") as folder:
-        path = f"{folder}/trace.jsonl.gz"
-        there = package(subject.mutant)
-        play_traced = there.module("bughunt.swarm.swarm_run").play_traced
-        machine = machine_in(there, subject.machine)
+    with TemporaryDirectory(prefix="raftsim-") as directory:
+        path = f"{directory}/trace.jsonl.gz"
+        target_package = package(subject.mutant)
+        play_traced = target_package.module("bughunt.swarm.swarm_run").play_traced
+        machine = machine_in(target_package, subject.machine)
         ending, violation = play_traced(seed, subject.storm_s, path, subject.mutant, machine)
         trace, clients = read_trace(path, violation, decode_command)
         return Run(_facts_of_swarm(subject, seed, ending), clients, trace, recording(path))
