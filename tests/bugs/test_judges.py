@@ -22,7 +22,7 @@ from raftsim import __version__
 from raftsim.bughunt.explore import cluster_states, invariants
 from raftsim.bughunt.explore.dead_ends import GOALS
 from raftsim.bughunt.explore.invariants import History
-from raftsim.bughunt.explore.server_transitions import Step, View
+from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm.swarm_run import play_traced
 from raftsim.check import UNKNOWN, Judgement, Operation
@@ -83,8 +83,8 @@ OF_USERS = [rule.invariant.name for rule in RULES]
 STATES = {
     "no exception": (History(), (1,), (1,), 1, {"error": "KeyError"}),
     "ordering": (History(), (1,), (1,), 0, {}),
-    "election safety": (History(leaders=((2, 1),)), (1,), (1,), 1, {"led": True}),
-    "leader completeness": (History((), (1, 1), (1, 1)), (1,), (1, 1), 1, {"led": True}),
+    "election safety": (History(leaders=((2, 1),)), (1,), (1,), 1, {"became_leader": True}),
+    "leader completeness": (History((), (1, 1), (1, 1)), (1,), (1, 1), 1, {"became_leader": True}),
     "commit of the own term": (History(), (1,), (1,), 1, {"committed": 1}),
     "commit on a quorum": (History(), (1, 2), (1,), 2, {"committed": 2}),
     "state machine safety": (History((), (1,), (1,)), (2,), (1,), 1, {}),
@@ -94,8 +94,8 @@ STATES = {
 AT_STAKE = {
     "no exception": lambda *_: True,
     "ordering": lambda _, __, ___, old: old.commit > 1,
-    "election safety": lambda history, _, step, __: step.led and history.leaders,
-    "leader completeness": lambda history, _, step, __: step.led and len(history.committed) > 1,
+    "election safety": lambda history, _, step, __: step.became_leader and history.leaders,
+    "leader completeness": lambda history, _, step, __: step.became_leader and len(history.committed) > 1,
     "commit of the own term": lambda _, __, step, ___: step.committed,
     "commit on a quorum": lambda _, __, step, ___: step.committed,
     "state machine safety": lambda _, views, __, ___: all(view.commit > 1 for view in views),
@@ -188,9 +188,9 @@ def begin_with(events, patch):
 def judge_first(state, patch):
     """Let every exploration judge this state."""
     history, log, other, commit, step = state
-    views = [View(2, "leader", log, commit), View(2, "follower", other, 0)]
-    verdict = invariants.judge(history, views, 0, Step(0, (), **step), View(2, "leader", log, 1))
-    patch.setattr(cluster_states, "judge", lambda *_: verdict)
+    views = [ServerSummary(2, "leader", log, commit), ServerSummary(2, "follower", other, 0)]
+    verdict = invariants.check_invariants(history, views, 0, Step(0, (), **step), ServerSummary(2, "leader", log, 1))
+    patch.setattr(cluster_states, "check_invariants", lambda *_: verdict)
 
 
 def write_trace(events, *, of_user):
@@ -237,7 +237,7 @@ def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypat
     if name.startswith("judge"):
         writer = ["run", "run.yaml"] if name == "judge" else ["test", USER_RAFT, "-only=snapshots"]
         assert main([*writer, "-seed=1", "-trace=trace.jsonl"]) == 0
-    checked, observe, judge = set(), Judges.observe, invariants.judge
+    checked, observe, judge = set(), Judges.observe, invariants.check_invariants
 
     def observe_and_note(self, event):
         observe(self, event)
@@ -248,7 +248,7 @@ def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypat
         return judge(history, views, place, step, old)
 
     monkeypatch.setattr(Judges, "observe", observe_and_note)
-    monkeypatch.setattr(cluster_states, "judge", judge_and_note)
+    monkeypatch.setattr(cluster_states, "check_invariants", judge_and_note)
     judges(name, capsys, broken=False)
     assert {*COMMANDS[name][0]} - checked == set()
 
@@ -360,7 +360,7 @@ def crash_all(world, *_):
 
 # For each rule of the swarm's end: a function that it calls, and a replacement that breaks the rule.
 ENDS = {
-    "convergence": ("raftsim.bughunt.swarm.final_repair.mend", crash_all),
+    "convergence": ("raftsim.bughunt.swarm.final_repair.clear_faults", crash_all),
     "service": ("raftsim.sim.world.World.ask", lambda *_: Outcome(REFUSED)),
     "durability": ("raftsim.check.commitment.Durability.lost", lambda *_: [b"a write"]),
 }

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from raftsim.bughunt.explore.invariants import History
-from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.compiled.modules import SOURCES, compiled_files
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
@@ -24,8 +24,8 @@ IDENTITY = {
     "trips.progress is not progress": Progress,
     "config is self._last_config": Config,
     "dst is not src": Host,
-    "judged is not history": History,
-    "other is not view": View,
+    "checked is not history": History,
+    "other is not summary": ServerSummary,
     "(head := next(plains, None)) is _PAUSE": object,
     "plain is _PAUSE": object,
     "plain is not _PAUSE": object,

@@ -9,7 +9,7 @@ from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE
 from raftsim.raft.log import NOOP, Entry
 from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 
-_OWN: Final = {
+_LOCAL_ACTIONS: Final = {
     TIMEOUT: "{}'s election timer fires",
     HEARTBEAT: "{}'s heartbeat timer fires",
     PROPOSE: "a client proposes a command to {}",
@@ -19,12 +19,12 @@ _OWN: Final = {
 
 def sentence(worlds: Worlds, before: World, action: Action) -> str:
     """Describe an action and how it changed the server."""
-    name, step = worlds.names[action.place], action.step
+    name, step = worlds.names[action.position], action.step
     if action.kind == DROP:
         lost = worlds.table.messages[action.message]
         return f"{_message(lost)} from {lost.src} to {name} is lost"
-    if action.kind in _OWN:
-        text = _OWN[action.kind].format(name)
+    if action.kind in _LOCAL_ACTIONS:
+        text = _LOCAL_ACTIONS[action.kind].format(name)
     else:
         message = worlds.table.messages[action.message]
         duplicate_note = " (a duplicate stays in flight)" if action.kind == DUPLICATE else ""
@@ -34,7 +34,7 @@ def sentence(worlds: Worlds, before: World, action: Action) -> str:
         return text
     if step.crashed and action.kind != CRASH:
         text += f"; {name} sends its messages, crashes before its write is durable, and restarts"
-    old, new = worlds.table.views[before.servers[action.place]], worlds.table.views[step.state]
+    old, new = worlds.table.summaries[before.servers[action.position]], worlds.table.summaries[step.state]
     changes = []
     if (old.role, old.term) != (new.role, new.term):
         changes.append(f"{new.role} in term {new.term}")

@@ -6,8 +6,8 @@ from dataclasses import dataclass, fields
 
 from raftsim.bughunt.explore.errors import InvalidBound
 
-LEAST = {"nodes": 1, "terms": 1, "entries": 0, "crashes": 0, "inflight": 1, "max_states": 1}
-MOST_NODES = 5  # With n servers, symmetry reduction multiplies the cost of each new state by n factorial.
+MINIMUMS = {"nodes": 1, "terms": 1, "entries": 0, "crashes": 0, "inflight": 1, "max_states": 1}
+NODE_LIMIT = 5  # With n servers, symmetry reduction multiplies the cost of each new state by n factorial.
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,9 +33,9 @@ class Bounds:
 
     def __post_init__(self) -> None:
         for bound in fields(self):
-            minimum = LEAST.get(bound.name)
+            minimum = MINIMUMS.get(bound.name)
             value = getattr(self, bound.name)
             if minimum is not None and value < minimum:
                 raise InvalidBound(bound.name, f"must be at least {minimum}, got {value}")
-        if self.nodes > MOST_NODES:
-            raise InvalidBound("nodes", f"must be at most {MOST_NODES}, got {self.nodes}")
+        if self.nodes > NODE_LIMIT:
+            raise InvalidBound("nodes", f"must be at most {NODE_LIMIT}, got {self.nodes}")

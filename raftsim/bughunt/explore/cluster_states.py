@@ -21,8 +21,16 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.bughunt.explore.bounds import Bounds
-from raftsim.bughunt.explore.invariants import History, Violation, judge
-from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT, Servers, Step, View
+from raftsim.bughunt.explore.invariants import History, Violation, check_invariants
+from raftsim.bughunt.explore.server_transitions import (
+    CRASH,
+    HEARTBEAT,
+    PROPOSE,
+    TIMEOUT,
+    ServerSummary,
+    Step,
+    TransitionTable,
+)
 from raftsim.raft.config import of
 
 NAMES: Final = ("n1", "n2", "n3", "n4", "n5")
@@ -41,7 +49,7 @@ class Action:
     """
 
     kind: str
-    place: int
+    position: int
     message: int
     step: Step | None
 
@@ -61,7 +69,7 @@ class World:
     history: History
     crashes: int
     entries: int
-    print: int
+    fingerprint: int
     number: int = 0
 
 
@@ -71,22 +79,22 @@ class Worlds:
     def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:
         self.bounds = bounds
         self.names = NAMES[: bounds.nodes]
-        self.table = Servers(self.names, of(*self.names), reduced=reduced)
-        self.awaited = 0
-        self._forgotten: defaultdict[int, int] = defaultdict(int)  # keyed by the receiver's state
-        self._next: defaultdict[int, set[int]] = defaultdict(set)  # server state -> its successor states
-        self.prints = self.table.prints
-        self._history_prints: dict[History, int] = {}
+        self.table = TransitionTable(self.names, of(*self.names), reduced=reduced)
+        self.retained = 0
+        self._discarded: defaultdict[int, int] = defaultdict(int)  # keyed by the receiver's state
+        self._successors: defaultdict[int, set[int]] = defaultdict(set)  # server state -> its successor states
+        self.fingerprints = self.table.fingerprints
+        self._history_fingerprints: dict[History, int] = {}
         self._idle: dict[tuple[int, int, int], bool] = {}
-        self._own_actions: dict[tuple[str, int, int], list[Action]] = {}
+        self._local_actions: dict[tuple[str, int, int], list[Action]] = {}
         self._deliveries: dict[tuple[int, int], list[Action]] = {}
 
-    def first(self) -> World:
+    def initial(self) -> World:
         """Return the initial state, in which each server's log contains only the configuration."""
-        servers = self.table.first()
-        print = 0
+        servers = self.table.initial()
+        fingerprint = 0
         for state in servers:
-            print ^= self.table.state_prints[state]
+            fingerprint ^= self.table.state_fingerprints[state]
         return World(
             servers,
             messages=0,
@@ -94,12 +102,12 @@ class Worlds:
             history=History(),
             crashes=self.bounds.crashes,
             entries=self.bounds.entries,
-            print=print,
+            fingerprint=fingerprint,
         )
 
-    def views(self, world: World) -> list[View]:
-        views = self.table.views
-        return [views[state] for state in world.servers]
+    def summaries(self, world: World) -> list[ServerSummary]:
+        summaries = self.table.summaries
+        return [summaries[state] for state in world.servers]
 
     # Actions
 
@@ -109,93 +117,97 @@ class Worlds:
         bounds = self.bounds
         servers = world.servers
         actions: list[Action] = []
-        for message in members(world.messages):
+        for message in message_numbers(world.messages):
             actions += self._deliver(servers[table.receivers[message]], message)
-        for place, state in enumerate(servers):
-            if table.views[state].term < bounds.terms:
-                actions += self._own(TIMEOUT, place, state)
-            if bounds.inflight > 1 or not world.messages & table.sent_by[place]:
-                actions += self._own(HEARTBEAT, place, state)
+        for position, state in enumerate(servers):
+            if table.summaries[state].term < bounds.terms:
+                actions += self._local(TIMEOUT, position, state)
+            if bounds.inflight > 1 or not world.messages & table.sent_by[position]:
+                actions += self._local(HEARTBEAT, position, state)
             if world.entries:
-                actions += self._own(PROPOSE, place, state)
+                actions += self._local(PROPOSE, position, state)
             if world.crashes:
-                actions += self._own(CRASH, place, state)
+                actions += self._local(CRASH, position, state)
         return actions
 
     def _deliver(self, state: int, message: int) -> list[Action]:
         key = (state, message)
         actions = self._deliveries.get(key)
         if actions is None:
-            place = self.table.receivers[message]
+            position = self.table.receivers[message]
             steps = self.table.deliver(state, message)
             kinds = (DELIVER, DUPLICATE) if self.bounds.duplicate else (DELIVER,)
-            actions = self._deliveries[key] = [Action(kind, place, message, step) for step in steps for kind in kinds]
+            actions = self._deliveries[key] = [
+                Action(kind, position, message, step) for step in steps for kind in kinds
+            ]
             if self.bounds.drop:
-                actions.append(Action(DROP, place, message, None))
+                actions.append(Action(DROP, position, message, None))
         return actions
 
-    def _own(self, kind: str, place: int, state: int) -> list[Action]:
-        key = (kind, place, state)
-        actions = self._own_actions.get(key)
+    def _local(self, kind: str, position: int, state: int) -> list[Action]:
+        key = (kind, position, state)
+        actions = self._local_actions.get(key)
         if actions is None:
             steps = self.table.crash(state) if kind == CRASH else self.table.act(state, kind)
-            actions = self._own_actions[key] = [Action(kind, place, NO_MESSAGE, step) for step in steps]
+            actions = self._local_actions[key] = [Action(kind, position, NO_MESSAGE, step) for step in steps]
         return actions
 
     # Successor states
-    def after(self, world: World, action: Action) -> World | Violation | None:
+    def successor(self, world: World, action: Action) -> World | Violation | None:
         """Return the next state or a violation. Return None if the action has no effect or exceeds the bounds."""
         table = self.table
         step = action.step
-        place = action.place
+        position = action.position
         active = world.messages
         idle = world.idle
         if step is None:
-            print = world.print ^ table.message_prints[action.message]
+            fingerprint = world.fingerprint ^ table.message_fingerprints[action.message]
             active ^= 1 << action.message
-            return World(world.servers, active, idle, world.history, world.crashes, world.entries, print)
+            return World(world.servers, active, idle, world.history, world.crashes, world.entries, fingerprint)
         if step.crashed and not world.crashes:
             return None
-        servers, print = world.servers, world.print
-        old = servers[place]
+        servers, fingerprint = world.servers, world.fingerprint
+        old = servers[position]
         if action.kind == DELIVER:
             active ^= 1 << action.message
         if step.state != old:
-            servers = (*servers[:place], step.state, *servers[place + 1 :])
-            self._next[old].add(step.state)
-            print ^= table.state_prints[old] ^ table.state_prints[step.state]
-            for message in members((active | idle) & table.touching[place]):
-                active, idle = self._put(servers, active, idle, message)
+            servers = (*servers[:position], step.state, *servers[position + 1 :])
+            self._successors[old].add(step.state)
+            fingerprint ^= table.state_fingerprints[old] ^ table.state_fingerprints[step.state]
+            for message in message_numbers((active | idle) & table.involving[position]):
+                active, idle = self._classify(servers, active, idle, message)
         for message in step.sent:
             if (active | idle) >> message & 1:
                 continue  # an identical message is already in flight
             is_full = (active & table.on_link[table.links[message]]).bit_count() >= self.bounds.inflight
             if not is_full or self._is_idle(servers, message):
-                active, idle = self._put(servers, active, idle, message)
+                active, idle = self._classify(servers, active, idle, message)
         if (active, idle) == (world.messages, world.idle) and step.state == old and not step.error and not step.crashed:
             return None
-        for message in members((active | idle) ^ (world.messages | world.idle)):
-            print ^= table.message_prints[message]
+        for message in message_numbers((active | idle) ^ (world.messages | world.idle)):
+            fingerprint ^= table.message_fingerprints[message]
         history = world.history
-        if step.shows:
-            checked = judge(history, [table.views[state] for state in servers], place, step, table.views[old])
+        if step.needs_check:
+            checked = check_invariants(
+                history, [table.summaries[state] for state in servers], position, step, table.summaries[old]
+            )
             if isinstance(checked, Violation):
                 return checked
             if checked is not history:
-                print ^= self._history_print(history) ^ self._history_print(checked)
+                fingerprint ^= self._history_fingerprint(history) ^ self._history_fingerprint(checked)
                 history = checked
         crashes = world.crashes - 1 if step.crashed else world.crashes
         entries = world.entries - 1 if action.kind == PROPOSE else world.entries
-        return World(servers, active, idle, history, crashes, entries, print)
+        return World(servers, active, idle, history, crashes, entries, fingerprint)
 
-    def _put(self, servers: tuple[int, ...], active: int, idle: int, message: int) -> tuple[int, int]:
+    def _classify(self, servers: tuple[int, ...], active: int, idle: int, message: int) -> tuple[int, int]:
         """Return the active and idle sets with `message` in the appropriate one, or in neither if it's discarded."""
         bit = 1 << message
         if not self._is_idle(servers, message):
             return active | bit, idle & ~bit
-        if self.awaited & bit:
+        if self.retained & bit:
             return active & ~bit, idle | bit
-        self._forgotten[servers[self.table.receivers[message]]] |= bit
+        self._discarded[servers[self.table.receivers[message]]] |= bit
         return active & ~bit, idle
 
     def _is_idle(self, servers: tuple[int, ...], message: int) -> bool:
@@ -210,33 +222,33 @@ class Worlds:
             self._idle[key] = idle
         return idle
 
-    def await_reactions(self) -> bool:
+    def retain_reactivated(self) -> bool:
         """Retain the discarded messages that would have affected their receiver later. Return whether any exist."""
-        discarded = self._forgotten.copy()
-        worklist = list(self._forgotten)
+        discarded = self._discarded.copy()
+        worklist = list(self._discarded)
         reactivated = 0
         while worklist:
             state = worklist.pop()
-            for message in members(discarded[state] & ~reactivated):
+            for message in message_numbers(discarded[state] & ~reactivated):
                 if self.table.unchanged(state, message) is None:
                     reactivated |= 1 << message
-            for successor in self._next[state]:
+            for successor in self._successors[state]:
                 if discarded[state] & ~discarded[successor]:
                     discarded[successor] |= discarded[state]
                     worklist.append(successor)
-        self.awaited |= reactivated
-        self._forgotten.clear()
+        self.retained |= reactivated
+        self._discarded.clear()
         return reactivated > 0
 
-    def _history_print(self, history: History) -> int:
-        print = self._history_prints.get(history)
-        if print is None:
+    def _history_fingerprint(self, history: History) -> int:
+        fingerprint = self._history_fingerprints.get(history)
+        if fingerprint is None:
             rest = (history.committed, history.committed_in)
-            print = self._history_prints[history] = self.prints.history(history.leaders, rest)
-        return print
+            fingerprint = self._history_fingerprints[history] = self.fingerprints.history(history.leaders, rest)
+        return fingerprint
 
 
-def members(messages: int) -> list[int]:
+def message_numbers(messages: int) -> list[int]:
     """Return the message numbers in a bit set, in ascending order."""
     numbers = []
     while messages:

@@ -41,7 +41,7 @@ ENDING = """\
   - run: 60m
   - until: {condition}
     within: 60m"""
-A_MOMENT = "  - run: 100ms"
+SHORT_RUN = "  - run: 100ms"
 
 
 class CannotBeTold(Exception):
@@ -53,7 +53,7 @@ class _Sent:
     """A message that's being held on its link. `needed_later` means that a later step delivers or drops it."""
 
     message: int
-    wanted: bool = False
+    needed_later: bool = False
 
 
 def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation: Violation, condition: str = "") -> str:
@@ -66,9 +66,9 @@ def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation:
         raise CannotBeTold(
             "a single-server cluster elects its leader immediately, so a scenario can't control its timers"
         )
-    writer = _Teller(worlds, path)
+    writer = _ScenarioWriter(worlds, path)
     steps = list(writer.steps())
-    links = writer.ways()
+    links = writer.used_links()
     holds = [HOLD.format(src=src, dst=dst) for src, dst in links]
     if condition:
         steps += [f"  - deliver: {src}-{dst}" for src, dst in links]
@@ -77,56 +77,56 @@ def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation:
     return head + "".join(holds) + "\n".join(steps) + "\n"
 
 
-class _Teller:
+class _ScenarioWriter:
     def __init__(self, worlds: Worlds, path: Sequence[tuple[World, Action]]) -> None:
         self._worlds = worlds
-        self._story = path
+        self._path = path
         self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in path]
-        self._met = self._match()
-        self._waiting = defaultdict[int, list[_Sent]](list)  # each link's held messages, oldest first
+        self._handled = self._match()
+        self._held = defaultdict[int, list[_Sent]](list)  # each link's held messages, oldest first
 
-    def ways(self) -> list[tuple[str, str]]:
+    def used_links(self) -> list[tuple[str, str]]:
         """Return the (sender, receiver) pairs of the links that carry messages."""
-        return [self._way(link) for link in sorted(self._waiting)]
+        return [self._endpoints(link) for link in sorted(self._held)]
 
-    def _way(self, link: int) -> tuple[str, str]:
+    def _endpoints(self, link: int) -> tuple[str, str]:
         names = self._worlds.names
         return names[link // len(names)], names[link % len(names)]
 
     def _match(self) -> list[_Sent | None]:
         """Return the sent message that each action delivers or drops, if any."""
         table = self._worlds.table
-        waiting = defaultdict[int, list[_Sent]](list)
+        held = defaultdict[int, list[_Sent]](list)
         handled_by_action: list[_Sent | None] = []
-        for (_, action), sent in zip(self._story, self._sent, strict=True):
+        for (_, action), sent in zip(self._path, self._sent, strict=True):
             handled = None
             if action.kind in (DELIVER, DUPLICATE, DROP):
                 link = table.links[action.message]
-                handled = next(copy for copy in waiting[link] if copy.message == action.message)  # the oldest copy
-                handled.wanted = True
+                handled = next(copy for copy in held[link] if copy.message == action.message)  # the oldest copy
+                handled.needed_later = True
                 if action.kind != DUPLICATE:
-                    waiting[link].remove(handled)
+                    held[link].remove(handled)
             handled_by_action.append(handled)
             for message in sent:
-                waiting[table.links[message.message]].append(message)
+                held[table.links[message.message]].append(message)
         return handled_by_action
 
     def steps(self) -> Iterator[str]:
         for number, ((before, action), sent, handled) in enumerate(
-            zip(self._story, self._sent, self._met, strict=True), 1
+            zip(self._path, self._sent, self._handled, strict=True), 1
         ):
             text = f"{number}. {sentence(self._worlds, before, action)}"
             yield "\n" + fill(text, WIDTH, initial_indent="  # ", subsequent_indent="  # ")
             yield from self._step(before, action, handled)
-            yield A_MOMENT
+            yield SHORT_RUN
             if action.step is not None and action.step.crashed:
-                yield f"  - restart: {self._worlds.names[action.place]}"
-                yield A_MOMENT
+                yield f"  - restart: {self._worlds.names[action.position]}"
+                yield SHORT_RUN
             for message in sent:
-                self._waiting[self._worlds.table.links[message.message]].append(message)
+                self._held[self._worlds.table.links[message.message]].append(message)
 
     def _step(self, before: World, action: Action, handled: _Sent | None) -> Iterator[str]:
-        name, step = self._worlds.names[action.place], action.step
+        name, step = self._worlds.names[action.position], action.step
         if action.kind == CRASH:
             yield f"  - crash: {name}"
             return
@@ -138,33 +138,33 @@ class _Teller:
         elif action.kind == PROPOSE:
             yield f"  - put: 1\n    via: {name}\n    wait: false"
         elif handled is not None:
-            yield from self._hand_over(action, handled)
+            yield from self._release(action, handled)
 
     def _check_crash(self, before: World, action: Action) -> None:
-        (lost,) = self._worlds.table.crash(before.servers[action.place])
+        (lost,) = self._worlds.table.crash(before.servers[action.position])
         if action.step is None or action.step.state != lost.state:
-            name = self._worlds.names[action.place]
+            name = self._worlds.names[action.position]
             raise CannotBeTold(f"{name} crashes between two writes in the same step, which a scenario can't express")
 
-    def _hand_over(self, action: Action, handled: _Sent) -> Iterator[str]:
+    def _release(self, action: Action, handled: _Sent) -> Iterator[str]:
         """Deliver or drop a held message.
 
         A scenario can only release a link's oldest or newest message, so any messages in the way are dropped first.
         """
         link = self._worlds.table.links[handled.message]
-        waiting = self._waiting[link]
-        index = next(index for index, sent in enumerate(waiting) if sent is handled)
-        older, newer = waiting[:index], waiting[index + 1 :]
-        src, dst = self._way(link)
+        held = self._held[link]
+        index = next(index for index, sent in enumerate(held) if sent is handled)
+        older, newer = held[:index], held[index + 1 :]
+        src, dst = self._endpoints(link)
         hold_name = f"{src}-{dst}"
         which = ""
-        if not any(sent.wanted for sent in older):
+        if not any(sent.needed_later for sent in older):
             yield from _drop(hold_name, len(older), "")
-            del waiting[:index]
-        elif not any(sent.wanted for sent in newer):
+            del held[:index]
+        elif not any(sent.needed_later for sent in newer):
             which = "\n    which: newest"
             yield from _drop(hold_name, len(newer), which)
-            del waiting[index + 1 :]
+            del held[index + 1 :]
         else:
             raise CannotBeTold(
                 f"the next message from {src} to {dst} is neither the oldest nor the newest on that link, so a "
@@ -172,7 +172,7 @@ class _Teller:
             )
         yield f"  - {action.kind}: {hold_name}\n    count: 1{which}"
         if action.kind != DUPLICATE:
-            waiting.remove(handled)
+            held.remove(handled)
 
 
 def _drop(hold_name: str, count: int, which: str) -> Iterator[str]:

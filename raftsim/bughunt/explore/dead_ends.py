@@ -19,7 +19,7 @@ from typing import Final
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import Action, World
 from raftsim.bughunt.explore.invariants import LEADER, Violation
-from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Report, Result
 
 
@@ -31,23 +31,23 @@ class Goal:
     """
 
     name: str
-    holds: Callable[[Sequence[View]], bool]
+    holds: Callable[[Sequence[ServerSummary]], bool]
     condition: str
 
 
-def _led(views: Sequence[View]) -> bool:
-    return any(view.role == LEADER for view in views)
+def _has_leader(summaries: Sequence[ServerSummary]) -> bool:
+    return any(summary.role == LEADER for summary in summaries)
 
 
-def _settled(views: Sequence[View]) -> bool:
+def _settled(summaries: Sequence[ServerSummary]) -> bool:
     """Return whether all servers have committed the same log, and it ends with an entry from the leader's term."""
-    first = views[0]
-    same = all(view.log == first.log and view.commit == len(first.log) for view in views)
-    return same and any(view.role == LEADER and view.log[-1] == view.term for view in views)
+    first = summaries[0]
+    same = all(summary.log == first.log and summary.commit == len(first.log) for summary in summaries)
+    return same and any(summary.role == LEADER and summary.log[-1] == summary.term for summary in summaries)
 
 
 GOALS: Final = (
-    Goal("a leader can still be elected", _led, "{leader: one}"),
+    Goal("a leader can still be elected", _has_leader, "{leader: one}"),
     Goal("all logs can still be committed everywhere", _settled, "{converged: true}"),
 )
 
@@ -60,12 +60,12 @@ class Mapper(Explorer):
         super().__init__(bounds, reduced=reduced, covering=False)
         self.goal: Goal | None = None  # the goal that's unreachable from the end of the reported path
 
-    def _begin(self) -> None:
-        super()._begin()
+    def _reset(self) -> None:
+        super()._reset()
         self._numbers: dict[int, int] = {}
         self._sources, self._targets = array("I"), array("I")
         self._reached = [bytearray() for _ in GOALS]
-        self._asked = bytearray()
+        self._eligible = bytearray()
 
     def run(self, report: Report | None = None) -> Result:
         result = super().run(report)
@@ -73,10 +73,10 @@ class Mapper(Explorer):
             self._look_for_dead_ends(result)
         return result
 
-    def _meet(
+    def _visit(
         self, world: World, choice: int, action: Action, after: World, next_level: list[World], result: Result
     ) -> None:
-        super()._meet(world, choice, action, after, next_level, result)
+        super()._visit(world, choice, action, after, next_level, result)
         self._sources.append(world.number)
         self._targets.append(self._numbers[self._key(after)])
 
@@ -85,34 +85,34 @@ class Mapper(Explorer):
         if key in self._numbers:
             return False
         self._numbers[key] = len(self._numbers)
-        views = self.worlds.views(world)
+        summaries = self.worlds.summaries(world)
         for goal, reached in zip(GOALS, self._reached, strict=True):
-            reached.append(goal.holds(views))
-        self._asked.append(max(view.term for view in views) < self.bounds.terms)
+            reached.append(goal.holds(summaries))
+        self._eligible.append(max(summary.term for summary in summaries) < self.bounds.terms)
         return True
 
     def _key(self, world: World) -> int:
         budget_count = (self.bounds.crashes + 1) * (self.bounds.entries + 1)
-        return self.worlds.prints.least(world.print) * budget_count + self._left(world)
+        return self.worlds.fingerprints.key_of(world.fingerprint) * budget_count + self._budget(world)
 
     def _look_for_dead_ends(self, result: Result) -> None:
         """Report the first dead end. Unexplored states are assumed to reach the goal."""
-        reverse_graph = _Backwards(self._sources, self._targets, len(self._numbers))
+        reverse_graph = _ReverseGraph(self._sources, self._targets, len(self._numbers))
         for goal, reached in zip(GOALS, self._reached, strict=True):
             for world in self.unexplored:
                 reached[world.number] = True
             reverse_graph.mark(reached)
-            dead_ends = (number for number, eligible in enumerate(self._asked) if eligible and not reached[number])
+            dead_ends = (number for number, eligible in enumerate(self._eligible) if eligible and not reached[number])
             dead_end = next(dead_ends, None)
             if dead_end is not None:
                 self.goal = goal
                 result.complete = False
                 result.violation = Violation(goal.name, "no run can reach this goal after these steps")
-                result.story = self._story(dead_end)
+                result.story = self._path(dead_end)
                 return
 
 
-class _Backwards:
+class _ReverseGraph:
     """The reversed transition graph. The predecessors of state `n` are `_sources[_first[n]:_first[n + 1]]`."""
 
     def __init__(self, sources: array[int], targets: array[int], states: int) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.bughunt.explore.server_transitions import Step, View
+from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 
 LEADER: Final = "leader"
 
@@ -48,52 +48,54 @@ class Violation:
     text: str
 
 
-def judge(history: History, views: Sequence[View], place: int, step: Step, old: View) -> History | Violation:
+def check_invariants(
+    history: History, summaries: Sequence[ServerSummary], position: int, step: Step, old: ServerSummary
+) -> History | Violation:
     """Check the state after a step by the server at `position`, whose previous state was `old`.
 
     Returns the updated history, or a violation.
     """
-    view = views[place]
+    summary = summaries[position]
     if step.error:
         return Violation("no exception", step.error)
-    if view.commit < old.commit and not step.crashed:
-        return Violation("ordering", f"the commit index decreased from {old.commit} to {view.commit}")
+    if summary.commit < old.commit and not step.crashed:
+        return Violation("ordering", f"the commit index decreased from {old.commit} to {summary.commit}")
     leaders = history.leaders
     committed = history.committed
     committed_in = history.committed_in
-    if step.led:
-        earlier_leader = dict(leaders).get(view.term)
-        if earlier_leader is not None and earlier_leader != place:
-            return Violation("election safety", f"term {view.term} already had a different leader")
-        required = sum(term < view.term for term in history.committed_in)
-        if view.log[:required] != committed[:required]:
+    if step.became_leader:
+        earlier_leader = dict(leaders).get(summary.term)
+        if earlier_leader is not None and earlier_leader != position:
+            return Violation("election safety", f"term {summary.term} already had a different leader")
+        required = sum(term < summary.term for term in history.committed_in)
+        if summary.log[:required] != committed[:required]:
             return Violation(
                 "leader completeness",
-                f"the new leader's log {view.log} is missing entries from the committed log {committed}",
+                f"the new leader's log {summary.log} is missing entries from the committed log {committed}",
             )
-        leaders = tuple(sorted({*leaders, (view.term, place)}))
+        leaders = tuple(sorted({*leaders, (summary.term, position)}))
     if step.committed:
-        violation = _judge_commit(views, view, step.committed)
+        violation = _check_commit(summaries, summary, step.committed)
         if violation is not None:
             return violation
-    if view.commit:
-        overlap = min(view.commit, len(committed))
-        if view.log[:overlap] != committed[:overlap]:
+    if summary.commit:
+        overlap = min(summary.commit, len(committed))
+        if summary.log[:overlap] != committed[:overlap]:
             return Violation(
                 "state machine safety",
-                f"this server committed {view.log[:overlap]}, but {committed[:overlap]} was committed earlier",
+                f"this server committed {summary.log[:overlap]}, but {committed[:overlap]} was committed earlier",
             )
-        if view.commit > overlap:
-            committed = view.log[: view.commit]
-            committed_in += (view.term,) * (view.commit - overlap)
-    for other in views:
-        if other is not view and not _match(view.log, other.log):
-            return Violation("log matching", f"the logs {view.log} and {other.log} diverge before a matching entry")
+        if summary.commit > overlap:
+            committed = summary.log[: summary.commit]
+            committed_in += (summary.term,) * (summary.commit - overlap)
+    for other in summaries:
+        if other is not summary and not _logs_match(summary.log, other.log):
+            return Violation("log matching", f"the logs {summary.log} and {other.log} diverge before a matching entry")
     new_history = History(leaders, committed, committed_in)
     return history if new_history == history else new_history
 
 
-def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation | None:
+def _check_commit(summaries: Sequence[ServerSummary], leader: ServerSummary, index: int) -> Violation | None:
     """Check that a leader only commits an entry from its own term that's on a majority (paper 5.4.2).
 
     All logs are durable at this point.
@@ -103,13 +105,13 @@ def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation 
             "commit of the own term",
             f"the entry at index {index} is from term {leader.log[index - 1]}, not the leader's term",
         )
-    copies = sum(view.log[:index] == leader.log[:index] for view in views)
-    if 2 * copies <= len(views):
-        return Violation("commit on a quorum", f"index {index} is on only {copies} of {len(views)} servers")
+    copies = sum(summary.log[:index] == leader.log[:index] for summary in summaries)
+    if 2 * copies <= len(summaries):
+        return Violation("commit on a quorum", f"index {index} is on only {copies} of {len(summaries)} servers")
     return None
 
 
-def _match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
+def _logs_match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
     """Check Log Matching: two logs with the same term at an index are identical up to that index (paper 5.3)."""
     for index in range(min(len(log), len(other)), 0, -1):
         if log[index - 1] == other[index - 1]:
@@ -117,9 +119,16 @@ def _match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
     return True
 
 
-def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence[View], place: int, depth: int) -> None:
+def record_sometimes_events(
+    seen: Seen,
+    history: History,
+    before: Sequence[ServerSummary],
+    after: Sequence[ServerSummary],
+    position: int,
+    depth: int,
+) -> None:
     """Record the SOMETIMES events that occur in a new state. `position` identifies the server that took the step."""
-    old, new = before[place], after[place]
+    old, new = before[position], after[position]
     if new.role == LEADER and old.role != LEADER:
         seen.setdefault(ELECTED, depth)
         if len({leader for _, leader in history.leaders}) > 1:
@@ -130,5 +139,5 @@ def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence
             seen.setdefault(OLD_COMMITTED, depth)
     if new.log[: len(old.log)] != old.log:
         seen.setdefault(TRUNCATED, depth)
-    if new.role == LEADER and sum(view.role == LEADER for view in after) > 1:
+    if new.role == LEADER and sum(summary.role == LEADER for summary in after) > 1:
         seen.setdefault(TWO_LEADERS, depth)

@@ -22,7 +22,7 @@ class ConstantTimeouts(Random):
         return (ConstantTimeouts, ())
 
 
-def forget_time(raft: Raft) -> None:
+def reset_time_fields(raft: Raft) -> None:
     """Reset rounds and deadlines. An exploration has no reads, and all clock-based rules are disabled."""
     raft.round = 0
     raft.round_began.clear()
@@ -32,7 +32,7 @@ def forget_time(raft: Raft) -> None:
         progress.answered_round = progress.probe_round = 0
 
 
-def forget_unread(raft: Raft) -> None:
+def reset_unread_fields(raft: Raft) -> None:
     """Reset fields that will never be read again, since they can't affect the server's future behavior.
 
     Only a candidate reads `votes`, and it resets them when it starts an election. Only a leader reads

@@ -49,8 +49,8 @@ def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequenc
     queries = [query for query in samples.queries if query != ANY_MACHINE]
     requests: list[bytes | tuple[Any, ...]] = [*queries, *samples.commands, *queries]
     for index, request in enumerate(requests, len(order) + 1):
-        expected = plain_answer(_ask(machine, index, request))
-        actual = plain_answer(_ask(restored, index, request))
+        expected = plain_answer(_execute(machine, index, request))
+        actual = plain_answer(_execute(restored, index, request))
         if actual != expected:
             commands = ", ".join(f"'{request_text(data)}'" for data in order) or "no commands"
             mismatch = f"'{request_text(request)}' returned {actual!r} instead of {expected!r}"
@@ -58,5 +58,5 @@ def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequenc
     return ""
 
 
-def _ask(machine: Machine, index: int, request: bytes | tuple[Any, ...]) -> Any:
+def _execute(machine: Machine, index: int, request: bytes | tuple[Any, ...]) -> Any:
     return machine.query(request) if isinstance(request, tuple) else machine.apply(index, request)

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.bughunt.explore import irrelevant_fields, state_hash
-from raftsim.bughunt.explore.symmetry import Prints
+from raftsim.bughunt.explore.symmetry import Fingerprints
 from raftsim.raft.config import Config
 from raftsim.raft.log import HardState, Restored, bootstrapped
 from raftsim.raft.messages import Message
@@ -36,7 +36,7 @@ CRASH: Final = "crash"
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class ServerSummary:
     """The part of a server's state that the invariants check. `log` holds the entries' terms, starting at index 1."""
 
     term: int
@@ -57,13 +57,13 @@ class Step:
     state: int
     sent: tuple[int, ...]
     crashed: bool = False
-    led: bool = False
+    became_leader: bool = False
     committed: int = 0
     error: str = ""
-    shows: bool = True
+    needs_check: bool = True
 
 
-class Servers:
+class TransitionTable:
     """All known server states and messages, indexed by number. A set of messages is represented as a bit set.
 
     With `reduced`, states are normalized by `reset_unread_fields`.
@@ -71,31 +71,31 @@ class Servers:
 
     def __init__(self, names: Sequence[str], config: Config, *, reduced: bool) -> None:
         self.names = tuple(names)
-        self.prints = Prints(self.names)
+        self.fingerprints = Fingerprints(self.names)
         self._reduced = reduced
         self._restored = bootstrapped(config)
         self._pickled: list[bytes] = []
-        self.state_prints: list[int] = []  # indexed by state number
-        self.views: list[View] = []  # interned, so equal summaries are the same object
-        self._views: dict[View, View] = {}
+        self.state_fingerprints: list[int] = []  # indexed by state number
+        self.summaries: list[ServerSummary] = []  # interned, so equal summaries are the same object
+        self._summaries: dict[ServerSummary, ServerSummary] = {}
         self._numbers: dict[state_hash.Frozen, int] = {}
         self.messages: list[Message] = []
-        self.message_prints: list[int] = []
+        self.message_fingerprints: list[int] = []
         self.receivers: list[int] = []  # message number -> receiver's position
         self.senders: list[int] = []  # message number -> sender's position
         self.links: list[int] = []  # message number -> link number
         self.on_link = [0] * len(names) ** 2  # link number -> all messages on that link
         self.sent_by = [0] * len(names)  # server position -> the messages that it sends
-        self.touching = [0] * len(names)  # server position -> the messages that it sends or receives
+        self.involving = [0] * len(names)  # server position -> the messages that it sends or receives
         self._message_numbers: dict[state_hash.Frozen, int] = {}
         self._steps: dict[tuple[int, object], tuple[Step, ...]] = {}
 
-    def first(self) -> tuple[int, ...]:
+    def initial(self) -> tuple[int, ...]:
         """Return each server's state on its first startup."""
         return tuple(self._intern(self._start(name, self._restored)) for name in self.names)
 
     def deliver(self, state: int, message: int) -> tuple[Step, ...]:
-        return self._take(state, message, lambda raft: raft.receive(self.messages[message], 0.0))
+        return self._cached_steps(state, message, lambda raft: raft.receive(self.messages[message], 0.0))
 
     def unchanged(self, state: int, message: int) -> tuple[int, ...] | None:
         """Return the replies to a message that leaves its receiver unchanged, or None if it changes the receiver."""
@@ -104,13 +104,13 @@ class Servers:
 
     def act(self, state: int, action: str) -> tuple[Step, ...]:
         """Fire a timer or propose a command. Return no steps if that isn't possible in this state."""
-        is_leader = self.views[state].role == LEADER
+        is_leader = self.summaries[state].role == LEADER
         is_possible = not is_leader if action == TIMEOUT else is_leader
         if not is_possible:
             return ()
         if action == PROPOSE:
-            return self._take(state, action, lambda raft: raft.propose(VALUE))
-        return self._take(state, action, lambda raft: raft.tick(raft.deadline))
+            return self._cached_steps(state, action, lambda raft: raft.propose(VALUE))
+        return self._cached_steps(state, action, lambda raft: raft.tick(raft.deadline))
 
     def crash(self, state: int) -> tuple[Step, ...]:
         """Crash the server between two steps, when all of its writes are durable."""
@@ -122,7 +122,7 @@ class Servers:
 
     # Running Raft
 
-    def _take(self, state: int, trigger: int | str, act: Callable[[Raft], object]) -> tuple[Step, ...]:
+    def _cached_steps(self, state: int, trigger: int | str, act: Callable[[Raft], object]) -> tuple[Step, ...]:
         steps = self._steps.get((state, trigger))
         if steps is None:
             steps = self._steps[state, trigger] = self._run(state, act)
@@ -148,16 +148,19 @@ class Servers:
                     durable = _durable(raft)
         except Exception as error:  # noqa: BLE001 - every exception is a finding
             return (Step(state, (), error=f"{type(error).__name__}: {error}"),)
-        led = raft.role == LEADER and not was_leader
+        became_leader = raft.role == LEADER and not was_leader
         after = self._intern(raft)
-        shows = led or committed > 0 or self._shows(state, after)
-        return (Step(after, self._number(sent), led=led, committed=committed, shows=shows), *crashes)
+        needs_check = became_leader or committed > 0 or self._log_or_commit_changed(state, after)
+        return (
+            Step(after, self._number(sent), became_leader=became_leader, committed=committed, needs_check=needs_check),
+            *crashes,
+        )
 
     def _crashed(self, before: int, after: int, sent: tuple[int, ...]) -> Step:
-        return Step(after, sent, crashed=True, shows=self._shows(before, after))
+        return Step(after, sent, crashed=True, needs_check=self._log_or_commit_changed(before, after))
 
-    def _shows(self, before: int, after: int) -> bool:
-        old, new = self.views[before], self.views[after]
+    def _log_or_commit_changed(self, before: int, after: int) -> bool:
+        old, new = self.summaries[before], self.summaries[after]
         return (old.log, old.commit) != (new.log, new.commit)
 
     def _start(self, name: str, restored: Restored) -> Raft:
@@ -174,18 +177,18 @@ class Servers:
         return pickle.loads(self._pickled[state])  # type: ignore[no-any-return]
 
     def _intern(self, raft: Raft) -> int:
-        irrelevant_fields.forget_time(raft)
+        irrelevant_fields.reset_time_fields(raft)
         if self._reduced:
-            irrelevant_fields.forget_unread(raft)
+            irrelevant_fields.reset_unread_fields(raft)
         frozen = state_hash.freeze(raft)
         number = self._numbers.get(frozen)
         if number is None:
-            number = self._numbers[frozen] = len(self.views)
+            number = self._numbers[frozen] = len(self.summaries)
             self._pickled.append(pickle.dumps(raft, pickle.HIGHEST_PROTOCOL))
-            self.state_prints.append(self.prints.server(self.names.index(raft.id), frozen))
+            self.state_fingerprints.append(self.fingerprints.server(self.names.index(raft.id), frozen))
             log = tuple([entry.term for entry in raft.log.slice(0, raft.log.last_index)])
-            view = View(raft.term, raft.role, log, raft.commit)
-            self.views.append(self._views.setdefault(view, view))
+            summary = ServerSummary(raft.term, raft.role, log, raft.commit)
+            self.summaries.append(self._summaries.setdefault(summary, summary))
         return number
 
     def _number(self, messages: Sequence[Message]) -> tuple[int, ...]:
@@ -198,7 +201,7 @@ class Servers:
         if number is None:
             number = self._message_numbers[frozen] = len(self.messages)
             self.messages.append(message)
-            self.message_prints.append(self.prints.message(frozen))
+            self.message_fingerprints.append(self.fingerprints.message(frozen))
             sender, receiver = self.names.index(message.src), self.names.index(message.dst)
             self.senders.append(sender)
             self.receivers.append(receiver)
@@ -206,8 +209,8 @@ class Servers:
             bit = 1 << number
             self.on_link[self.links[number]] |= bit
             self.sent_by[sender] |= bit
-            self.touching[sender] |= bit
-            self.touching[receiver] |= bit
+            self.involving[sender] |= bit
+            self.involving[receiver] |= bit
         return number
 
 

@@ -64,14 +64,14 @@ def freeze(value: Any) -> Frozen:
         return frozenset(freeze(item) for item in value)
     if isinstance(value, list | tuple | deque):
         return tuple(freeze(item) for item in value)
-    names = _names(type(value), value)
+    names = _field_names(type(value), value)
     return (type(value).__name__, *(freeze(getattr(value, name)) for name in names))
 
 
 _FIELDS: dict[type, tuple[str, ...]] = {}
 
 
-def _names(cls: type, value: Any) -> tuple[str, ...]:
+def _field_names(cls: type, value: Any) -> tuple[str, ...]:
     names = _FIELDS.get(cls)
     if names is None:
         if is_dataclass(value):

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import Action, World, Worlds
-from raftsim.bughunt.explore.invariants import Seen, Violation, notice
+from raftsim.bughunt.explore.invariants import Seen, Violation, record_sometimes_events
 
 Report = Callable[[int, int, int], None]
 
@@ -42,9 +42,9 @@ class Explorer:
         self.worlds = Worlds(bounds, reduced=reduced)
         self.bounds = bounds
         self._covered = _covered(bounds, covering=reduced and covering)
-        self._begin()
+        self._reset()
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
         """Clear all known states."""
         self.unexplored: list[World] = []
         # Maps each known state to a bit set of the remaining budgets with which it doesn't need to be explored again.
@@ -60,14 +60,14 @@ class Explorer:
         exceeded the state limit.
         """
         result = self._search(report)
-        while (result.complete or result.violation) and self.worlds.await_reactions():
-            self._begin()
+        while (result.complete or result.violation) and self.worlds.retain_reactivated():
+            self._reset()
             result = self._search(report)
         return result
 
     def _search(self, report: Report | None) -> Result:
         result = Result()
-        level = [self.worlds.first()]
+        level = [self.worlds.initial()]
         self._is_new(level[0])
         while level and result.violation is None and result.states <= self.bounds.max_states:
             level = self._next_level(level, result)
@@ -84,17 +84,17 @@ class Explorer:
         while level:
             world = level.pop()  # popping lets the state be freed
             for choice, action in enumerate(self.worlds.actions(world)):
-                after = self.worlds.after(world, action)
+                after = self.worlds.successor(world, action)
                 if isinstance(after, Violation):
                     result.violation = after
-                    result.story = [*self._story(world.number), (world, action)]
+                    result.story = [*self._path(world.number), (world, action)]
                     return next_level
                 if after is not None:
                     result.steps += 1
-                    self._meet(world, choice, action, after, next_level, result)
+                    self._visit(world, choice, action, after, next_level, result)
         return next_level
 
-    def _meet(
+    def _visit(
         self, world: World, choice: int, action: Action, after: World, next_level: list[World], result: Result
     ) -> None:
         if not self._is_new(after):
@@ -104,37 +104,37 @@ class Explorer:
         self._choices.append(choice)
         next_level.append(after)
         result.states += 1
-        if action.step is not None and (world.servers[action.place] != after.servers[action.place]):
-            views = self.worlds.views(world), self.worlds.views(after)
-            notice(result.seen, after.history, *views, action.place, result.depth + 1)
+        if action.step is not None and (world.servers[action.position] != after.servers[action.position]):
+            summaries = self.worlds.summaries(world), self.worlds.summaries(after)
+            record_sometimes_events(result.seen, after.history, *summaries, action.position, result.depth + 1)
 
     def _is_new(self, world: World) -> bool:
         """Return whether this state hasn't been explored yet, with either the same or a larger remaining budget."""
-        key = self.worlds.prints.least(world.print)
-        budget = self._left(world)
+        key = self.worlds.fingerprints.key_of(world.fingerprint)
+        budget = self._budget(world)
         known = self._known.get(key, 0)
         if known >> budget & 1:
             return False
         self._known[key] = known | self._covered[budget]
         return True
 
-    def _left(self, world: World) -> int:
+    def _budget(self, world: World) -> int:
         """Encode the remaining crashes and entries as a single number."""
         return world.crashes * (self.bounds.entries + 1) + world.entries
 
-    def _story(self, number: int) -> list[tuple[World, Action]]:
+    def _path(self, number: int) -> list[tuple[World, Action]]:
         """Reconstruct the path to the state with this number by replaying the recorded actions from the initial state."""
         choices = []
         while number:
             choices.append(self._choices[number])
             number = self._parents[number]
         path = []
-        current: World | Violation | None = self.worlds.first()
+        current: World | Violation | None = self.worlds.initial()
         for choice in reversed(choices):
             assert isinstance(current, World)
             action = self.worlds.actions(current)[choice]
             path.append((current, action))
-            current = self.worlds.after(current, action)
+            current = self.worlds.successor(current, action)
         return path
 
 

@@ -9,7 +9,7 @@ from itertools import permutations
 from raftsim.bughunt.explore import state_hash
 
 
-class Prints:
+class Fingerprints:
     """Computes fingerprints, from which states that differ only in their server names get the same key.
 
     Each component of a state (a server, an in-flight message, or the history) is hashed to 64 bits once per permutation
@@ -26,27 +26,29 @@ class Prints:
         self._unpack = struct.Struct(f"<{len(self._orders)}Q").unpack
         self._bytes = 8 * len(self._orders)
 
-    def least(self, print: int) -> int:
+    def key_of(self, fingerprint: int) -> int:
         """Return the key of the state with this fingerprint."""
-        hashes: tuple[int, ...] = self._unpack(print.to_bytes(self._bytes, "little"))
+        hashes: tuple[int, ...] = self._unpack(fingerprint.to_bytes(self._bytes, "little"))
         return min(hashes)
 
-    def server(self, place: int, state: state_hash.Frozen) -> int:
-        return self._joined(("server", order[place], state_hash.rename(state, names)) for order, names in self._pairs())
+    def server(self, position: int, state: state_hash.Frozen) -> int:
+        return self._pack(
+            ("server", order[position], state_hash.rename(state, names)) for order, names in self._pairs()
+        )
 
     def message(self, message: state_hash.Frozen) -> int:
-        return self._joined(("message", state_hash.rename(message, names)) for names in self._renamings)
+        return self._pack(("message", state_hash.rename(message, names)) for names in self._renamings)
 
     def history(self, leaders: tuple[tuple[int, int], ...], rest: state_hash.Frozen) -> int:
         """Fingerprint a history. `leaders` holds (term, server position) pairs."""
-        return self._joined(
-            ("history", tuple((term, order[place]) for term, place in leaders), rest) for order in self._orders
+        return self._pack(
+            ("history", tuple((term, order[position]) for term, position in leaders), rest) for order in self._orders
         )
 
     def _pairs(self) -> list[tuple[tuple[int, ...], dict[str, str]]]:
         return list(zip(self._orders, self._renamings, strict=True))
 
-    def _joined(self, forms: Iterable[state_hash.Frozen]) -> int:
+    def _pack(self, forms: Iterable[state_hash.Frozen]) -> int:
         total = 0
         for shift, form in enumerate(forms):
             total |= state_hash.digest(form) << (64 * shift)

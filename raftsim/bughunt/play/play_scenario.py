@@ -11,8 +11,8 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.bughunt.play.run_story import RunStory
-from raftsim.bughunt.play.scenario_report import page_of
+from raftsim.bughunt.play.run_story import RunSummarizer
+from raftsim.bughunt.play.scenario_report import build_report
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import play_traced
@@ -42,24 +42,29 @@ def play(
         if not (options.live or options.trace):
             options = replace(options, trace=f"{directory}/trace.jsonl.gz")
         report = _play(scenario, seed, options, record_line, look)
-        report.page = page_of(scenario, report, options, lines)
+        report.page = build_report(scenario, report, options, lines)
     return report
 
 
 def _play(
     scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], look: Look | None
 ) -> Report:
-    story = RunStory()
-    report = _observed(scenario, seed, options, emit, look, story)
-    report.story = story.tell(report)
+    summarizer = RunSummarizer()
+    report = _play_observed(scenario, seed, options, emit, look, summarizer)
+    report.story = summarizer.summarize(report)
     return report
 
 
-def _observed(
-    scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], look: Look | None, story: RunStory
+def _play_observed(
+    scenario: Scenario,
+    seed: int,
+    options: RunOptions,
+    emit: Callable[[Line], None],
+    look: Look | None,
+    summarizer: RunSummarizer,
 ) -> Report:
     def observe_state(now_s: float, line: int, view: View) -> None:
-        story.look(now_s, line, view)
+        summarizer.look(now_s, line, view)
         if look is not None:
             look(now_s, line, view)
 
@@ -72,9 +77,9 @@ def _observed(
         play = run_with_mutant.player(options.mutant)
 
     def player(
-        scenario: Scenario, seed: int, emit: Tell, observers: Iterable[Observer] = (), *args: Any, **kwargs: Any
+        scenario: Scenario, seed: int, tell: Tell, observers: Iterable[Observer] = (), *args: Any, **kwargs: Any
     ) -> Report:
-        return play(scenario, seed, emit, [*observers, story], *args, **kwargs)
+        return play(scenario, seed, tell, [*observers, summarizer], *args, **kwargs)
 
     if options.trace is not None:
         try:

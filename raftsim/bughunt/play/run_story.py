@@ -20,7 +20,7 @@ from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
 
 _SILENCE_S: Final = 2.0  # how long a healthy follower can stay silent on a busy machine
-_NOTED: Final = frozenset(
+_RELEVANT_EVENTS: Final = frozenset(
     {
         *(events.ROLE, events.START, events.CRASH, events.HALT, events.ERROR),
         *(events.PAUSE, events.RESUME, events.WIPE, events.FAULT),
@@ -40,7 +40,7 @@ def _has_majority(leader: ServerStatus | None) -> bool:
     return 2 * len(voters & in_contact) > len(voters)
 
 
-class RunStory:
+class RunSummarizer:
     """Observes a run, using events if it's simulated and server statuses if it's live."""
 
     def __init__(self) -> None:
@@ -48,12 +48,12 @@ class RunStory:
         self._faults = Faults()
         self._servers: dict[str, None] = {}
         self._now = 0.0
-        self._leading: dict[str, float] = {}  # live runs only: when each current leader took over
-        self._led: list[Span] = []
+        self._leader_since: dict[str, float] = {}  # live runs only: when each current leader took over
+        self._leader_spans: list[Span] = []
 
     def __call__(self, event: Event) -> None:
         self._now = event.time
-        if event.kind in _NOTED:
+        if event.kind in _RELEVANT_EVENTS:
             self._servers.setdefault(event.node)
             # Only the term is needed from a start event, and the event's log can be long.
             subject: Any = event.subject
@@ -67,15 +67,18 @@ class RunStory:
         self._now = now_s
         leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]
         for name in leaders:
-            self._leading.setdefault(name, now_s)
-        for name in self._leading.keys() - leaders:
-            self._led.append(Span(name, LEADER, "", self._leading.pop(name), now_s))
+            self._leader_since.setdefault(name, now_s)
+        for name in self._leader_since.keys() - leaders:
+            self._leader_spans.append(Span(name, LEADER, "", self._leader_since.pop(name), now_s))
 
-    def tell(self, report: Report) -> str:
+    def summarize(self, report: Report) -> str:
         """Return the summary. Call this after the run has ended."""
         self._roles.finish()
         self._faults.finish()
-        leader_spans = [*self._led, *(Span(name, LEADER, "", since, None) for name, since in self._leading.items())]
+        leader_spans = [
+            *self._leader_spans,
+            *(Span(name, LEADER, "", since, None) for name, since in self._leader_since.items()),
+        ]
         elections = self._roles.elections(Names({})) or tuple(
             Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in leader_spans
         )

@@ -17,7 +17,7 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import Report
 
 
-def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
+def build_report(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
     """Build the report for one run. The clients' own histories take precedence over the requests in the trace."""
     from raftsim.report.recording import recording
 

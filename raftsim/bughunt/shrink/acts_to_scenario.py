@@ -14,7 +14,7 @@ from raftsim.scenario.language.yaml_output import Document, Step, duration
 from raftsim.scenario.model.operator_calls import CHANGES
 from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 
-_WORDS: Final = {op: keyword for keyword, op in CHANGES.items()}
+_KEYWORDS: Final = {op: keyword for keyword, op in CHANGES.items()}
 
 
 def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
@@ -27,9 +27,9 @@ def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
             steps.append({"run": duration(act.time_s - now_s)})
         now_s = max(now_s, act.time_s)
         if act.verb == "add":
-            names += act.what
+            names += act.args
         new_steps = _steps_of(act, names)
-        if act.verb == "put" and steps and "put" in steps[-1] and steps[-1]["via"] == act.what[0]:
+        if act.verb == "put" and steps and "put" in steps[-1] and steps[-1]["via"] == act.args[0]:
             put = steps.pop()["put"]
             count = int(put["count"] if isinstance(put, dict) else put) + 1
             new_steps = [{**new_steps[0], "put": {"count": count, "clients": count}}]
@@ -46,8 +46,8 @@ def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
 
 def _steps_of(act: Act, names: Sequence[str]) -> list[Step]:
     if act.verb in MERGED:
-        return list(_OF_SEVERAL[act.verb](names, act.what))
-    return _STEPS[act.verb](*act.what)
+        return list(_MERGED_STEPS[act.verb](names, act.args))
+    return _STEPS[act.verb](*act.args)
 
 
 def _cut(names: Sequence[str], pairs: Sequence[tuple[str, str]]) -> Iterator[Step]:
@@ -63,7 +63,7 @@ def _cut(names: Sequence[str], pairs: Sequence[tuple[str, str]]) -> Iterator[Ste
             yield {"link": {"from": src, "to": dst, "cut": True}}
 
 
-def _mend(names: Sequence[str], repaired: Sequence[str]) -> Iterator[Step]:
+def _repair_disks(names: Sequence[str], repaired: Sequence[str]) -> Iterator[Step]:
     known = [name for name in names if name in repaired]
     targets = ["all"] if known == names else known
     for target in targets:
@@ -80,11 +80,14 @@ def _on_server(verb: str, name: str) -> list[Step]:
     return [{verb: name}]
 
 
-def _asked(verb: str, value: Any, via: str) -> list[Step]:
+def _request_step(verb: str, value: Any, via: str) -> list[Step]:
     return [{verb: value, "via": via, "wait": False}]
 
 
-_OF_SEVERAL: Final[Mapping[str, Callable[[Sequence[str], Any], Iterator[Step]]]] = {"cut": _cut, "mend": _mend}
+_MERGED_STEPS: Final[Mapping[str, Callable[[Sequence[str], Any], Iterator[Step]]]] = {
+    "cut": _cut,
+    "mend": _repair_disks,
+}
 _STEPS: Final[Mapping[str, Callable[..., list[Step]]]] = {
     **{verb: partial(_on_server, verb) for verb in ("crash", "restart", "wipe", "pause", "resume")},
     "add": lambda name: [{"join": {"ids": [name], "member": False}}],
@@ -93,8 +96,8 @@ _STEPS: Final[Mapping[str, Callable[..., list[Step]]]] = {
     "clog": lambda src, dst, for_s: [{"link": {"from": src, "to": dst, "clog": duration(for_s)}}],
     "disk": _disk,
     "clock": lambda name, rate: [{"clock": {"node": name, "rate": rate}}],
-    "put": lambda via: _asked("put", 1, via),
-    "get": lambda via: _asked("get", {"count": 1, "every": "1s"}, via),
-    "transfer": lambda via, name: _asked("transfer", name, via),
-    "change": lambda via, changes: _asked("change", {name: _WORDS[op] for op, name in changes}, via),
+    "put": lambda via: _request_step("put", 1, via),
+    "get": lambda via: _request_step("get", {"count": 1, "every": "1s"}, via),
+    "transfer": lambda via, name: _request_step("transfer", name, via),
+    "change": lambda via, changes: _request_step("change", {name: _KEYWORDS[op] for op, name in changes}, via),
 }

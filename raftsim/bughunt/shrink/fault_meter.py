@@ -19,7 +19,7 @@ from typing import Any, Final
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
-_LOSING: Final = ("lying syncs", "rot")  # faults that lose data after the disk reported it as durable
+_DATA_LOSS_FAULTS: Final = ("lying syncs", "rot")  # faults that lose data after the disk reported it as durable
 _ROUNDING: Final = 0.99
 
 
@@ -35,30 +35,32 @@ class Condition:
     - `corrupted`: whether a bit has been flipped on any disk.
     """
 
-    broken: Mapping[str, int]
-    calm: float
-    asked: int
+    active_faults: Mapping[str, int]
+    quiet_period: float
+    requests: int
     waiting: bool
-    forgetful: int
-    rotten: bool
+    lost_disks: int
+    corrupted: bool
     servers: int
 
-    def is_as_able_as(self, other: Condition) -> bool:
+    def is_as_capable_as(self, other: Condition) -> bool:
         """Return whether a cluster in this condition can be expected to do as much as one in `other`.
 
         The active faults may be the reason for the expectation, so they must match. If there are any, the cluster size
         must match too.
         """
-        as_many = self.servers == other.servers or not self.broken
-        as_long = self.calm >= other.calm * _ROUNDING and self.waiting == other.waiting
-        return self.broken == other.broken and as_many and as_long
+        same_size = self.servers == other.servers or not self.active_faults
+        same_timing = self.quiet_period >= other.quiet_period * _ROUNDING and self.waiting == other.waiting
+        return self.active_faults == other.active_faults and same_size and same_timing
 
-    def remembers_as_much_as(self, other: Condition) -> bool:
-        if other.rotten and self.asked < other.asked:
+    def retains_as_much_data_as(self, other: Condition) -> bool:
+        if other.corrupted and self.requests < other.requests:
             return False  # corruption at the end of a log looks like a torn write
-        return self.forgetful <= other.forgetful and (self._bears(self.forgetful) or not other._bears(other.forgetful))
+        return self.lost_disks <= other.lost_disks and (
+            self._tolerates(self.lost_disks) or not other._tolerates(other.lost_disks)
+        )
 
-    def _bears(self, losses: int) -> bool:
+    def _tolerates(self, losses: int) -> bool:
         """Return whether the remaining servers form a majority."""
         return losses <= (self.servers - 1) // 2
 
@@ -67,72 +69,72 @@ class FaultMeter:
     """Tracks a run's faults and requests. Pass every event to `observe`."""
 
     def __init__(self) -> None:
-        self._broken: dict[str, set[Any]] = {}
-        self._forgetful: set[str] = set()
-        self._rotten = False
-        self._asked = 0
-        self._open: dict[str, set[int]] = {}  # server -> the IDs of its pending requests
-        self._last = 0.0
+        self._active_faults: dict[str, set[Any]] = {}
+        self._lost_disks: set[str] = set()
+        self._corrupted = False
+        self._requests = 0
+        self._pending: dict[str, set[int]] = {}  # server -> the IDs of its pending requests
+        self._last_change = 0.0
 
     def observe(self, event: Event) -> None:
         kind, name = event.kind, event.node
         if kind == events.CRASH:
-            self._note(event, "down", name)
-            self._mended("paused", name)
-            self._open.pop(name, None)
+            self._activate(event, "down", name)
+            self._clear("paused", name)
+            self._pending.pop(name, None)
         elif kind == events.REQUEST:
-            self._asked += 1
-            self._open.setdefault(name, set()).add(event.subject[0])
+            self._requests += 1
+            self._pending.setdefault(name, set()).add(event.subject[0])
         elif kind == events.OUTCOME:
-            self._open.get(name, set()).discard(event.subject[0])
+            self._pending.get(name, set()).discard(event.subject[0])
         elif kind == events.PAUSE:
-            self._note(event, "paused", name)
+            self._activate(event, "paused", name)
         elif kind == events.RESUME:
-            self._last = event.time
-            self._mended("paused", name)
+            self._last_change = event.time
+            self._clear("paused", name)
         elif kind == events.WIPE:
-            self._forgetful.add(name)
+            self._lost_disks.add(name)
         elif kind == events.FAULT:
             self._fault(event, *event.subject)
 
     def condition(self, now: float, election_s: float, servers: int) -> Condition:
-        broken = {kind: len(targets) for kind, targets in sorted(self._broken.items()) if targets}
+        active_faults = {kind: len(targets) for kind, targets in sorted(self._active_faults.items()) if targets}
         return Condition(
-            broken=broken,
-            calm=(now - self._last) / election_s,
-            asked=self._asked,
-            waiting=any(self._open.values()),
-            forgetful=len(self._forgetful),
-            rotten=self._rotten,
+            active_faults=active_faults,
+            quiet_period=(now - self._last_change) / election_s,
+            requests=self._requests,
+            waiting=any(self._pending.values()),
+            lost_disks=len(self._lost_disks),
+            corrupted=self._corrupted,
             servers=servers,
         )
 
     def _fault(self, event: Event, verb: str, *args: str) -> None:
-        self._last = event.time
+        self._last_change = event.time
         if verb == "heal":
-            self._broken.pop("cut", None)
+            self._active_faults.pop("cut", None)
         elif verb == "restart":  # even if the server fails to start
-            self._mended("down", args[0])
+            self._clear("down", args[0])
         elif verb == "disk":
             name, fault = args[:2]
             if fault == "mend":
-                self._mended("disk", name)
+                self._clear("disk", name)
             else:
-                self._note(event, "disk", name)
-            if fault in _LOSING:
-                self._forgetful.add(name)
+                self._activate(event, "disk", name)
+            if fault in _DATA_LOSS_FAULTS:
+                self._lost_disks.add(name)
             if fault == "rot":
-                self._rotten = True
+                self._corrupted = True
         elif verb == "link" and args[-1] == "None":
-            self._mended("link", args[:2])
+            self._clear("link", args[:2])
         elif verb in ("cut", "link", "clog"):
-            self._note(event, verb, args[:2])
+            self._activate(event, verb, args[:2])
         elif verb in ("hold", "clock", "slow apply"):
-            self._note(event, verb, args)
+            self._activate(event, verb, args)
 
-    def _note(self, event: Event, kind: str, target: object) -> None:
-        self._last = event.time
-        self._broken.setdefault(kind, set()).add(target)
+    def _activate(self, event: Event, kind: str, target: object) -> None:
+        self._last_change = event.time
+        self._active_faults.setdefault(kind, set()).add(target)
 
-    def _mended(self, kind: str, target: object) -> None:
-        self._broken.get(kind, set()).discard(target)
+    def _clear(self, kind: str, target: object) -> None:
+        self._active_faults.get(kind, set()).discard(target)

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.bughunt.shrink.other_future import Course, Otherwise, Turn
-from raftsim.bughunt.shrink.shrinker import DoesNotFail, Tell
+from raftsim.bughunt.shrink.other_future import Branch, PlayBranch, RunOutcome
+from raftsim.bughunt.shrink.shrinker import DoesNotFail, OnProgress
 
-CHANCES: Final = 8  # random continuations to try at each point, each with and without the remaining steps
+ATTEMPTS: Final = 8  # random continuations to try at each point, each with and without the remaining steps
 NOTHING_MORE: Final = "nothing more"  # the remaining steps are skipped
 OTHER_CHANCES: Final = "other chances"  # the remaining steps run with different random numbers
 
@@ -32,13 +32,13 @@ class Search:
     original run, and `runs` counts the runs so far.
     """
 
-    def __init__(self, text: str, seed: int, play: Otherwise, progress: Tell) -> None:
+    def __init__(self, text: str, seed: int, play: PlayBranch, progress: OnProgress) -> None:
         self._text = text
         self._seed = seed
         self._play = play
-        self._tell = progress
+        self._progress = progress
         self.runs = 1
-        self.failed: Course = play(text, seed, None)
+        self.failed: RunOutcome = play(text, seed, None)
         if not self.failed.judge:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
 
@@ -48,22 +48,22 @@ class Search:
         Returns None if the run can't pass even from the start. A continuation that passes from one point is also
         available from every earlier point, so this uses binary search.
         """
-        last_passing = next((moment for moment in map(self._look, self._beginnings()) if moment.way), None)
+        last_passing = next((moment for moment in map(self._probe, self._starting_points()) if moment.way), None)
         if last_passing is None:
             return None
         upper_bound = self.failed.events
         first_failing = Moment(upper_bound, "")
         while last_passing.events + 1 < upper_bound:
             middle = (last_passing.events + upper_bound) // 2
-            future = self._look(middle)
-            if future.way:
-                last_passing = future
+            probed = self._probe(middle)
+            if probed.way:
+                last_passing = probed
             else:
                 upper_bound = middle
-                first_failing = future
+                first_failing = probed
         return last_passing, first_failing
 
-    def _beginnings(self) -> Iterator[int]:
+    def _starting_points(self) -> Iterator[int]:
         """Yield the points to try first, beginning with the start of the run.
 
         An assertion on a specific line may depend on the steps before it, so in that case, also yield points that get
@@ -74,14 +74,14 @@ class Search:
         if self.failed.line is not None:
             yield from (events - (events >> shift) for shift in range(1, events.bit_length()))
 
-    def _look(self, events: int) -> Moment:
+    def _probe(self, events: int) -> Moment:
         """Look for a passing continuation from the first point after `events` events at which a server's turn is over."""
-        for attempt in range(1, CHANCES + 1):
+        for attempt in range(1, ATTEMPTS + 1):
             for way in (NOTHING_MORE, OTHER_CHANCES):
-                branch = Turn(self.failed, events, attempt, alone=way == NOTHING_MORE)
+                branch = Branch(self.failed, events, attempt, skip_steps=way == NOTHING_MORE)
                 outcome = self._play(self._text, self._seed, branch)
                 self.runs += 1
-                self._tell(f"run {self.runs}, at event {events:,} of {self.failed.events:,}")
+                self._progress(f"run {self.runs}, at event {events:,} of {self.failed.events:,}")
                 if outcome.passed:
-                    return Moment(outcome.turned, way)
-        return Moment(outcome.turned or self.failed.events, "")
+                    return Moment(outcome.branched_at, way)
+        return Moment(outcome.branched_at or self.failed.events, "")

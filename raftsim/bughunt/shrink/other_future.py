@@ -23,7 +23,7 @@ GRACE_S: Final = 2.0  # how much later than in the original run an invariant vio
 
 
 @dataclass(frozen=True, slots=True)
-class Course:
+class RunOutcome:
     """The result of a run.
 
     - `judge` and `reason`: the violation, or empty if there was none.
@@ -40,68 +40,68 @@ class Course:
     time_s: float
     line: int | None
     events: int
-    turned: int
+    branched_at: int
 
 
 @dataclass(frozen=True, slots=True)
-class Turn:
+class Branch:
     """The point at which a run branches: after `events` events, once the current server turn is over.
 
     `failed` is the original run, and `attempt` seeds the continuation's random numbers. With `skip_steps`, no more
     steps are started. Steps that are already in progress continue, and the scenario's assertions still apply.
     """
 
-    failed: Course
+    failed: RunOutcome
     events: int
-    chance: int
-    alone: bool
+    attempt: int
+    skip_steps: bool
 
 
-Otherwise = Callable[[str, int, Turn | None], Course]
+PlayBranch = Callable[[str, int, Branch | None], RunOutcome]
 
 
-class _Alone(BaseException):
+class _SkipSteps(BaseException):
     """Aborts a scenario's remaining steps. It's a BaseException so that no step catches it."""
 
 
-def play(text: str, seed: int, branch: Turn | None) -> Course:
+def play(text: str, seed: int, branch: Branch | None) -> RunOutcome:
     """Run the scenario in `text`, switching to a different continuation at `branch` if one is given."""
     scenario = _scenario(text, seed)
 
     def diverge() -> None:
         assert branch is not None
-        new_seed = f"{seed}/{branch.chance}"
+        new_seed = f"{seed}/{branch.attempt}"
         target.redraw(new_seed)
         context.redraw(new_seed)
-        if branch.alone:
-            raise _Alone
+        if branch.skip_steps:
+            raise _SkipSteps
 
     target = _Target(scenario, seed, branch.events if branch else inf, diverge)
     context = RunContext(target, Report(scenario.name, "", seed), lambda _: None)
     try:
-        report = run_until_complete(runner.play(scenario, context, target.look))
-    except _Alone:
+        report = run_until_complete(runner.play(scenario, context, target.branch_if_due))
+    except _SkipSteps:
         assert branch is not None
-        passed = run_until_complete(_ends_well(scenario, context, branch.failed))
-        return Course(
+        passed = run_until_complete(_passes_without_steps(scenario, context, branch.failed))
+        return RunOutcome(
             judge="",
             reason="",
             passed=passed,
             time_s=target.now(),
             line=None,
             events=target.count,
-            turned=target.turned,
+            branched_at=target.branched_at,
         )
     violated = report.verdict == VIOLATED
-    line, time_s = _asked(scenario, report, target.now())
-    return Course(
+    line, time_s = _failure_position(scenario, report, target.now())
+    return RunOutcome(
         judge=report.judge if violated else "",
         reason=report.reason if violated else "",
         passed=report.verdict == PASS,
         time_s=time_s,
         line=line,
         events=target.count,
-        turned=target.turned,
+        branched_at=target.branched_at,
     )
 
 
@@ -115,29 +115,29 @@ class _Target(SimTarget):
 
     def __init__(self, scenario: Scenario, seed: int, events: float, on_branch: Callable[[], None]) -> None:
         self.count = 0
-        self.turned = 0
+        self.branched_at = 0
         self._events = events
-        self._turn = on_branch
-        super().__init__(scenario, seed, [self._note])
+        self._on_branch = on_branch
+        super().__init__(scenario, seed, [self._count_event])
 
-    def _note(self, _: Event) -> None:
+    def _count_event(self, _: Event) -> None:
         self.count += 1
 
-    def look(self) -> None:
+    def branch_if_due(self) -> None:
         if self.count >= self._events:
             self._events = inf
-            self.turned = self.count
-            self._turn()
+            self.branched_at = self.count
+            self._on_branch()
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
         def branch_and_test() -> bool:
-            self.look()
+            self.branch_if_due()
             return predicate()
 
         return super().wait(branch_and_test, limit_s)
 
 
-def _asked(scenario: Scenario, report: Report, now: float) -> tuple[int | None, float]:
+def _failure_position(scenario: Scenario, report: Report, now: float) -> tuple[int | None, float]:
     """Return the `line` and `time_s` fields for the outcome of a run that has just ended."""
     if report.violation is not None or report.line in [condition.line for condition in scenario.always]:
         return None, now
@@ -145,7 +145,7 @@ def _asked(scenario: Scenario, report: Report, now: float) -> tuple[int | None, 
     return report.line, start_times[-1] if start_times else now
 
 
-async def _ends_well(scenario: Scenario, context: RunContext, failed: Course) -> bool:
+async def _passes_without_steps(scenario: Scenario, context: RunContext, failed: RunOutcome) -> bool:
     """Return whether the run gets past the time of the original failure without a violation if no more steps start."""
     wait_s = max(0.0, failed.time_s - context.target.now())
     try:

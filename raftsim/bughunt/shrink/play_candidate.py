@@ -16,7 +16,7 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import EXPECTATION, LIVENESS, VIOLATED
 
-DEMANDS: Final = (LIVENESS, EXPECTATION)  # the checks for the scenario's own assertions
+ASSERTION_CHECKS: Final = (LIVENESS, EXPECTATION)  # the checks for the scenario's own assertions
 _COUNTS: Final = re.compile(rf"\b(?:{'|'.join(NUMBERS)}|acked):")
 
 
@@ -36,8 +36,8 @@ class Played:
     reason: str
     problem: str  # `reason` without the cluster state
     step: int | None
-    demand: str
-    account: tuple[str, ...]
+    assertion: str
+    output: tuple[str, ...]
     condition: Condition
     lease: float | None
 
@@ -57,40 +57,40 @@ def play(text: str, seed: int) -> Played | None:
     except BadScenario:
         return None
     faults = FaultMeter()
-    account = []
+    output = []
     report = play_simulated(
         scenario,
         seed,
-        lambda line: account.append(f"{line.time_s:8.3f}s  {line.text}"),
+        lambda line: output.append(f"{line.time_s:8.3f}s  {line.text}"),
         [faults.observe],
         digested=False,
     )
     settings = scenario.cluster.settings
     violated = report.verdict == VIOLATED
-    step, demand = _ended_in(scenario, text, report.line)
+    step, assertion = _ended_in(scenario, text, report.line)
     return Played(
         seed=seed,
         judge=report.judge if violated else "",
         reason=report.reason if violated else "",
         problem=report.problem if violated else "",
         step=step,
-        demand=demand,
-        account=tuple(account),
+        assertion=assertion,
+        output=tuple(output),
         condition=faults.condition(report.virtual_s or 0.0, settings.election_timeout_max_s, scenario.cluster.nodes),
         lease=settings.max_clock_drift if settings.lease_reads else None,
     )
 
 
-def is_the_same(first: Played, other: Played) -> bool:
+def is_same_failure(first: Played, other: Played) -> bool:
     """Return whether `other` is the same failure as `first`: it has the same signature and isn't easier to trigger."""
     if other.signature != first.signature or other.lease not in (None, first.lease):
         return False
-    if first.judge in DEMANDS:
-        if other.demand != first.demand or not other.condition.is_as_able_as(first.condition):
+    if first.judge in ASSERTION_CHECKS:
+        if other.assertion != first.assertion or not other.condition.is_as_capable_as(first.condition):
             return False
-        if _COUNTS.search(first.demand) and other.condition.asked < first.condition.asked:
+        if _COUNTS.search(first.assertion) and other.condition.requests < first.condition.requests:
             return False  # the original run's requests may be what reached the asserted number
-    return other.condition.remembers_as_much_as(first.condition)
+    return other.condition.retains_as_much_data_as(first.condition)
 
 
 def _ended_in(scenario: Scenario, text: str, line: int) -> tuple[int | None, str]:

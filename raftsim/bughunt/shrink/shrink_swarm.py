@@ -10,9 +10,9 @@ from typing import Final, TypeVar
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.play_candidate import Played
-from raftsim.bughunt.shrink.shrinker import TRIES, Budget, DoesNotFail, Spent, Tell
+from raftsim.bughunt.shrink.shrinker import TRIES, Budget, DoesNotFail, OnProgress, Spent
 from raftsim.bughunt.shrink.swarm_recording import LEAD, Act, Recording
-from raftsim.bughunt.shrink.swarm_replay import OF_THE_END, Replayed
+from raftsim.bughunt.shrink.swarm_replay import FINAL_CHECKS, Replayed
 from raftsim.bughunt.swarm.final_repair import SERVICE
 from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
@@ -48,18 +48,18 @@ class SwarmShrinker:
     """Removes actions from a recording for as long as the remaining ones still fail."""
 
     def __init__(
-        self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, progress: Tell
+        self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, progress: OnProgress
     ) -> None:
         """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or Spent."""
         if not recording.judge:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
-        self.judge = OF_THE_END.get(recording.judge, recording.judge)
+        self.judge = FINAL_CHECKS.get(recording.judge, recording.judge)
         self._signature = _signature(recording)
         self.seed = seed
         self._head = recording.head
         self._runner = runner
         self._budget = budget
-        self._tell = progress
+        self._progress = progress
         seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
         without_elections = [
             act for act in recording.acts if act.verb != LEAD
@@ -67,7 +67,7 @@ class SwarmShrinker:
         replays = (self._replay(acts, other) for acts in (without_elections, recording.acts) for other in seeds)
         replayed = next(filter(None, replays), None)
         if replayed is None:
-            raise NoScenario(_why_not(recording))
+            raise NoScenario(_explain_no_replay(recording))
         self.best = replayed
 
     def scenario(self) -> tuple[str, int]:
@@ -80,7 +80,7 @@ class SwarmShrinker:
             )
         text = write(document)
         seeds = [self.best.seed, *(other for other in range(SEEDS) if other != self.best.seed)]
-        failing_seed = next((seed for seed in seeds if self._fails_as(text, seed)), None)
+        failing_seed = next((seed for seed in seeds if self._reproduces(text, seed)), None)
         if failing_seed is None:
             raise NoScenario(
                 f"the recorded actions fail the {self.judge!r} check when replayed, but not when run as a scenario"
@@ -107,10 +107,10 @@ class SwarmShrinker:
         if self._budget.spent:
             raise Spent
         self._budget.done += 1
-        self._tell(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(acts)}")
+        self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(acts)}")
         return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))
 
-    def _fails_as(self, text: str, seed: int) -> bool:
+    def _reproduces(self, text: str, seed: int) -> bool:
         """Return whether the scenario in `text` reproduces the same failure."""
         self._budget.done += 1
         return self._if_same_failure(lambda runner: runner.play(text, seed)) is not None
@@ -119,12 +119,12 @@ class SwarmShrinker:
         result = run(self._runner)
         if result is None or result.judge != self.judge:
             return None
-        same = self.judge in OF_THE_END.values() or result.signature == self._signature
+        same = self.judge in FINAL_CHECKS.values() or result.signature == self._signature
         return result if same and self._runner.is_to_blame(self.judge, run) else None
 
 
 def _signature(recording: Recording) -> str:
-    judge = OF_THE_END.get(recording.judge, recording.judge)
+    judge = FINAL_CHECKS.get(recording.judge, recording.judge)
     return signature(judge, violation_message(judge, recording.text))
 
 
@@ -134,7 +134,7 @@ def first_that_replays(
     record: Callable[[int], Recording],
     runner: CandidateRunner,
     budget: Budget,
-    progress: Tell,
+    progress: OnProgress,
 ) -> SwarmShrinker:
     """Return a shrinker for `first`, the recording of `seed`. Raises DoesNotFail, NoScenario, or Spent.
 
@@ -155,7 +155,7 @@ def first_that_replays(
         raise
 
 
-def _why_not(recording: Recording) -> str:
+def _explain_no_replay(recording: Recording) -> str:
     if recording.judge in OF_CLIENTS:
         return f"the failure was found by the {recording.judge!r} check, which isn't available in scenarios"
     return f"replaying the recorded actions with {SEEDS} seeds didn't reproduce the {recording.judge!r} failure"

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import Played, is_the_same
+from raftsim.bughunt.shrink.play_candidate import Played, is_same_failure
 from raftsim.bughunt.shrink.simplifications import fewer_servers, places
 from raftsim.check.ddmin import ddmin
 from raftsim.scenario.language.yaml_output import Document, read, with_steps, write
@@ -16,7 +16,7 @@ TRIES: Final = 4  # additional seeds to try when a candidate doesn't fail with t
 
 SUFFIX: Final = "-shrunk"  # appended to the name of the shrunk scenario
 
-Tell = Callable[[str], None]
+OnProgress = Callable[[str], None]
 
 
 class DoesNotFail(Exception):
@@ -58,14 +58,14 @@ class Shrinker:
     document, and `first` is the result of running it.
     """
 
-    def __init__(self, text: str, seed: int, runner: CandidateRunner, budget: Budget, progress: Tell) -> None:
+    def __init__(self, text: str, seed: int, runner: CandidateRunner, budget: Budget, progress: OnProgress) -> None:
         """Run the original scenario once. Raises DoesNotFail."""
         document = {key: value for key, value in read(text).items() if key not in ("about", "paper")}
         document["name"] = f"{document['name'].removesuffix(SUFFIX)[: 64 - len(SUFFIX)]}{SUFFIX}"
         self.mutant = runner.mutant  # empty if there's no mutant
         self._runner = runner
         self._budget = budget
-        self._tell = progress
+        self._progress = progress
         self._tried: set[tuple[str, int]] = set()
         text = write(document)
         played = runner.play(text, seed)
@@ -80,9 +80,9 @@ class Shrinker:
     def run(self) -> bool:
         """Shrink until nothing more can be removed or simplified. Return False if the budget runs out first."""
         try:
-            self._without_what_follows()
+            self._drop_unreached_steps()
             for tries in (0, TRIES):
-                while self._smaller(tries):
+                while self._simplify(tries):
                     pass
         except Spent:
             return False
@@ -92,17 +92,19 @@ class Shrinker:
         """Return how many of the first `count` seeds fail the same way. These runs don't count against the budget."""
         text, best = self.best.text, self.best.played
         results = [played for seed in range(count) if (played := self._runner.play(text, seed)) is not None]
-        failed = [played for played in results if (played.signature, played.demand) == (best.signature, best.demand)]
+        failed = [
+            played for played in results if (played.signature, played.assertion) == (best.signature, best.assertion)
+        ]
         return sum(self._is_to_blame(text, played) for played in failed)
 
-    def _without_what_follows(self) -> None:
+    def _drop_unreached_steps(self) -> None:
         """Drop the steps that the run never reached."""
         document, step = self.best.document, self.best.played.step
         if step is not None:
             rest = {key: value for key, value in document.items() if key != "expect"}
             self._accept(with_steps(rest, document["steps"][: step + 1]), 0)
 
-    def _smaller(self, tries: int) -> bool:
+    def _simplify(self, tries: int) -> bool:
         """Try every simplification once, and return whether any of them succeeded."""
         before = self.best.document
         steps = before["steps"]
@@ -111,11 +113,11 @@ class Shrinker:
             return bool(numbers) and self._accept(with_steps(before, [steps[number] for number in numbers]), tries)
 
         ddmin(range(len(steps)), fails)
-        self._one_by_one(fewer_servers, tries)
-        self._one_by_one(places, tries)
+        self._try_variants(fewer_servers, tries)
+        self._try_variants(places, tries)
         return self.best.document != before
 
-    def _one_by_one(self, variants: Callable[[Document], Iterable[Document]], tries: int) -> None:
+    def _try_variants(self, variants: Callable[[Document], Iterable[Document]], tries: int) -> None:
         """Accept the first variant that still fails, then continue from the same index in the new document's variants."""
         index = 0
         while True:
@@ -139,7 +141,7 @@ class Shrinker:
             played = self._run(text, seed)
             if played is None:
                 return False
-            if is_the_same(self.first, played) and self._is_to_blame(text, played):
+            if is_same_failure(self.first, played) and self._is_to_blame(text, played):
                 self.best = Failure(document, played)
                 return True
         return False
@@ -156,5 +158,5 @@ class Shrinker:
             self._budget.done += 1
         steps = len(self.best.document["steps"])
         noun = "step" if steps == 1 else "steps"
-        self._tell(f"run {self._budget.done:,} of {self._budget.runs:,}, {steps} {noun} left")
+        self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, {steps} {noun} left")
         return played

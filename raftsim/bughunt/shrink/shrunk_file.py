@@ -14,7 +14,7 @@ from raftsim.scenario.language.yaml_output import write
 from raftsim.scenario.library import shell_word
 
 SEEDS: Final = 20  # how many seeds the result is tested with
-ACCOUNT: Final = 24  # the maximum number of output lines in the header comment
+OUTPUT_LINES: Final = 24  # the maximum number of output lines in the header comment
 _WIDTH: Final = 118
 
 
@@ -58,11 +58,11 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     """Return the smallest failure that was found, formatted to be saved as `file`."""
     best, mutant = shrinker.best, shrinker.mutant
     played, document = best.played, best.document
-    account = played.account
+    output = played.output
     with_mutant = f" with the mutant {mutant}" if mutant else ""
-    if len(account) > ACCOUNT:
-        account = (*account[: ACCOUNT // 2], f"{'…':>9}", *account[-ACCOUNT // 2 + 1 :])
-    comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}: {played.reason}", _WIDTH), "", *account, ""]
+    if len(output) > OUTPUT_LINES:
+        output = (*output[: OUTPUT_LINES // 2], f"{'…':>9}", *output[-OUTPUT_LINES // 2 + 1 :])
+    comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}: {played.reason}", _WIDTH), "", *output, ""]
     if failing is not None:
         comment.append(f"Fails this way with {failing} of {SEEDS} seeds (0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")

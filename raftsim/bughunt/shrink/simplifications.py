@@ -10,16 +10,18 @@ from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import ORDER, Document, Step, duration, verb_of, with_steps
 from raftsim.scenario.model.scenario_model import Cluster
 
-WORLD: Final = tuple(key for key in ORDER if key not in ("name", "about", "violates", "machine", "steps", "expect"))
+CONFIG_KEYS: Final = tuple(
+    key for key in ORDER if key not in ("name", "about", "violates", "machine", "steps", "expect")
+)
 COUNTS: Final = ("put", "count", "keys", "clients", "limit", "fill", "cut_power", "slow")
-FEW: Final = 10
+SMALL_COUNT: Final = 10
 TIMES_S: Final = (0.01, 0.1, 1.0)
-_GONE: Final = object()
+_REMOVED: Final = object()
 
 
 def places(document: Document) -> Iterator[Document]:
     """Yield variants of the document with one item removed or reduced. This never removes whole steps."""
-    for key in WORLD:
+    for key in CONFIG_KEYS:
         if key in document:
             rest = {name: value for name, value in document.items() if name != key}
             if not (key == "cluster" and "nodes" in document[key]):
@@ -50,9 +52,9 @@ def _without_servers(document: Document, nodes: Any, names: list[str], removed: 
     remaining = [name for name in names if name not in removed]
     renamed = dict(zip(remaining, Cluster.numbered(len(remaining)), strict=True)) if isinstance(nodes, int) else {}
     steps = [_without(step, removed) for step in document["steps"]]
-    smaller = with_steps(document, [step for step in steps if step is not _GONE])
+    smaller = with_steps(document, [step for step in steps if step is not _REMOVED])
     expect = _without(smaller.pop("expect", []), removed)
-    if expect and expect is not _GONE:
+    if expect and expect is not _REMOVED:
         smaller["expect"] = expect
     smaller = _renamed(smaller, renamed)
     new_nodes = len(remaining) if isinstance(nodes, int) else [server for server in nodes if server["id"] in remaining]
@@ -63,13 +65,13 @@ def _without(value: Any, removed: set[str]) -> Any:
     """Return what's left of a value once these servers are removed from it."""
     if isinstance(value, list):
         reduced = [_without(item, removed) for item in value]
-        remaining = [item for item in reduced if item is not _GONE]
-        return remaining if remaining or not value else _GONE
+        remaining = [item for item in reduced if item is not _REMOVED]
+        return remaining if remaining or not value else _REMOVED
     if isinstance(value, dict):
         items = {key: _without(item, removed) for key, item in value.items() if key not in removed}
-        items = {key: item for key, item in items.items() if not (item is _GONE and key in ("via", "not"))}
-        return items if items and _GONE not in items.values() else _GONE
-    return _GONE if value in removed else value
+        items = {key: item for key, item in items.items() if not (item is _REMOVED and key in ("via", "not"))}
+        return items if items and _REMOVED not in items.values() else _REMOVED
+    return _REMOVED if value in removed else value
 
 
 def _renamed(value: Any, names: dict[str, str]) -> Any:
@@ -104,7 +106,11 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
                 yield value[:number] + value[number + 1 :]
             yield from ([*value[:number], other, *value[number + 1 :]] for other in _simpler(item, key, times=times))
     elif isinstance(value, int) and not isinstance(value, bool) and key in COUNTS:
-        smaller_values = [1, int(_rounded(value / 2, 1)), value - 1 if value <= FEW else int(_rounded(value, 1))]
+        smaller_values = [
+            1,
+            int(_rounded(value / 2, 1)),
+            value - 1 if value <= SMALL_COUNT else int(_rounded(value, 1)),
+        ]
         yield from dict.fromkeys(number for number in smaller_values if 0 < number < value)
     elif times and isinstance(value, str) and (match := DURATION.fullmatch(value)) and match[2] in SECONDS:
         yield from _shorter(float(match[1]) * SECONDS[match[2]], value)

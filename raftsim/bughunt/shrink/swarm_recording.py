@@ -21,7 +21,7 @@ from raftsim.trace.events import Event
 
 MERGED: Final = ("cut", "mend")  # simultaneous actions with one of these verbs are merged
 LEAD: Final = "lead"  # the verb for winning an election
-_FROM_FAULT: Final = ("crash", "wipe", "restart", "heal", "add")
+_UNCHANGED_VERBS: Final = ("crash", "wipe", "restart", "heal", "add")
 # Maps the name of a disk fault in the trace to its name and value in a scenario.
 _FAULTS: Final[Mapping[str, Callable[..., tuple[str, Any]]]] = {
     "stall": lambda for_s: ("stall", float(for_s)),
@@ -43,7 +43,7 @@ class Act:
 
     time_s: float
     verb: str
-    what: tuple[Any, ...] = ()
+    args: tuple[Any, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,7 @@ def record(seed: int, storm_s: float, machine: str = "") -> Recording:
     recorder = _Recorder()
     run = Run(seed, [recorder.observe], machine=NamedMachine(machine) if machine else None)
     recorder.name_of = run.world.name_of
-    head = head_of(run.storm, f"swarm-{seed}")
+    head = scenario_head(run.storm, f"swarm-{seed}")
     if machine:
         head["machine"] = machine
     ending = run.play(storm_s)
@@ -97,7 +97,7 @@ class _Recorder:
             self._request(event, node, subject[1])
 
     def _fault(self, event: Event, verb: str, *args: str) -> None:
-        if verb in _FROM_FAULT:
+        if verb in _UNCHANGED_VERBS:
             self._act(event, verb, *args)
         elif verb == "stop":
             self._act(event, "crash", *args)
@@ -126,11 +126,11 @@ class _Recorder:
     def _act(self, event: Event, verb: str, *args: Any) -> None:
         time_s = round(event.time, 6)
         if verb in MERGED and self.acts and (self.acts[-1].time_s, self.acts[-1].verb) == (time_s, verb):
-            args = self.acts.pop().what + args
+            args = self.acts.pop().args + args
         self.acts.append(Act(time_s, verb, args))
 
 
-def head_of(storm: Storm, name: str) -> Document:
+def scenario_head(storm: Storm, name: str) -> Document:
     """Return the sections of a scenario that reproduce a storm's cluster, settings, network, and disks."""
     weather = storm.weather
     settings = weather.settings

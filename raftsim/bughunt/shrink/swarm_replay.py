@@ -23,7 +23,7 @@ from raftsim.sim.world import World
 
 CONVERGE_S: Final = 60.0
 TAIL_S: Final = 2.0  # how long the run continues after the last action
-OF_THE_END: Final = {final_repair.CONVERGENCE: LIVENESS, final_repair.DURABILITY: DURABILITY, LOST: DURABILITY}
+FINAL_CHECKS: Final = {final_repair.CONVERGENCE: LIVENESS, final_repair.DURABILITY: DURABILITY, LOST: DURABILITY}
 _PATH: Final = "scenario/put-1/key-0"
 
 # For each action on a server, a test of whether it would have an effect right now.
@@ -67,20 +67,20 @@ def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replay
     performed: list[Act] = []
     failed = reason = ""  # `failed` is the name of the failed check
     try:
-        for act in _in_time(world, acts):
+        for act in _retimed(world, acts):
             if perform(world, act):
                 performed.append(act)  # noqa: PERF401  (keep the partial list if a violation ends the loop)
         world.run(TAIL_S)
-        if judge in OF_THE_END.values():
-            performed += [act for act in mending(world) if perform(world, act)]
-            failed = _end(world)
+        if judge in FINAL_CHECKS.values():
+            performed += [act for act in repair_acts(world) if perform(world, act)]
+            failed = _final_check(world)
     except InvariantViolated as error:
         failed = error.violation.invariant
         reason = violation_message(failed, error.violation.detail)
     return Replayed(seed, failed, reason, tuple(performed))
 
 
-def _in_time(world: World, acts: Sequence[Act]) -> Iterator[Act]:
+def _retimed(world: World, acts: Sequence[Act]) -> Iterator[Act]:
     """Advance the simulation to each action's time, and yield the action adapted to this simulation.
 
     Elections finish at different times in a replay, so later actions are shifted accordingly. If a different server
@@ -93,12 +93,12 @@ def _in_time(world: World, acts: Sequence[Act]) -> Iterator[Act]:
             world.run(max(0.0, act.time_s + offset_s - world.now))
         elif world.run_until(lambda: world.leader() is not None, TAIL_S):
             offset_s = world.now - act.time_s
-            expected = names.setdefault(act.what[0], act.what[0])
+            expected = names.setdefault(act.args[0], act.args[0])
             winner = world.leader() or ""
             names.setdefault(winner, winner)
             swap = {expected: winner, winner: expected}
             names = {old: swap.get(new, new) for old, new in names.items()}
-        yield _with_target(world, Act(round(world.now, 6), act.verb, _renamed(act.what, names)))
+        yield _with_target(world, Act(round(world.now, 6), act.verb, _renamed(act.args, names)))
 
 
 def _renamed(value: Any, names: Mapping[str, str]) -> Any:
@@ -110,17 +110,17 @@ def _with_target(world: World, act: Act) -> Act:
 
     By default, a leader picks its most up-to-date voter.
     """
-    raft = raft_of(world, act.what[0]) if act.verb == "transfer" and act.what[0] in world.hosts else None
-    if raft is None or act.what[1]:
+    raft = raft_of(world, act.args[0]) if act.verb == "transfer" and act.args[0] in world.hosts else None
+    if raft is None or act.args[1]:
         return act
     voters = {id: progress.match for id, progress in raft.progress.items() if id in raft.config.voters}
     if not voters:
         return act
     most_advanced = max(voters, key=voters.__getitem__)
-    return replace(act, what=(act.what[0], world.name_of(most_advanced)))
+    return replace(act, args=(act.args[0], world.name_of(most_advanced)))
 
 
-def mending(world: World) -> list[Act]:
+def repair_acts(world: World) -> list[Act]:
     """Return the actions that clear every fault in the simulation."""
     now = round(world.now, 6)
     return [
@@ -130,7 +130,7 @@ def mending(world: World) -> list[Act]:
     ]
 
 
-def _end(world: World) -> str:
+def _final_check(world: World) -> str:
     """Run the end-of-run checks on a repaired cluster. Return the scenario name of the check that fails, if any."""
     assert world.judges is not None
     if not world.run_until(lambda: cluster_queries.converged(world), CONVERGE_S):
@@ -141,23 +141,23 @@ def _end(world: World) -> str:
 
 def perform(world: World, act: Act) -> bool:
     """Perform the action unless it would have no effect, and return whether it was performed."""
-    if act.verb not in (*MERGED, "add", "heal") and act.what[0] not in world.names:
+    if act.verb not in (*MERGED, "add", "heal") and act.args[0] not in world.names:
         return False
     if act.verb == LEAD:
-        return bool(world.leader() == act.what[0])
+        return bool(world.leader() == act.args[0])
     if act.verb in _ON_SERVER:
-        (name,) = act.what
+        (name,) = act.args
         if not _ON_SERVER[act.verb](world, name):
             return False
         getattr(world, act.verb)(name)
         return act.verb != "restart" or name in world.alive  # a disk fault may prevent it from starting
     if act.verb in _REQUESTS:
-        return _ask(world, act.verb, *act.what)
+        return _submit(world, act.verb, *act.args)
     return _fault(world, act)
 
 
 def _fault(world: World, act: Act) -> bool:
-    parts: list[Any] = [act.verb, *act.what]
+    parts: list[Any] = [act.verb, *act.args]
     match parts:
         case ["add", name]:
             world.add(name)
@@ -184,7 +184,7 @@ def _fault(world: World, act: Act) -> bool:
     return True
 
 
-def _ask(world: World, verb: str, name: str, *args: Any) -> bool:
+def _submit(world: World, verb: str, name: str, *args: Any) -> bool:
     request = _REQUESTS[verb](world, *args) if name in world.alive else None
     if request is not None:
         world.submit(name, request)

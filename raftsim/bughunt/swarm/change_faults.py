@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.bughunt.swarm.change_history import expected_state
 from raftsim.bughunt.swarm.client_requests import read, write
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged, leading, raft_of, settled
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, demand, mend
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, clear_faults, demand
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.violation import Violation
 from raftsim.raft.change_ops import LEARNER, REMOVE
@@ -41,7 +41,7 @@ class ChangeFaults:
     def inject(self, fault: Callable[[str], None]) -> None:
         """Clear other faults, wait for lost votes to be restored, and call `fault` with the leader if there is one."""
         world, dead = self._world, self._losses.dead
-        mend(world, dead)
+        clear_faults(world, dead)
         world.run_until(lambda: all_voters_have_their_disks(world, dead), ELECT_S)
         if settled(world):
             fault(world.leader() or "")
@@ -149,7 +149,7 @@ class ChangeFaults:
             world.submit(leader, write(world, "removal", ""))
             world.run(timeout_s / 2)
         if victim is not None and losses.tolerates([victim]):
-            losses.kill_for_good(victim)
+            losses.kill_permanently(victim)
         if leader_fault == "isolation":
             world.run(rng.choice([0, 2 * timeout_s]))
         # A transfer needs a healthy target that keeps its vote, so remove the leader instead of the target.
@@ -202,7 +202,7 @@ class ChangeFaults:
         world.heal()
         world.restart(leader)
 
-    def refuse_for_ever(self) -> None:
+    def reject_all_appends(self) -> None:
         """Make a follower reject every Append, as a 0.1.0 follower does after losing its last entry.
 
         The leader must not respond to each rejection with another Append.

@@ -17,43 +17,43 @@ DEPOSED: Final = "leader deposed"
 TWO_LEADERS: Final = "two leaders at once, in different terms"
 PRE_VOTE: Final = "pre-vote asked for"
 FORCED: Final = "vote asked for by force"
-CUT_OFF: Final = "entries cut off"
+TRUNCATED: Final = "entries cut off"
 FROM_SNAPSHOT: Final = "started from a snapshot"
 INSTALLED: Final = "snapshot installed"
-ENTERED: Final = "joint configuration entered"
-LEFT: Final = "joint configuration left"
+JOINT_ENTERED: Final = "joint configuration entered"
+JOINT_LEFT: Final = "joint configuration left"
 TRANSFERRED: Final = "leadership transferred"
 BY_LEASE: Final = "read answered by lease"
-DOUBLED: Final = "message doubled"
+DUPLICATED: Final = "message doubled"
 PAUSED: Final = "server paused"
 HALTED: Final = "stopped by its disk"
 TORN: Final = "torn write cut at a start"
-ROTTEN: Final = "damaged log refused at a start"
+CORRUPT_LOG: Final = "damaged log refused at a start"
 WIPED: Final = "disk wiped"
-FORGOTTEN: Final = "lost disk recognised"
+LOST_DISK_DETECTED: Final = "lost disk recognised"
 STALE_DATA: Final = "restarted with data from an earlier cluster"
-KILLED_FOR_GOOD: Final = "server killed for good"
+KILLED_PERMANENTLY: Final = "server killed for good"
 SLOW_FAILOVER: Final = "failover on a slow network"
-RETURNED: Final = "vote given back"
-DOUBT: Final = "outcome unknown to a client"
+VOTE_RESTORED: Final = "vote given back"
+UNKNOWN_OUTCOME: Final = "outcome unknown to a client"
 
-RARE: Final = (FROM_SNAPSHOT, INSTALLED, ENTERED, LEFT, TRANSFERRED, HALTED, WIPED, RETURNED)
+RARE: Final = (FROM_SNAPSHOT, INSTALLED, JOINT_ENTERED, JOINT_LEFT, TRANSFERRED, HALTED, WIPED, VOTE_RESTORED)
 FACTS: Final = (
     DEPOSED,
     TWO_LEADERS,
     PRE_VOTE,
     FORCED,
-    CUT_OFF,
+    TRUNCATED,
     *RARE,
     BY_LEASE,
-    DOUBLED,
+    DUPLICATED,
     PAUSED,
     TORN,
-    ROTTEN,
-    FORGOTTEN,
-    DOUBT,
+    CORRUPT_LOG,
+    LOST_DISK_DETECTED,
+    UNKNOWN_OUTCOME,
     STALE_DATA,
-    KILLED_FOR_GOOD,
+    KILLED_PERMANENTLY,
     SLOW_FAILOVER,
 )
 
@@ -61,27 +61,27 @@ FACTS: Final = (
 class Coverage:
     """Counts how often each of the FACTS occurs, in `seen`. Pass every event to `observe`.
 
-    TORN, ROTTEN, KILLED_FOR_GOOD, and SLOW_FAILOVER have no trace event, so the swarm counts them itself.
+    TORN, CORRUPT_LOG, KILLED_PERMANENTLY, and SLOW_FAILOVER have no trace event, so the swarm counts them itself.
     """
 
     def __init__(self) -> None:
         self.seen: Counter[str] = Counter()
         self._started: dict[str, float] = {}
-        self._asked: dict[str, float] = {}  # server -> when its last read arrived
+        self._read_arrived: dict[str, float] = {}  # server -> when its last read arrived
         self._resumed: dict[str, float] = {}
-        self._leads: dict[str, int] = {}  # leader -> its term
-        self._last: dict[str, int] = {}  # server -> its last log index, based on its writes
+        self._leader_terms: dict[str, int] = {}  # leader -> its term
+        self._last_index: dict[str, int] = {}  # server -> its last log index, based on its writes
         self._configs: dict[str, Any] = {}
         self._on: dict[str, Any] = {
             events.CONFIG: self._config,
             events.CRASH: self._crash,
             events.DELIVER: self._delivered,
-            events.DUPLICATE: lambda *_: self._see(DOUBLED),
+            events.DUPLICATE: lambda *_: self._count(DUPLICATED),
             events.FAULT: self._fault,
-            events.HALT: lambda *_: self._see(HALTED),
-            events.MEMORY: lambda *_: self._see(FORGOTTEN),
+            events.HALT: lambda *_: self._count(HALTED),
+            events.MEMORY: lambda *_: self._count(LOST_DISK_DETECTED),
             events.OUTCOME: self._outcome,
-            events.PAUSE: lambda *_: self._see(PAUSED),
+            events.PAUSE: lambda *_: self._count(PAUSED),
             events.READ: self._read,
             events.REQUEST: self._request,
             events.RESTORE: self._restore,
@@ -89,7 +89,7 @@ class Coverage:
             events.ROLE: self._role,
             events.SEND: self._send,
             events.START: self._start,
-            events.WIPE: lambda *_: self._see(WIPED),
+            events.WIPE: lambda *_: self._count(WIPED),
             events.WRITE: self._write,
         }
 
@@ -98,56 +98,56 @@ class Coverage:
         if handler is not None:
             handler(event.node, event.time, event.subject)
 
-    def _see(self, fact: str, happened: bool = True) -> None:
+    def _count(self, fact: str, happened: bool = True) -> None:
         if happened:
             self.seen[fact] += 1
 
     def _start(self, node: str, now: float, restored: Any) -> None:
         self._started[node] = now
-        self._last[node] = restored.base_index + len(restored.entries)
+        self._last_index[node] = restored.base_index + len(restored.entries)
         self._configs.pop(node, None)
-        self._see(FROM_SNAPSHOT, restored.snapshot is not None)
+        self._count(FROM_SNAPSHOT, restored.snapshot is not None)
 
     def _crash(self, node: str, _: float, __: Any) -> None:
-        self._leads.pop(node, None)
+        self._leader_terms.pop(node, None)
 
     def _fault(self, _: str, __: float, fault: Any) -> None:
-        self._see(STALE_DATA, fault[0] == "stale data")
+        self._count(STALE_DATA, fault[0] == "stale data")
 
     def _restore(self, node: str, now: float, _: Any) -> None:
-        self._see(INSTALLED, now > self._started[node])  # a restore at startup is the server's own snapshot
+        self._count(INSTALLED, now > self._started[node])  # a restore at startup is the server's own snapshot
 
     def _send(self, _: str, __: float, message: Any) -> None:
-        self._see(FORCED, getattr(message, "force", False))
+        self._count(FORCED, getattr(message, "force", False))
 
     def _role(self, node: str, _: float, change: Any) -> None:
-        self._see(PRE_VOTE, change.role == PRE_CANDIDATE)
+        self._count(PRE_VOTE, change.role == PRE_CANDIDATE)
         if change.role == LEADER:
-            self._leads[node] = change.term
-            self._see(TWO_LEADERS, len(self._leads) > 1)
-        elif self._leads.pop(node, None) is not None:
-            self._see(DEPOSED)
+            self._leader_terms[node] = change.term
+            self._count(TWO_LEADERS, len(self._leader_terms) > 1)
+        elif self._leader_terms.pop(node, None) is not None:
+            self._count(DEPOSED)
 
     def _config(self, node: str, _: float, change: Any) -> None:
         before, config = self._configs.get(node), change.config
         self._configs[node] = config
         was_joint = before is not None and before.joint
-        self._see(ENTERED if config.joint else LEFT, was_joint != config.joint)
+        self._count(JOINT_ENTERED if config.joint else JOINT_LEFT, was_joint != config.joint)
         if before is not None:
-            self._see(RETURNED, any(config.is_voter(id) for id in before.returning))
+            self._count(VOTE_RESTORED, any(config.is_voter(id) for id in before.returning))
 
     def _write(self, node: str, _: float, write: Any) -> None:
         if write.entries:
-            self._see(CUT_OFF, write.first_index <= self._last[node])
-            self._last[node] = write.first_index + len(write.entries) - 1
+            self._count(TRUNCATED, write.first_index <= self._last_index[node])
+            self._last_index[node] = write.first_index + len(write.entries) - 1
 
     def _delivered(self, node: str, now: float, message: Any) -> None:
         if isinstance(message, Relay) and isinstance(message.request, ReadIndex):
-            self._asked[node] = now
+            self._read_arrived[node] = now
 
     def _request(self, node: str, now: float, subject: Any) -> None:
         if isinstance(subject[1], Query | ReadIndex):
-            self._asked[node] = now
+            self._read_arrived[node] = now
 
     def _read(self, node: str, now: float, _: Any) -> None:
         """Count a read that was served without a round of messages.
@@ -157,15 +157,15 @@ class Coverage:
         """
         config = self._configs.get(node)
         single_voter = config is None or len(config.voters) == 1
-        took_no_time = self._asked.get(node) == now
+        took_no_time = self._read_arrived.get(node) == now
         just_resumed = self._resumed.get(node) == now
-        self._see(BY_LEASE, not single_voter and took_no_time and not just_resumed)
+        self._count(BY_LEASE, not single_voter and took_no_time and not just_resumed)
 
     def _resume(self, node: str, now: float, _: None) -> None:
         self._resumed[node] = now
 
     def _outcome(self, _: str, __: float, subject: Any) -> None:
         outcome = subject[1]
-        self._see(DOUBT, outcome.kind == UNKNOWN)
+        self._count(UNKNOWN_OUTCOME, outcome.kind == UNKNOWN)
         if isinstance(outcome.value, dict):
-            self._see(TRANSFERRED, outcome.value.get("noop") is False)
+            self._count(TRANSFERRED, outcome.value.get("noop") is False)

@@ -12,7 +12,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.disk import DiskModel
 
-LITTLE_ROOM_BYTES: Final = 600  # about a dozen writes
+LOW_UNCOMMITTED_BYTES: Final = 600  # about a dozen writes
 
 
 @dataclass(frozen=True)
@@ -41,9 +41,9 @@ class Weather:
         settings = replace(self.settings, lease_reads=True, max_clock_drift=drift, stickiness=True, fast_failover=False)
         return replace(self, settings=settings)
 
-    def with_little_room(self) -> Weather:
+    def with_low_uncommitted_limit(self) -> Weather:
         """Return a copy in which a leader that can't commit soon starts rejecting writes."""
-        return replace(self, settings=replace(self.settings, max_uncommitted_bytes=LITTLE_ROOM_BYTES))
+        return replace(self, settings=replace(self.settings, max_uncommitted_bytes=LOW_UNCOMMITTED_BYTES))
 
     def with_sizes(self, apply_batch_entries: int, max_command_bytes: int) -> Weather:
         """Return a copy with these limits on the entries applied per turn and on the size of a command."""

@@ -11,7 +11,7 @@ from typing import Final
 
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import write
-from raftsim.bughunt.swarm.coverage import ROTTEN, TORN, Coverage
+from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
 from raftsim.bughunt.swarm.fault_mix import Weather
 from raftsim.bughunt.swarm.leader_faults import LeaderFaults
 from raftsim.bughunt.swarm.losses import Losses
@@ -28,9 +28,9 @@ from raftsim.sim.world import World
 MAX_SERVERS: Final = 7
 SIZES: Final = (3, 4, 5)
 BURST: Final = 25  # requests sent to one server at a time, so that an isolated leader appends entries that never commit
-LARGEST_BYTES: Final = 2_000  # the maximum command size; servers must reject anything larger
-FEW: Final = 0.2  # the fraction of runs in which leaders have a low limit on uncommitted bytes
-CHANGING: Final = 0.25  # the fraction of runs with leases, frequent membership changes, and frequent disk loss
+COMMAND_LIMIT_BYTES: Final = 2_000  # the maximum command size; servers must reject anything larger
+LOW_LIMIT_SHARE: Final = 0.2  # the fraction of runs in which leaders have a low limit on uncommitted bytes
+CHANGING_SHARE: Final = 0.25  # the fraction of runs with leases, frequent membership changes, and frequent disk loss
 DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with membership changes
 OPS: Final = (VOTER, VOTER, LEARNER, REMOVE)
 
@@ -69,7 +69,7 @@ class Storm:
         self.rng = Random(f"{seed}/chaos")
         self._clocks = Random(f"{seed}/clocks")
         self.drift = self._clocks.choice([0, 0, 0.01, 0.2, 1])  # 0 disables leases
-        self.changing = Random(f"{seed}/disks").random() < CHANGING
+        self.changing = Random(f"{seed}/disks").random() < CHANGING_SHARE
         if self.changing:
             self.drift = self.drift or 0.01
         self._disk_rng = Random(f"{seed}/disk faults")
@@ -80,10 +80,10 @@ class Storm:
             weather = replace(weather, change=0.2, wipe=0.05)
         if self.drift:
             weather = weather.with_leases(self.drift)
-        if Random(f"{seed}/limits").random() < FEW:
-            weather = weather.with_little_room()
+        if Random(f"{seed}/limits").random() < LOW_LIMIT_SHARE:
+            weather = weather.with_low_uncommitted_limit()
         self._sizes = Random(f"{seed}/sizes")
-        max_command_bytes = LARGEST_BYTES if machine is None else NodeSettings().max_command_bytes
+        max_command_bytes = COMMAND_LIMIT_BYTES if machine is None else NodeSettings().max_command_bytes
         weather = weather.with_sizes(
             apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=max_command_bytes
         )
@@ -122,9 +122,9 @@ class Storm:
         death_times = sorted(self._loss_rng.uniform(0, 0.6 * for_s) for _ in range(deaths))
         while self.world.now < for_s:
             self.world.run(self.rng.choice([0.001, 0.01, 0.1, 0.4]))
-            if death_times and self.world.now >= death_times[0] and self._kill_for_good():
+            if death_times and self.world.now >= death_times[0] and self._kill_permanently():
                 del death_times[0]
-            self._break_or_mend()
+            self._break_or_repair()
             if self._disk_rng.random() < self.disk_faults:
                 self._break_a_disk()
             if self.drift and self._clocks.random() < 0.1:
@@ -141,15 +141,17 @@ class Storm:
             for number in range(BURST):
                 self.world.submit(name, write(self.world, f"burst/{number}", f"{self.world.now}-{number}"))
         if self._sizes.random() < 0.02:
-            self.world.submit(self._sizes.choice(self.world.names), write(self.world, "large", "x" * LARGEST_BYTES))
+            self.world.submit(
+                self._sizes.choice(self.world.names), write(self.world, "large", "x" * COMMAND_LIMIT_BYTES)
+            )
 
-    def _break_or_mend(self) -> None:
+    def _break_or_repair(self) -> None:
         """Either repair the cluster or inject at most one fault, using the probabilities in `weather`."""
         weather = self.weather
         roll = self.rng.random()
         name = self.rng.choice(self.world.names)
         if roll > 0.85:
-            self._mend()
+            self._repair()
             return
         faults: list[tuple[float, Callable[[str], None]]] = [
             (weather.crash, self._crash),
@@ -176,16 +178,16 @@ class Storm:
 
     def _crash(self, name: str) -> None:
         world, steadiness = self.world, self.steadiness
-        if name not in world.alive or not self._may_move(name):
+        if name not in world.alive or not self._may_change_state(name):
             return
         world.crash(name)
         down_s = steadiness.down_s
         if steadiness.windows and self._windows.random() < steadiness.windows:
             down_s = self.weather.settings.election_timeout_min_s * self._windows.uniform(0.5, 2)
-            world.after(down_s, lambda: self._come_back(name))
+            world.after(down_s, lambda: self._restart_after_window(name))
         self._until[name] = world.now + down_s
 
-    def _come_back(self, name: str) -> None:
+    def _restart_after_window(self, name: str) -> None:
         if self._storming and name not in self.world.alive and name not in self.losses.dead:
             self._restart(name)
 
@@ -196,7 +198,7 @@ class Storm:
         if isinstance(store, ByteStore) and store.torn:
             self.seen[TORN] += 1
 
-    def _may_move(self, name: str) -> bool:
+    def _may_change_state(self, name: str) -> bool:
         return self.world.now >= self._until.get(name, 0)
 
     def _break_a_disk(self) -> None:
@@ -217,13 +219,13 @@ class Storm:
         ]
         rng.choice(slow if self.form == RECORDS else slow + broken)()
 
-    def _mend(self) -> None:
+    def _repair(self) -> None:
         world = self.world
         world.heal()
         for name in world.names:
             world.disk(name).mend()
         down = [name for name in world.names if name not in world.alive and name not in self.losses.dead]
-        next_up = next((name for name in down if self._may_move(name)), None)
+        next_up = next((name for name in down if self._may_change_state(name)), None)
         if next_up is not None:
             if next_up in self.losses.corrupt:
                 self.losses.wipe(next_up)
@@ -244,12 +246,12 @@ class Storm:
     def _cut(self, name: str) -> None:
         self.world.cut(name, self.rng.choice(self.world.names))
 
-    def _kill_for_good(self) -> bool:
+    def _kill_permanently(self) -> bool:
         """Kill a member permanently. Return False if the cluster can't tolerate that right now."""
         name = self.losses.choose_server()
         if name is None:
             return False
-        self.losses.kill_for_good(name)
+        self.losses.kill_permanently(name)
         return True
 
     def _lose_disks(self) -> None:
@@ -258,7 +260,7 @@ class Storm:
             corruptible_bytes = self.world.disk(name).rottable() if name in self.world.alive else 0
             if corruptible_bytes and self._loss_rng.random() < 0.5:
                 self.losses.corrupt_log(name, self._loss_rng.randrange(corruptible_bytes))
-                self.seen[ROTTEN] += int(name in self.losses.corrupt)
+                self.seen[CORRUPT_LOG] += int(name in self.losses.corrupt)
             else:
                 self.losses.wipe(name)
                 if self._loss_rng.random() < 0.5:

@@ -21,7 +21,7 @@ __all__ = ["elected", "get", "leading", "members", "put"]
 # Long enough for requests that were waiting for a leader (up to 5 s), including removals, to finish or time out.
 CALM_S: Final = 6.0
 AGREE_S: Final = 20.0
-LOOKS: Final = 5  # how many times to inspect the logs while there's no stable leader
+INSPECTIONS: Final = 5  # how many times to inspect the logs while there's no stable leader
 CONVERGE_S: Final = 600.0  # catching up is slow with one entry per Append, or with tiny snapshot chunks
 STUCK_S: Final = 60.0  # the cluster must make some progress toward convergence within this time
 ELECT_S: Final = 10.0
@@ -42,7 +42,7 @@ def settle(world: World, *, retire: bool = False, dead: Collection[str] = (), co
 
 def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> None:
     """Clear all faults and let pending requests finish. `dead` servers stay down, and `corrupt` ones are wiped."""
-    mend(world, dead)
+    clear_faults(world, dead)
     for name in world.names:
         if name in corrupt and name not in dead and name not in world.alive:
             world.wipe(name)
@@ -70,7 +70,7 @@ def _agree(world: World, dead: Collection[str]) -> bool:
     Those servers may be what's preventing an election. If the next inspection shows that they're needed after all,
     they're restarted.
     """
-    for _ in range(LOOKS):
+    for _ in range(INSPECTIONS):
         if world.run_until(lambda: settled(world), AGREE_S):
             return True
         rafts = [host.node.raft for host in world.hosts.values() if host.node is not None]
@@ -88,7 +88,7 @@ def _keep_only(world: World, names: Collection[str], dead: Collection[str]) -> N
             world.restart(name)
 
 
-def mend(world: World, broken: Collection[str] = ()) -> None:
+def clear_faults(world: World, broken: Collection[str] = ()) -> None:
     """Clear all network faults, and get every server that isn't in `broken` running again."""
     world.network.model = NetworkModel()
     world.heal()
@@ -105,11 +105,11 @@ def mend(world: World, broken: Collection[str] = ()) -> None:
 def converge(world: World, broken: Collection[str] = ()) -> None:
     """Wait until there's a single leader and every member that isn't in `broken` has applied the whole log."""
     start = world.now
-    reached = _comes_together(world, broken)
+    reached = _wait_for_convergence(world, broken)
     demand(world, reached, CONVERGENCE, f"the cluster didn't converge after {world.now - start:.0f} s without faults")
 
 
-def _comes_together(world: World, broken: Collection[str]) -> bool:
+def _wait_for_convergence(world: World, broken: Collection[str]) -> bool:
     """Wait for the cluster to converge. Return False if it makes no progress for STUCK_S or runs out of time."""
     deadline = world.now + CONVERGE_S
     previous_distance = _distance(world)
@@ -134,11 +134,11 @@ def _distance(world: World) -> tuple[int, int]:
 def serve(world: World, broken: Collection[str] = ()) -> None:
     """Require that a new write and read succeed, the write reaches every member, and no acknowledged write is lost."""
     name = next(name for name in members(world) if name not in broken)
-    write_outcome = _answer(world, name, write(world, "fresh", str(world.now)), broken)
-    read_outcome = _answer(world, name, read(world, "fresh"), broken)
+    write_outcome = _require_success(world, name, write(world, "fresh", str(world.now)), broken)
+    read_outcome = _require_success(world, name, read(world, "fresh"), broken)
     is_fresh = world.samples is not None or index_of(read_outcome) == index_of(write_outcome)
     demand(world, is_fresh, SERVICE, f"{name} served a read that didn't reflect its last write")
-    demand(world, _comes_together(world, broken), SERVICE, "a new write didn't reach every member")
+    demand(world, _wait_for_convergence(world, broken), SERVICE, "a new write didn't reach every member")
     assert world.judges is not None
     for name in members(world):
         lost = [] if name in broken else world.judges.durability.lost(name)
@@ -159,7 +159,7 @@ def elected(world: World) -> str:
     return leader
 
 
-def _answer(world: World, name: str, request: Command | Query, broken: Collection[str]) -> Outcome:
+def _require_success(world: World, name: str, request: Command | Query, broken: Collection[str]) -> Outcome:
     """Send a request that must succeed, and return its outcome.
 
     The request is retried once if it's rejected while the server is receiving a snapshot. With tiny chunks, the
@@ -168,7 +168,7 @@ def _answer(world: World, name: str, request: Command | Query, broken: Collectio
     outcome = world.ask(name, request)
     node = world.hosts[name].node
     if outcome.kind == REFUSED and node is not None and node.raft.incoming is not None:
-        _comes_together(world, broken)
+        _wait_for_convergence(world, broken)
         outcome = world.ask(name, request)
     operation = "write" if isinstance(request, Command) else "read"
     demand(

@@ -12,7 +12,7 @@ from raftsim.server.requests import TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.events import CONFIG, Event
 
-DOUBTS: Final = 60  # reads sent to an isolated leader
+ISOLATED_READS: Final = 60  # reads sent to an isolated leader
 KEY: Final = "doubt"
 
 
@@ -31,22 +31,22 @@ class LeaderFaults:
         self._timeout_s = timeout_s
         self._change = change
         self._rng = Random(f"{seed}/aimed")
-        self._striking = True
-        self.odds = self._rng.choice([0, 0.03, 0.1])
+        self._active = True
+        self.probability = self._rng.choice([0, 0.03, 0.1])
         world.listeners[CONFIG].append(self._interrupt_change)
 
     def strike(self) -> None:
         leader = self._world.leader()
-        if self._rng.random() < self.odds and leader is not None and len(self._world.names) > 1:
-            self._rng.choice([self._delay, self._doubt])(leader)
+        if self._rng.random() < self.probability and leader is not None and len(self._world.names) > 1:
+            self._rng.choice([self._delay, self._isolate_and_read])(leader)
 
     def end(self) -> None:
         """Cancel the remaining steps of any faults in progress."""
-        self._striking = False
+        self._active = False
 
     def _interrupt_change(self, event: Event) -> None:
         """Occasionally kill a leader right after it appends a configuration, so that it can't roll the change back."""
-        if self._striking and event.node == self._world.leader() and self._rng.random() < self.odds:
+        if self._active and event.node == self._world.leader() and self._rng.random() < self.probability:
             self._after(self._rng.uniform(0, self._timeout_s / 10), partial(self._crash, event.node))
 
     def _delay(self, leader: str) -> None:
@@ -55,7 +55,7 @@ class LeaderFaults:
         src, dst = link if self._rng.random() < 0.5 else reversed(link)
         self._world.clog(src, dst, self._timeout_s * self._rng.uniform(0.2, 3))
 
-    def _doubt(self, leader: str) -> None:
+    def _isolate_and_read(self, leader: str) -> None:
         """Isolate the leader, possibly during a transfer or a membership change, and send it many reads.
 
         Its new entries are never committed, while the other servers commit writes that it doesn't know about.
@@ -67,8 +67,8 @@ class LeaderFaults:
         elif roll < 0.7:
             self._change(leader)
         self._after(rng.uniform(0, 0.02), lambda: world.isolate(leader))
-        for number in range(DOUBTS):
-            delay_s = 3 * self._timeout_s * number / DOUBTS
+        for number in range(ISOLATED_READS):
+            delay_s = 3 * self._timeout_s * number / ISOLATED_READS
             self._after(delay_s, lambda: world.submit(leader, read(world, KEY)))
             if number % 4 == 0:
                 self._after(delay_s, partial(self._write, rng.choice(world.names)))
@@ -78,7 +78,7 @@ class LeaderFaults:
 
     def _after(self, delay_s: float, action: Callable[[], object]) -> None:
         def run_if_active() -> None:
-            if self._striking:
+            if self._active:
                 action()
 
         self._world.after(delay_s, run_if_active)

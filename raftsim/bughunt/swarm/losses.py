@@ -41,7 +41,7 @@ class Losses:
         self.history = ChangeHistory(world)
         self.dead: dict[str, float] = {}  # the servers that never restart, and when they crashed
         self.corrupt: set[str] = set()  # the servers that can't start until an operator wipes their disks
-        self.beyond = ""
+        self.quorum_loss = ""
         self._world = world
         self._rng = rng
         self._keep_quorum = keep_quorum
@@ -81,7 +81,7 @@ class Losses:
             return picked
         chosen: list[str] = []
         for name in picked:
-            if self.tolerates([*chosen, name]) and self._spares_a_founder([*chosen, name]):
+            if self.tolerates([*chosen, name]) and self._spares_an_initial_server([*chosen, name]):
                 chosen.append(name)
         return chosen
 
@@ -89,7 +89,7 @@ class Losses:
         """Return a random member that can be killed permanently right now, or None."""
         return next((name for name in self._shuffled_members() if self.tolerates([name])), None)
 
-    def kill_for_good(self, name: str) -> None:
+    def kill_permanently(self, name: str) -> None:
         """Kill a server and mark it as dead, so that it's never restarted."""
         self.dead[name] = self._world.now
         if name in self._world.alive:
@@ -120,13 +120,15 @@ class Losses:
             incarnation,
         ):  # 0 is an initial server's vote, which it may have held without knowing
             self._lost_disks.setdefault((name, lost_incarnation), self._world.now)
-        if self._keep_quorum or self.beyond:
+        if self._keep_quorum or self.quorum_loss:
             return
         config = self._committed_config()
         if config is not None and not self.keeps_quorum(config):
             voters = sorted({*config.voters, *config.outgoing})
             lost_voters = [id for id in voters if self.lost_at(config, id) < inf]
-            self.beyond = f"quorum lost: {self._names(lost_voters)} lost their disks (voters: {self._names(voters)})"
+            self.quorum_loss = (
+                f"quorum lost: {self._names(lost_voters)} lost their disks (voters: {self._names(voters)})"
+            )
 
     def _committed_config(self) -> Config | None:
         committed = expected_state(self._world).committed
@@ -147,7 +149,7 @@ class Losses:
             self._founded = all(raft is not None and raft.durable.hard == raft.hard for raft in rafts)
         return self._founded
 
-    def _spares_a_founder(self, names: Collection[str]) -> bool:
+    def _spares_an_initial_server(self, names: Collection[str]) -> bool:
         """Return whether losing these disks would still leave an initial server with a term on its disk.
 
         Otherwise, the initial servers would all appear new to each other and bootstrap again (see

@@ -19,7 +19,7 @@ from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
-from raftsim.bughunt.swarm.coverage import KILLED_FOR_GOOD, SLOW_FAILOVER
+from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_FAILOVER
 from raftsim.bughunt.swarm.fault_schedule import Steadiness, Storm
 from raftsim.bughunt.swarm.final_repair import demand
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
@@ -38,12 +38,12 @@ from raftsim.trace.file import Header, TraceWriter
 
 STORM_S: Final = 60.0
 SIZES: Final = (1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7)
-RETURN_S: Final = 10.0  # how long a server that lost its disk has to regain its vote
+REGAIN_VOTE_S: Final = 10.0  # how long a server that lost its disk has to regain its vote
 SLOW_FAILOVER_SHARE: Final = 0.5  # the fraction of runs that test a slow failover
 LINES: Final = 1024  # how many lines are added to the digest at a time
 # The event limit is 30 times the maximum seen in 100 runs. Exceeding it indicates a runaway message loop.
-MOST_EVENTS: Final = 1_000_000
-MOST_EVENTS_PER_S: Final = 30_000
+EVENT_LIMIT: Final = 1_000_000
+EVENT_LIMIT_PER_S: Final = 30_000
 IDLE_S: Final = 20.0  # how long to wait for the last call to finish, which exceeds every client and server timeout
 
 UNAVOIDABLE_BLOCK: Final = "unavoidable block"
@@ -132,7 +132,7 @@ class Run:
         self._seed = seed
         self._hash = blake2b(digest_size=16)
         self._lines: list[str] = []  # not yet added to the digest
-        self._told = 0  # the number of events in the digest
+        self._hashed_events = 0  # the number of events in the digest
         self._time = -1.0  # the time of the last event
         self._stamp = ""  # that time as text, cached because many events have the same time
         durations = {
@@ -147,12 +147,12 @@ class Run:
             sizes=SIZES,
             steadiness=self.steadiness,
             keep_copies=keep_copies,
-            observers=[self._note, *observers],
+            observers=[self._hash_event, *observers],
             machine=machine,
         )
         self.world = self.storm.world
         self._servers = len(self.world.names)
-        self.broken = self._broken(rng)
+        self.broken = self._choose_broken(rng)
         self.clients = Clients(self.world, self.load, seed, samples=self.world.samples)
         self._rng = rng
 
@@ -164,7 +164,7 @@ class Run:
             verdict = "violated"
             judge = violation.invariant
             text = violation.detail
-            if quorum_loss := self.storm.losses.beyond:
+            if quorum_loss := self.storm.losses.quorum_loss:
                 verdict = "unrecoverable"
                 text = f"{quorum_loss}; {text}"
         history = self.clients.history()
@@ -192,10 +192,10 @@ class Run:
         elif storm.weather.change and self._rng.random() < 0.5:
             faults.inject(faults.remove_healthy_voters)
         if storm.losses.dead:
-            storm.seen[KILLED_FOR_GOOD] = len(storm.losses.dead)
+            storm.seen[KILLED_PERMANENTLY] = len(storm.losses.dead)
         self.clients.stop()
         block = None
-        if self._with_the_leader():
+        if self._maybe_include_leader():
             self._recover_with_a_majority()
         else:
             block = self._recover_with_all_survivors()
@@ -203,7 +203,7 @@ class Run:
         demand(world, idle, final_repair.SERVICE, "a client operation never completed, not even with an error")
 
         if world.reference is None:  # a reference machine would already have checked every response
-            undecided = self._check_clients(self._final() if block is None else None)
+            undecided = self._check_clients(self._final_values() if block is None else None)
             if undecided:
                 return "undecided", LINEARIZABILITY, undecided
         if block is not None:
@@ -215,7 +215,7 @@ class Run:
             fail_over_on_slow_network(world, storm.weather.settings, self._rng, self._unavailable)
         if not self.broken:
             maybe_restart_with_stale_data(world, storm.losses, self._servers, self._seed)
-            faults.refuse_for_ever()
+            faults.reject_all_appends()
             faults.lose_majority()
         return "pass", "", ""
 
@@ -238,25 +238,25 @@ class Run:
         # A wiped server hasn't heard from a leader yet, so a removed server can use it to disrupt the others.
         disruptable_via_wiped = weather.wipe > 0 and not weather.settings.pre_vote
         final_repair.recover(world, retire=not weather.protected or disruptable_via_wiped, dead=losses.dead)
-        votes_restored = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), RETURN_S)
+        votes_restored = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), REGAIN_VOTE_S)
         demand(world, votes_restored, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
         return None
 
     def _recover_with_a_majority(self) -> None:
         """Repair all servers except the `broken` ones, and check that the cluster works."""
         world, broken = self.world, self.broken
-        final_repair.mend(world, broken)
+        final_repair.clear_faults(world, broken)
         for name in sorted(broken):
-            self._break_for_good(name)
+            self._break_permanently(name)
         world.run(final_repair.CALM_S)
-        self._hand_over_to_the_broken()
+        self._transfer_to_broken_server()
         healthy_server = next(name for name in world.names if name not in broken)
         # This write lets a leader discover that its disk has stalled. It's allowed to fail.
         world.ask(healthy_server, client_requests.write(world, "first", ""))
         final_repair.converge(world, broken)
         final_repair.serve(world, broken)
 
-    def _break_for_good(self, name: str) -> None:
+    def _break_permanently(self, name: str) -> None:
         """Break a server for the rest of the run by killing, pausing, or isolating it.
 
         Check-quorum allows two more options: the server's disk stalls, or it can only reach one other server, which
@@ -286,13 +286,13 @@ class Run:
                 world.cut(name, other)
                 world.cut(other, name)
 
-    def _hand_over_to_the_broken(self) -> None:
+    def _transfer_to_broken_server(self) -> None:
         """Sometimes request a leadership transfer to a broken server. It fails, but must not stall the cluster."""
         world, leader = self.world, self.world.leader()
         if leader is not None and self._rng.random() < 0.5:
             world.submit(leader, TransferLeadership(id=world.ids[min(self.broken)]))
 
-    def _final(self) -> dict[str, Any]:
+    def _final_values(self) -> dict[str, Any]:
         """Read the final value of every key that the clients used."""
         final = {}
         for key in self.load.mix.names():
@@ -324,7 +324,7 @@ class Run:
         demand(world, result.verdict != "violated", LINEARIZABILITY, str(result))
         return str(result) if result.verdict == UNKNOWN else ""
 
-    def _broken(self, rng: Random) -> frozenset[str]:
+    def _choose_broken(self, rng: Random) -> frozenset[str]:
         """Choose a minority that stays broken after the storm.
 
         Runs with membership changes lose servers during the storm instead.
@@ -335,7 +335,7 @@ class Run:
             return frozenset()
         return frozenset(rng.sample(names, rng.randint(1, max_broken)))
 
-    def _with_the_leader(self) -> frozenset[str]:
+    def _maybe_include_leader(self) -> frozenset[str]:
         """Return the servers that stay broken. Half the time, include the leader, since losing it matters most."""
         leader = self.world.leader()
         if self.broken and leader is not None and self._rng.random() < 0.5:
@@ -359,16 +359,16 @@ class Run:
         settings: dict[str, Any] = plain(drawn)
         return settings
 
-    def _note(self, event: Event) -> None:
+    def _hash_event(self, event: Event) -> None:
         if event.time != self._time:
             self._time = event.time
             self._stamp = repr(event.time)
         self._lines.append(f"{self._stamp} {event.node} {event.kind}\n")
         if len(self._lines) == LINES:
             self._flush()
-            self._told += LINES
-            if self._told > MOST_EVENTS + MOST_EVENTS_PER_S * event.time:
-                problem = f"the servers never went idle ({self._told} events)"
+            self._hashed_events += LINES
+            if self._hashed_events > EVENT_LIMIT + EVENT_LIMIT_PER_S * event.time:
+                problem = f"the servers never went idle ({self._hashed_events} events)"
                 self.world.violations.append(Violation(final_repair.CONVERGENCE, event.time, "", problem))
 
     def _flush(self) -> None:

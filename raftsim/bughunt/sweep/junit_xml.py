@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 FAILURE: Final = "failure"
 ERROR: Final = "error"
 SKIPPED: Final = "skipped"
-_NO_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_INVALID_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
 class Case(NamedTuple):
@@ -44,4 +44,4 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
 
 def _printable(text: str) -> str:
     """Replace any characters that XML doesn't allow."""
-    return _NO_XML.sub("�", text)
+    return _INVALID_XML.sub("�", text)

@@ -51,10 +51,10 @@ class Hunt:
         """The 95% confidence interval for the true mean."""
         reached_target = self.finds == self.wanted  # if so, the hunt stopped on a detection
         finds, seeds = (self.finds - 1, self.seeds - 1) if reached_target else (self.finds, self.seeds)
-        max_probability = _falls(lambda probability: at_most(finds, seeds, probability), TAIL)
+        max_probability = _find_crossing(lambda probability: at_most(finds, seeds, probability), TAIL)
         if not self.finds:
             return 1 / max_probability, inf
-        return 1 / max_probability, 1 / _falls(
+        return 1 / max_probability, 1 / _find_crossing(
             lambda probability: at_most(self.finds - 1, self.seeds, probability), 1 - TAIL
         )
 
@@ -73,7 +73,7 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     cpu_start = process_time()
     for seed in seeds:
         seeds_run += 1
-        if judge := _judge(play, seed, storm_s):
+        if judge := _failed_check(play, seed, storm_s):
             if first is None:
                 first = seed
             judges[judge] += 1
@@ -92,7 +92,7 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     )
 
 
-def _judge(play: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
+def _failed_check(play: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
     """Return the check that found a violation with this seed, or an empty string if none did."""
     try:
         ending = play(seed, storm_s)
@@ -113,7 +113,7 @@ def at_most(finds: int, seeds: int, probability: float) -> float:
     return min(1.0, sum(map(exp, log_terms)))
 
 
-def _falls(function: Callable[[float], float], level: float) -> float:
+def _find_crossing(function: Callable[[float], float], level: float) -> float:
     """Return the point in [0, 1] at which a decreasing function drops below `level`, or 1 if it never does."""
     low, high = 0.0, 1.0
     for _ in range(_HALVINGS):

@@ -17,13 +17,13 @@ class BadExecutor(Exception):
 
 
 @contextmanager
-def executor_of(name: str) -> Iterator[Executor]:
+def create_executor(name: str) -> Iterator[Executor]:
     """Create the executor, and shut it down when the context exits. Raises BadExecutor."""
     if name.startswith(DASK):
         with _dask(name.removeprefix(DASK)) as executor:
             yield executor
         return
-    executor = _made(name)
+    executor = _from_factory(name)
     try:
         yield executor
     finally:
@@ -45,7 +45,7 @@ def _dask(address: str) -> Iterator[Executor]:
         yield executor
 
 
-def _made(name: str) -> Executor:
+def _from_factory(name: str) -> Executor:
     module_name, colon, factory_name = name.partition(":")
     if not (module_name and colon and factory_name):
         raise BadExecutor(f"expected {DASK}HOST:PORT or module:factory, got {name!r}")

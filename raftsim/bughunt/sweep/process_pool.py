@@ -73,10 +73,10 @@ class _Processes(ProcessPoolExecutor):
 
 def processes(count: int) -> ProcessPoolExecutor:
     """Return a pool of `count` workers that ignore Ctrl-C and exit with this process, even if it's killed."""
-    return _Processes(count, initializer=_serve)
+    return _Processes(count, initializer=_init_worker)
 
 
-def _serve() -> None:
+def _init_worker() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     gc.freeze()  # The collector doesn't need to scan imported modules, or to keep rescanning a run while it grows.
     gc.set_threshold(10_000, 5, 2)
@@ -84,10 +84,10 @@ def _serve() -> None:
     assert owner is not None, "not running in a worker process"
     if not system.die_with_parent() or os.getppid() != owner.pid:
         # With the `forkserver` start method, workers are children of the fork server, and they keep it alive.
-        Thread(target=_end_with, args=(owner.sentinel,), daemon=True).start()
+        Thread(target=_exit_with, args=(owner.sentinel,), daemon=True).start()
 
 
-def _end_with(sentinel: int) -> None:
+def _exit_with(sentinel: int) -> None:
     """Exit as soon as the process that the sentinel belongs to has exited."""
     connection.wait([sentinel])
     os._exit(1)

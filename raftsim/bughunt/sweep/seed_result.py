@@ -12,7 +12,7 @@ FAILED: Final = "failed"  # an invariant or an expectation was violated
 VACUOUS: Final = "vacuous"  # the run proves nothing, or its result couldn't be decided
 BLOCKED: Final = "blocked"  # a membership change blocked the cluster, and no leader could have avoided that
 
-_SHOWN: Final = 160  # the maximum length of a signature
+_SIGNATURE_LENGTH: Final = 160  # the maximum length of a signature
 _QUOTED: Final = re.compile(r"b?'(?:[^'\\]|\\.)*'|b?\"(?:[^\"\\]|\\.)*\"")
 _NAME: Final = re.compile(
     r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # a server ID in Raft protocol 3
@@ -63,4 +63,4 @@ def signature(judge: str, text: str) -> str:
     text = " ".join(text.split())
     text = _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", text))).replace("()", "(#)")
     line = f"{judge}: {text}"
-    return line if len(line) <= _SHOWN else f"{line[: _SHOWN - 1]}…"
+    return line if len(line) <= _SIGNATURE_LENGTH else f"{line[: _SIGNATURE_LENGTH - 1]}…"

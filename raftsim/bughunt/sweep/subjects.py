@@ -63,7 +63,7 @@ class Swarm:
     def run(self, seed: int) -> Result:
         target_package = package(self.mutant)
         ending = target_package.module("bughunt.swarm.swarm_run").play(
-            seed, self.storm_s, machine=machine_in(target_package, self.machine)
+            seed, self.storm_s, machine=load_machine(target_package, self.machine)
         )
         verdict = {"pass": PASS, "violated": FAILED, "blocked": BLOCKED}.get(ending.verdict, VACUOUS)
         return Result(
@@ -90,7 +90,7 @@ class Swarm:
         return storm + flag(self.mutant) + machine_flag(self.machine)
 
 
-def machine_in(target_package: Planted, name: str) -> Callable[[], Machine] | None:
+def load_machine(target_package: Planted, name: str) -> Callable[[], Machine] | None:
     """Load the custom state machine `name` using the classes in `target_package`. Return None if `name` is empty."""
     if not name:
         return None

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
-from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.saved_state import BadState, Folder
 from raftsim.bughunt.sweep.seed_result import PASS, Result
@@ -100,5 +100,5 @@ def open_executor(name: str, workers: int) -> Iterator[Executor]:
         with Inline() if workers == 1 else processes(workers) as executor:
             yield executor
         return
-    with failing(BadExecutor, "-executor", code=BAD_INPUT), executor_of(name) as executor:
+    with failing(BadExecutor, "-executor", code=BAD_INPUT), create_executor(name) as executor:
         yield executor

@@ -14,7 +14,7 @@ from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.play.play_scenario import play
 from raftsim.bughunt.sweep.process_pool import processes
-from raftsim.bughunt.sweep.subjects import EXCEPTION, Story, Swarm, machine_in
+from raftsim.bughunt.sweep.subjects import EXCEPTION, Story, Swarm, load_machine
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
@@ -28,14 +28,14 @@ from raftsim.scenario.run_options import RunOptions
 if TYPE_CHECKING:
     from raftsim.bughunt.swarm.swarm_run import Ending
 
-MOST: Final = 20  # matches the number of failures that the terminal shows
+REPORT_LIMIT: Final = 20  # matches the number of failures that the terminal shows
 ABOUT: Final = "The servers, settings, network, disks, clients, and faults were all generated from the seed."
 
 
 def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, Any]) -> None:
     """Write the reports. `result` is the sweep's result in the format that `-json` prints. Raises Failure."""
     path = Path(file)
-    seeds = [failure["first_seed"] for failure in result["failures"][:MOST] if failure["judge"] != EXCEPTION]
+    seeds = [failure["first_seed"] for failure in result["failures"][:REPORT_LIMIT] if failure["judge"] != EXCEPTION]
     names = {seed: f"{path.stem}-seed-{seed}.html" for seed in seeds}
     if seeds:
         with processes(min(os.cpu_count() or 1, len(seeds))) as pool:
@@ -46,28 +46,28 @@ def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, A
 
 def _play_seed(subject: Swarm | Story, seed: int) -> Run:
     """Rerun this seed in a worker process."""
-    return _story(subject, seed) if isinstance(subject, Story) else _swarm(subject, seed)
+    return _scenario_report(subject, seed) if isinstance(subject, Story) else _swarm_report(subject, seed)
 
 
-def _story(subject: Story, seed: int) -> Run:
+def _scenario_report(subject: Story, seed: int) -> Run:
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
     run: Run | None = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
     assert run is not None
     return run
 
 
-def _swarm(subject: Swarm, seed: int) -> Run:
+def _swarm_report(subject: Swarm, seed: int) -> Run:
     with TemporaryDirectory(prefix="raftsim-") as directory:
         path = f"{directory}/trace.jsonl.gz"
         target_package = package(subject.mutant)
         play_traced = target_package.module("bughunt.swarm.swarm_run").play_traced
-        machine = machine_in(target_package, subject.machine)
+        machine = load_machine(target_package, subject.machine)
         ending, violation = play_traced(seed, subject.storm_s, path, subject.mutant, machine)
         trace, clients = read_trace(path, violation, decode_command)
-        return Run(_facts_of_swarm(subject, seed, ending), clients, trace, recording(path))
+        return Run(_swarm_facts(subject, seed, ending), clients, trace, recording(path))
 
 
-def _facts_of_swarm(subject: Swarm, seed: int, ending: Ending) -> Facts:
+def _swarm_facts(subject: Swarm, seed: int, ending: Ending) -> Facts:
     verdict = {"pass": "pass", "violated": "violated"}.get(ending.verdict, "unknown")
     return Facts(
         name=subject.name,

@@ -100,19 +100,19 @@ def test_a_dead_end_is_one_in_the_simulator_too(
 def hand_made(*actions: Callable[[Worlds, World], Action], **bounds: Any) -> str:
     """The scenario for a path that the test chooses."""
     worlds = Worlds(Bounds(**bounds))
-    story, world = [], worlds.first()
+    story, world = [], worlds.initial()
     for choose in actions:
         action = choose(worlds, world)
         story.append((world, action))
-        after = worlds.after(world, action)
+        after = worlds.successor(world, action)
         assert isinstance(after, World)
         world = after
     return as_scenario(worlds, story, Violation("election safety", ""))
 
 
-def times_out(place: int) -> Callable[[Worlds, World], Action]:
+def times_out(position: int) -> Callable[[Worlds, World], Action]:
     return lambda worlds, world: next(
-        action for action in worlds.actions(world) if (action.kind, action.place) == (TIMEOUT, place)
+        action for action in worlds.actions(world) if (action.kind, action.position) == (TIMEOUT, position)
     )
 
 

@@ -94,7 +94,7 @@ def test_a_planted_bug_is_found(id: str) -> None:
 def test_a_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
     assert Mapper(Bounds(**bounds)).run().violation is None
     with closing(Planted(id)) as package:
-        assert explore(package, bounds, "Mapper").violation.invariant == GOALS[1].name
+        assert explore(package, bounds, Mapper.__name__).violation.invariant == GOALS[1].name
 
 
 @pytest.mark.slow

@@ -6,11 +6,11 @@ import pytest
 
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import World
-from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant
 
-Cluster = tuple[View, ...]
+Cluster = tuple[ServerSummary, ...]
 
 
 class Watched(Explorer):
@@ -24,7 +24,7 @@ class Watched(Explorer):
     def _is_new(self, world: World) -> bool:
         if world.servers not in self._seen_servers:
             self._seen_servers.add(world.servers)
-            self.clusters.add(tuple(sorted(self.worlds.views(world), key=repr)))
+            self.clusters.add(tuple(sorted(self.worlds.summaries(world), key=repr)))
         return super()._is_new(world)
 
 

@@ -64,10 +64,10 @@ def test_the_same_exploration_again_is_the_same() -> None:
 def test_states_that_differ_by_names_alone_are_one() -> None:
     """After the first timer has fired, three states differ only in the names of the servers."""
     explorer = Explorer(Bounds(terms=1, entries=0, crashes=0))
-    first = explorer.worlds.first()
-    after = [explorer.worlds.after(first, action) for action in explorer.worlds.actions(first)]
-    prints = {explorer.worlds.prints.least(world.print) for world in after if world is not None}  # type: ignore[union-attr]
-    assert (len(after), len(prints)) == (3, 1)
+    first = explorer.worlds.initial()
+    after = [explorer.worlds.successor(first, action) for action in explorer.worlds.actions(first)]
+    fingerprints = {explorer.worlds.fingerprints.key_of(world.fingerprint) for world in after if world is not None}  # type: ignore[union-attr]
+    assert (len(after), len(fingerprints)) == (3, 1)
 
 
 def test_beyond_the_limit_it_gives_up() -> None:

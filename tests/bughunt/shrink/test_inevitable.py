@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import package, trap_file
-from raftsim.bughunt.shrink.inevitable import CHANCES, OTHER_CHANCES, Moment, Search
-from raftsim.bughunt.shrink.other_future import Course, Otherwise, Turn
+from raftsim.bughunt.shrink.inevitable import ATTEMPTS, OTHER_CHANCES, Moment, Search
+from raftsim.bughunt.shrink.other_future import Branch, PlayBranch, RunOutcome
 
 EVENTS = 1000
 
@@ -18,23 +18,23 @@ EVENTS = 1000
 def test_the_last_moment_with_a_good_future_and_the_next_one(lost: int) -> None:
     """Events come in threes. Until event `lost` other random numbers can save the run; leaving out steps never does."""
 
-    def play(_: str, __: int, turn: Turn | None) -> Course:
-        if turn is None:
-            return Course("judge", "reason", passed=False, time_s=1.0, line=None, events=EVENTS, turned=0)
-        after = -(-turn.events // 3) * 3
-        saved = after < lost and turn.chance == CHANCES and not turn.alone
-        turned = 0 if after >= EVENTS else after
-        return Course("", "", passed=saved, time_s=1.0, line=None, events=EVENTS, turned=turned)
+    def play(_: str, __: int, branch: Branch | None) -> RunOutcome:
+        if branch is None:
+            return RunOutcome("judge", "reason", passed=False, time_s=1.0, line=None, events=EVENTS, branched_at=0)
+        after = -(-branch.events // 3) * 3
+        saved = after < lost and branch.attempt == ATTEMPTS and not branch.skip_steps
+        branched_at = 0 if after >= EVENTS else after
+        return RunOutcome("", "", passed=saved, time_s=1.0, line=None, events=EVENTS, branched_at=branched_at)
 
     search = Search("", 0, play, lambda _: None)
     last = (lost - 1) // 3 * 3
     found = (Moment(last, OTHER_CHANCES), Moment(min(last + 3, EVENTS), ""))
     assert search.run() == (found if lost else None)
-    assert search.runs <= 1 + 2 * CHANCES * 11
+    assert search.runs <= 1 + 2 * ATTEMPTS * 11
 
 
-def play_with(mutant: str) -> Otherwise:
-    otherwise: Otherwise = package(mutant).module("bughunt.shrink.other_future").play
+def play_with(mutant: str) -> PlayBranch:
+    otherwise: PlayBranch = package(mutant).module("bughunt.shrink.other_future").play
     return otherwise
 
 

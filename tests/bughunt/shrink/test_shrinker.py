@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import Played, is_the_same, play
+from raftsim.bughunt.shrink.play_candidate import Played, is_same_failure, play
 from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
 from raftsim.bughunt.shrink.shrunk_file import result_of
 from raftsim.scenario.language.yaml_output import read, verb_of, with_steps, write
@@ -80,7 +80,7 @@ def test_a_planted_bug_is_shrunk_to_a_few_steps(name: str, mutant: str, judge: s
     assert healthy.judge != judge, best.text
 
 
-DEMANDS = """
+ASSERTIONS = """
 name: demands
 cluster: {nodes: 3}
 settings: {fast_failover: false}
@@ -98,7 +98,7 @@ def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
     """The demand must not be checked sooner, nor with more servers down, nor without the server that was to be
     replaced.
     """
-    document = read(DEMANDS)
+    document = read(ASSERTIONS)
     first = play(write(document), 0)
     assert first is not None
     assert first.judge == "expectation"
@@ -107,14 +107,14 @@ def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
         less = {**document, "cluster": {"nodes": nodes}, "steps": [document["steps"][number] for number in steps]}
         other = play(write(less), 0)
         assert other is not None
-        return other.judge == first.judge and is_the_same(first, other)
+        return other.judge == first.judge and is_same_failure(first, other)
 
     assert same([0, 1, 2, 3, 4])
     assert same([0, 2, 3, 4])
     assert not same([0, 2, 4])
     assert not same([0, 3, 4])
     assert not same([0, 1, 2, 3, 4], nodes=5)
-    assert [next(iter(step)) for step in shrunk(DEMANDS, 0).best.document["steps"]] == [
+    assert [next(iter(step)) for step in shrunk(ASSERTIONS, 0).best.document["steps"]] == [
         "until",
         "crash",
         "run",
@@ -190,7 +190,7 @@ def test_a_failure_without_the_mutant_is_no_reduction() -> None:
     first, without_the_put = runner.play(write(document), 0), runner.play(idle, 0)
     assert first is not None
     assert without_the_put is not None
-    assert is_the_same(first, without_the_put)
+    assert is_same_failure(first, without_the_put)
     with pytest.raises(DoesNotFail, match="seed 0 without leader-with-stuck-disk-stays too"):
         shrunk(idle, 0, runner)
 
@@ -203,8 +203,8 @@ def test_no_more_disks_are_lost_than_a_quorum_can_bear() -> None:
 
     lost = "name: x\ncluster: {nodes: %d}\nsteps:\n  - until: {leader: one}\n  - put: 2\n  - wipe: n1\n  - run: 1s\n"
     three, two = played(lost % 3), played(lost % 2)
-    assert is_the_same(three, three)
-    assert not is_the_same(three, two)
+    assert is_same_failure(three, three)
+    assert not is_same_failure(three, two)
 
 
 def test_clocks_stay_within_the_drift_that_leases_allow() -> None:
@@ -216,8 +216,8 @@ steps: [{run: 1s}]
     with_bound, without = play(text, 1), play(text.replace(", max_clock_drift: 20%", ""), 1)
     assert with_bound is not None
     assert without is not None
-    assert is_the_same(with_bound, with_bound)
-    assert not is_the_same(with_bound, without)
+    assert is_same_failure(with_bound, with_bound)
+    assert not is_same_failure(with_bound, without)
 
 
 def test_a_passing_run_is_not_shrunk() -> None:

@@ -20,7 +20,7 @@ def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
     assert verbs >= {"crash", "restart", "heal", "cut", "disk", "mend", "pause", "resume", "put", "get", "change"}
     assert {recording.judge for recording in recordings} == {""}
     acts = [act for recording in recordings for act in recording.acts]
-    changed = {name for act in acts if act.verb == "change" for _, name in act.what[1]}
+    changed = {name for act in acts if act.verb == "change" for _, name in act.args[1]}
     assert "add" in verbs
     assert changed <= {f"n{number}" for number in range(1, 8)}  # added servers have their names, too
     assert [recording.end_s for recording in recordings[:3]] == [swarm.play(seed, 4.0).virtual_s for seed in range(3)]

@@ -43,7 +43,7 @@ def block_after_repair(world, losses):
     return block
 
 
-@pytest.mark.parametrize("lose", [Losses.kill_for_good, Losses.wipe])
+@pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
 def test_a_change_right_after_a_failure_blocks_unavoidably(lose):
     world, losses, leader, lost, healthy = three_servers()
     lose(losses, lost)
@@ -54,7 +54,7 @@ def test_a_change_right_after_a_failure_blocks_unavoidably(lose):
     assert block.started - block.lost_voters[lost] == pytest.approx(0.3)
 
 
-@pytest.mark.parametrize("lose", [Losses.kill_for_good, Losses.wipe])
+@pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
 def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(lose, monkeypatch):
     monkeypatch.setattr(membership, "_check_quorum", lambda *_: None)
     world, losses, leader, lost, healthy = three_servers()
@@ -68,7 +68,7 @@ def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(los
 def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quorum, monkeypatch):
     monkeypatch.setattr(membership, "roll_back_change", lambda *_: None)
     world, losses, leader, dead, healthy = three_servers(Settings(check_quorum=check_quorum))
-    losses.kill_for_good(dead)
+    losses.kill_permanently(dead)
     world.submit(leader, changes(world, **{healthy: REMOVE}))
     repair(world, losses.dead, losses.corrupt)
     assert not find_block(world, losses).unavoidable
@@ -77,7 +77,7 @@ def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quor
 def test_a_leader_that_hands_over_instead_of_rolling_back_is_not_excused(monkeypatch):
     monkeypatch.setattr(membership, "may_need_rollback", lambda _: False)
     world, losses, leader, dead, healthy = three_servers()
-    losses.kill_for_good(dead)
+    losses.kill_permanently(dead)
     world.submit(leader, changes(world, **{leader: REMOVE}))
     world.submit(leader, TransferLeadership(id=world.ids[healthy]))
     assert not block_after_repair(world, losses).unavoidable
@@ -86,7 +86,7 @@ def test_a_leader_that_hands_over_instead_of_rolling_back_is_not_excused(monkeyp
 def test_the_loss_of_a_quorum_is_not_excused():
     world, losses, _, *others = three_servers()
     for name in others:
-        losses.kill_for_good(name)
+        losses.kill_permanently(name)
     block = block_after_repair(world, losses)
     assert not block.unavoidable
     assert "the initial configuration has no quorum" in str(block)
@@ -94,7 +94,7 @@ def test_the_loss_of_a_quorum_is_not_excused():
 
 def test_a_change_that_is_rolled_back_blocks_nothing():
     world, losses, leader, dead, healthy = three_servers()
-    losses.kill_for_good(dead)
+    losses.kill_permanently(dead)
     world.submit(leader, changes(world, **{healthy: REMOVE}))
     assert block_after_repair(world, losses) is None
 

@@ -75,7 +75,7 @@ def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monke
     world.heal()
     world.run(1)
     monkeypatch.setattr(final_repair, "AGREE_S", 3.0)
-    monkeypatch.setattr(final_repair, "LOOKS", looks)
+    monkeypatch.setattr(final_repair, "INSPECTIONS", looks)
     if looks == 1:
         with pytest.raises(InvariantViolated, match="no agreed members"):
             final_repair.recover(world, retire=True, dead=())

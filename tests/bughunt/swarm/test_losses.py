@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged
-from raftsim.bughunt.swarm.coverage import KILLED_FOR_GOOD, ROTTEN
+from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, KILLED_PERMANENTLY
 from raftsim.bughunt.swarm.fault_schedule import Storm
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.bughunt.swarm.losses import Losses
@@ -41,7 +41,7 @@ def test_only_a_minority_is_lost_until_its_votes_are_back(servers, most):
         world.restart(name)
     assert world.run_until(lambda: all_voters_have_their_disks(world) and converged(world), 20)
     assert all(losses.tolerates([name]) for name in world.names)
-    assert not losses.beyond
+    assert not losses.quorum_loss
 
 
 @pytest.mark.parametrize("servers", [1, 2])
@@ -52,7 +52,7 @@ def test_small_clusters_lose_nothing(servers):
 
 def test_dead_servers_and_lost_disks_share_the_limit():
     world, losses = healthy(5)
-    losses.kill_for_good("n1")
+    losses.kill_permanently("n1")
     losses.wipe("n2")
     assert not any(losses.tolerates([name]) for name in ("n3", "n4", "n5"))
     settle(world, dead=losses.dead)
@@ -109,22 +109,22 @@ def test_without_the_limit_the_loss_of_a_quorum_is_reported():
     _, losses = healthy(3, keep_quorum=False)
     assert max(map(len, choices(losses))) == 3
     losses.wipe("n2")
-    assert not losses.beyond
+    assert not losses.quorum_loss
     losses.wipe("n3")
-    assert losses.beyond == "n2, n3 of n1, n2, n3 lost their disks, which leaves no quorum"
+    assert losses.quorum_loss == "n2, n3 of n1, n2, n3 lost their disks, which leaves no quorum"
 
 
 def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():
     storms = (Storm(seed) for seed in range(1000))
     for storm in (storm for storm in storms if storm.weather.wipe and not storm.weather.change):
         storm.storm(15.0)
-        if storm.seen[ROTTEN]:
+        if storm.seen[CORRUPT_LOG]:
             break
-    assert storm.seen[ROTTEN]
+    assert storm.seen[CORRUPT_LOG]
     settle(storm.world, retire=True, corrupt=storm.losses.corrupt)
     assert storm.world.run_until(lambda: all_voters_have_their_disks(storm.world), 20)
 
 
 def test_servers_crash_for_good_in_runs_with_membership_changes():
     endings = (play(seed, 3.0) for seed in range(20))
-    assert any(KILLED_FOR_GOOD in ending.facts and ending.drawn["weather"]["change"] for ending in endings)
+    assert any(KILLED_PERMANENTLY in ending.facts and ending.drawn["weather"]["change"] for ending in endings)

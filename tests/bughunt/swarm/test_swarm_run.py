@@ -132,8 +132,8 @@ def test_an_undecided_history_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_an_avalanche_of_messages_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(swarm, "MOST_EVENTS", 2 * swarm.LINES)
-    monkeypatch.setattr(swarm, "MOST_EVENTS_PER_S", 0)
+    monkeypatch.setattr(swarm, "EVENT_LIMIT", 2 * swarm.LINES)
+    monkeypatch.setattr(swarm, "EVENT_LIMIT_PER_S", 0)
     ending = play(0, SHORT_S)
     assert (ending.verdict, ending.judge) == ("violated", final_repair.CONVERGENCE)
     assert ending.text.endswith(f"never come to rest: {3 * swarm.LINES} events")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
 
 
 @pytest.mark.parametrize(
@@ -19,11 +19,11 @@ from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
     ],
 )
 def test_an_invalid_executor_is_refused(name: str, why: str) -> None:
-    with pytest.raises(BadExecutor, match=why), executor_of(name):
+    with pytest.raises(BadExecutor, match=why), create_executor(name):
         pass
 
 
 def test_dask_that_is_not_installed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(__import__("sys").modules, "distributed", None)
-    with pytest.raises(BadExecutor, match="pip install"), executor_of("dask://127.0.0.1:1"):
+    with pytest.raises(BadExecutor, match="pip install"), create_executor("dask://127.0.0.1:1"):
         pass

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent.process import ProcessId
-from raftsim.bughunt.sweep.named_executors import executor_of
+from raftsim.bughunt.sweep.named_executors import create_executor
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.subjects import Story, Subject, Swarm
@@ -50,7 +50,7 @@ def test_a_dask_cluster_finds_the_same() -> None:
         distributed.LocalCluster(
             n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None, host="127.0.0.1", protocol="tcp"
         ) as cluster,
-        executor_of(cluster.scheduler_address.replace("tcp://", "dask://")) as executor,
+        create_executor(cluster.scheduler_address.replace("tcp://", "dask://")) as executor,
     ):
         assert _plain(tally_of(CRASH, range(6), executor)) == _plain(tally_of(CRASH, range(6), Inline()))
 
