@@ -123,7 +123,7 @@ class Explorer:
         return world.crashes * (self.bounds.entries + 1) + world.entries
 
     def _path(self, number: int) -> list[tuple[World, Action]]:
-        """Reconstruct the path to the state with this number by replaying the recorded actions from the initial state."""
+        """Reconstruct the path to a state by replaying the recorded actions from the initial state."""
         choices = []
         while number:
             choices.append(self._choices[number])

@@ -1,4 +1,4 @@
-"""Summarizes a run in one sentence for the terminal, covering how long it was leaderless and how long writes stalled."""
+"""Summarizes a run in one sentence for the terminal: how long it had no leader, and how long writes stalled."""
 
 from __future__ import annotations
 

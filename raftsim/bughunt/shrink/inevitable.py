@@ -75,7 +75,7 @@ class Search:
             yield from (events - (events >> shift) for shift in range(1, events.bit_length()))
 
     def _probe(self, events: int) -> Moment:
-        """Look for a passing continuation from the first point after `events` events at which a server's turn is over."""
+        """Look for a passing continuation that branches off at the first turn boundary after `events` events."""
         for attempt in range(1, ATTEMPTS + 1):
             for way in (NOTHING_MORE, OTHER_CHANCES):
                 branch = Branch(self.failed, events, attempt, skip_steps=way == NOTHING_MORE)

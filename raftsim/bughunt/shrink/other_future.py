@@ -45,7 +45,7 @@ class RunOutcome:
 
 @dataclass(frozen=True, slots=True)
 class Branch:
-    """The point at which a run branches: after `events` events, once the current server turn is over.
+    """The point at which a run branches: after `events` events, once the current server finishes its turn.
 
     `failed` is the original run, and `attempt` seeds the continuation's random numbers. With `skip_steps`, no more
     steps are started. Steps that are already in progress continue, and the scenario's assertions still apply.

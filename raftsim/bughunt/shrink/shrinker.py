@@ -118,7 +118,7 @@ class Shrinker:
         return self.best.document != before
 
     def _try_variants(self, variants: Callable[[Document], Iterable[Document]], tries: int) -> None:
-        """Accept the first variant that still fails, then continue from the same index in the new document's variants."""
+        """Accept the first variant that still fails, then resume at the same index in that document's variants."""
         index = 0
         while True:
             candidates = list(variants(self.best.document))

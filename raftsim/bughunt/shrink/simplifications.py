@@ -117,7 +117,7 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
 
 
 def _shorter(seconds: float, text: str) -> Iterator[str]:
-    """Yield shorter, round durations, shortest first. Then yield the same duration rounded, if that takes fewer digits."""
+    """Yield shorter, round durations, shortest first, then the same duration rounded if that saves digits."""
     round_times = [time for time in TIMES_S if time < seconds]
     for time in [*round_times, seconds / 2]:
         shorter_s = _rounded(time, 1)

@@ -60,7 +60,7 @@ def find_block(world: World, losses: Losses) -> Block | None:
 
 
 def holds_committed_log(world: World) -> bool:
-    """Return whether a running server has every committed entry, so that recovering with peers.json would lose nothing."""
+    """Return whether a running server has every committed entry, so a peers.json recovery would lose nothing."""
     expected = expected_state(world)
     return any(expected.node(name).log.agrees(expected.committed, expected.committed.last) for name in world.alive)
 

@@ -14,7 +14,7 @@ from raftsim.trace.events import CONFIG, ROLE, SEND, START, Event
 
 
 def expected_state(world: World) -> ExpectedState:
-    """Return the checkers' record of every server's log, including those of servers that are down."""
+    """Return the checkers' record of every server's log, even if the server is down."""
     assert world.judges is not None
     return world.judges.expected
 

@@ -1,4 +1,4 @@
-"""Checks that a healthy cluster replaces its leader when network latency is a large fraction of the election timeout."""
+"""Checks that a healthy cluster replaces its leader when latency is a large fraction of the election timeout."""
 
 from __future__ import annotations
 
