@@ -52,7 +52,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("run leader-crash -seed=1 -machine=tickets.py:Forgetful", 1, LACKS),
         ("sweep scenarios/forgetful.yaml -seeds=1..1", 1, LACKS),
         ("sweep swarm -storm=2s -seeds=7..8 -j=1 -machine=tickets.py:Forgetful", 1, LACKS),
-        ("explore -machine=tickets.py:Forgetful", 1, "after 'sell' .* it answers 'sell' with 1, not with 2"),
+        ("explore -machine=tickets.py:Forgetful", 1, "after applying 'sell' .* 'sell' returned 1 instead of 2"),
         ("explore -machine=tickets.py:Tickets", 0, "after 3 orders"),
     ],
 )

@@ -45,7 +45,7 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
     assert search(address, "shrink", Authorization="").status == 403
     for name, scenario, mutant, why in (
         ("demo", "", "", "unknown search 'demo'; expected one of: inevitable, shrink, run"),
-        ("inevitable", SHORT, "", "the scenario: nothing is violated with seed 1"),
+        ("inevitable", SHORT, "", "the scenario: seed 1 doesn't cause a violation"),
         ("run", "", "", "the scenario:1:1: error: the file is empty"),
         ("run", SHORT, "none", "-mutant: there is no mutant 'none'; 'raftsim mutants' lists them"),
     ):

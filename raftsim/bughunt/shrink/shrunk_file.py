@@ -64,7 +64,7 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
         output = (*output[: OUTPUT_LINES // 2], f"{'…':>9}", *output[-OUTPUT_LINES // 2 + 1 :])
     comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}: {played.reason}", _WIDTH), "", *output, ""]
     if failing is not None:
-        comment.append(f"Fails this way with {failing} of {SEEDS} seeds (0 to {SEEDS - 1}).")
+        comment.append(f"{failing} of {SEEDS} seeds fail the same way (tested seeds 0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
     if "machine" in document:  # until this point, the path was relative to the working directory
         document = {**document, "machine": relative_to(folder_of(file), document["machine"])}

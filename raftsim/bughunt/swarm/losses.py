@@ -127,7 +127,7 @@ class Losses:
             voters = sorted({*config.voters, *config.outgoing})
             lost_voters = [id for id in voters if self.lost_at(config, id) < inf]
             self.quorum_loss = (
-                f"quorum lost: {self._names(lost_voters)} lost their disks (voters: {self._names(voters)})"
+                f"quorum lost after disk loss on {self._names(lost_voters)} (voters: {self._names(voters)})"
             )
 
     def _committed_config(self) -> Config | None:

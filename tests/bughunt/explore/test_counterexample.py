@@ -136,5 +136,5 @@ def test_a_link_of_two_messages_gives_the_oldest_or_the_newest() -> None:
 def test_one_in_the_middle_cannot_be_told(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Worlds, "_is_idle", lambda *_: False)
     way = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
-    with pytest.raises(CannotBeTold, match="of the messages that wait from n1 to n2, one in the middle is next"):
+    with pytest.raises(CannotBeTold, match="from n1 to n2 is neither the oldest nor the newest on that link"):
         hand_made(*way, nodes=2, terms=3, inflight=3)

@@ -78,7 +78,7 @@ def test_a_failure_that_does_not_replay_gives_way_to_a_later_seed_that_fails_ali
     by_chance = replace(failing, acts=(), head={"name": "x", "cluster": {"nodes": 1}})
     later = {1: replace(by_chance, judge="", text=""), 2: replace(failing, text="at 1 s: another failure"), 3: failing}
     assert first_that_replays(by_chance, 0, later.get, runner, Budget(400), lambda _: None).seed == 3
-    with pytest.raises(NoScenario, match="finds nothing when the same is done again"):
+    with pytest.raises(NoScenario, match="replaying the recorded actions with 50 seeds didn't reproduce"):
         first_that_replays(by_chance, 0, lambda _: later[1], runner, Budget(400), lambda _: None)
 
 
@@ -128,10 +128,10 @@ def test_every_act_has_its_steps() -> None:
 @pytest.mark.parametrize(
     ("recording", "text"),
     [
-        (replace(WELL, judge="fresh reads"), "needs the judge 'fresh reads', which scenarios do not have"),
+        (replace(WELL, judge="fresh reads"), "found by the 'fresh reads' check, which isn't available in scenarios"),
         (
             replace(WELL, judge="log matching"),
-            "'log matching' finds nothing when the same is done again, with 50 seeds",
+            "replaying the recorded actions with 50 seeds didn't reproduce the 'log matching' failure",
         ),
     ],
 )
@@ -141,5 +141,5 @@ def test_the_reasons_why_a_run_has_no_scenario(recording: Recording, text: str) 
 
 
 def test_a_run_that_ends_well_is_not_shrunk() -> None:
-    with pytest.raises(DoesNotFail, match=r"nothing is violated in the swarm's run of seed 1"):
+    with pytest.raises(DoesNotFail, match="seed 1 doesn't cause a violation"):
         SwarmShrinker(WELL, 1, CandidateRunner(), Budget(1), lambda _: None)

@@ -191,7 +191,7 @@ def test_a_failure_without_the_mutant_is_no_reduction() -> None:
     assert first is not None
     assert without_the_put is not None
     assert is_same_failure(first, without_the_put)
-    with pytest.raises(DoesNotFail, match="seed 0 without leader-with-stuck-disk-stays too"):
+    with pytest.raises(DoesNotFail, match=r"seed 0 fails .* without the mutant leader-with-stuck-disk-stays"):
         shrunk(idle, 0, runner)
 
 
@@ -221,9 +221,9 @@ steps: [{run: 1s}]
 
 
 def test_a_passing_run_is_not_shrunk() -> None:
-    with pytest.raises(DoesNotFail, match="nothing is violated with seed 4"):
+    with pytest.raises(DoesNotFail, match="seed 4 doesn't cause a violation"):
         shrunk("name: x\nsteps:\n  - until: {leader: one}\n", 4)
-    with pytest.raises(DoesNotFail, match="nothing is violated with seed 4"):
+    with pytest.raises(DoesNotFail, match="seed 4 doesn't cause a violation"):
         shrunk("name: x\nsteps:\n  - heal: all\n", 4)
 
 

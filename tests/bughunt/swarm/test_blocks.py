@@ -105,7 +105,7 @@ def test_the_verdict_of_a_blocked_run(unavoidable, verdict, monkeypatch):
     seed = next(seed for seed in range(100) if not swarm_run.Run(seed).broken)
     ending = swarm_run.play(seed, 1.0)
     assert ending.verdict == verdict
-    assert "a change started at 2.000 s has no quorum without n3 (lost at 1.500 s)" in ending.text
+    assert "change that started at 2.000 s has no quorum without n3 (lost at 1.500 s)" in ending.text
 
 
 def test_a_sweep_counts_blocked_seeds_separately(monkeypatch):

@@ -1,5 +1,6 @@
 """The recovery after a storm."""
 
+import re
 from itertools import permutations
 
 import pytest
@@ -47,7 +48,7 @@ LOSING_SEEDS = range(12)
 def test_a_failure_after_the_loss_of_a_quorum_is_no_bug() -> None:
     endings = [play(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
     assert {ending.verdict for ending in endings} == {"pass", "unrecoverable"}
-    assert all("which leaves no quorum; at " in each.text for each in endings if each.verdict != "pass")
+    assert all(re.match(r"quorum lost after .*\); at ", each.text) for each in endings if each.verdict != "pass")
     assert any(WIPED in each.facts for each in endings if each.verdict == "pass")
 
 
@@ -77,7 +78,7 @@ def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monke
     monkeypatch.setattr(final_repair, "AGREE_S", 3.0)
     monkeypatch.setattr(final_repair, "INSPECTIONS", looks)
     if looks == 1:
-        with pytest.raises(InvariantViolated, match="no agreed members"):
+        with pytest.raises(InvariantViolated, match="never agreed on the membership"):
             final_repair.recover(world, retire=True, dead=())
     else:
         final_repair.recover(world, retire=True, dead=())
@@ -95,7 +96,7 @@ def test_a_cluster_without_progress_is_given_up_early() -> None:
     for name, other in permutations(world.names, 2):
         world.cut(name, other)
     world.run(5.0)  # until there is no leader
-    with pytest.raises(InvariantViolated, match="has not converged"):
+    with pytest.raises(InvariantViolated, match="didn't converge"):
         final_repair.converge(world)
     assert world.now < 2 * final_repair.STUCK_S
 

@@ -111,7 +111,7 @@ def test_without_the_limit_the_loss_of_a_quorum_is_reported():
     losses.wipe("n2")
     assert not losses.quorum_loss
     losses.wipe("n3")
-    assert losses.quorum_loss == "n2, n3 of n1, n2, n3 lost their disks, which leaves no quorum"
+    assert losses.quorum_loss == "quorum lost after disk loss on n2, n3 (voters: n1, n2, n3)"
 
 
 def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():

@@ -10,12 +10,12 @@ from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
 @pytest.mark.parametrize(
     ("name", "why"),
     [
-        ("nothing", "neither dask://HOST:PORT nor module:factory"),
-        (":factory", "neither"),
-        ("no.such.module:x", "cannot import no.such.module: ModuleNotFoundError"),
-        ("tests.bughunt.sweep.planted:absent", "has no factory called absent"),
-        ("tests.bughunt.sweep.planted:failing", "it failed: OSError: no workers today"),
-        ("tests.bughunt.sweep.planted:nothing", "it made a object, which is no concurrent.futures.Executor"),
+        ("nothing", "expected dask://HOST:PORT or module:factory, got 'nothing'"),
+        (":factory", "or module:factory, got ':factory'"),
+        ("no.such.module:x", "can't import no.such.module: ModuleNotFoundError"),
+        ("tests.bughunt.sweep.planted:absent", "has no callable named 'absent'"),
+        ("tests.bughunt.sweep.planted:failing", "the factory raised OSError: no workers today"),
+        ("tests.bughunt.sweep.planted:nothing", "must return a concurrent.futures.Executor, got object"),
     ],
 )
 def test_an_invalid_executor_is_refused(name: str, why: str) -> None:

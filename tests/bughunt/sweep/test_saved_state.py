@@ -17,7 +17,7 @@ from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 def test_a_damaged_state_is_refused(tmp_path: Path, text: str) -> None:
     folder = Folder(tmp_path, SHORT, range(3))
     (tmp_path / "state.json").write_text(text)
-    with pytest.raises(BadState, match="not the state of a sweep"):
+    with pytest.raises(BadState, match="isn't a valid sweep state file"):
         folder.load()
 
 
@@ -31,5 +31,5 @@ def test_the_state_of_another_sweep_is_refused(tmp_path: Path) -> None:
         (Swarm(5.0), range(3), "storm_s"),
         (CRASH, range(3), "text"),
     ):
-        with pytest.raises(BadState, match=f"differs in: .*{what}"):
+        with pytest.raises(BadState, match=f"mismatched fields: .*{what}"):
             Folder(tmp_path, subject, seeds).load()

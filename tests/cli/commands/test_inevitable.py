@@ -45,7 +45,7 @@ def test_failure_is_avoidable_until_the_step_that_causes_it(tmp_path: Path, caps
     ("args", "code", "message"),
     [
         (["leader-crash"], 2, "Missing option -seed"),
-        (["leader-crash", "-seed=1"], 3, "leader-crash: nothing is violated with seed 1"),
+        (["leader-crash", "-seed=1"], 3, "leader-crash: seed 1 doesn't cause a violation"),
         (["program.py", "-seed=1"], 2, "program.py: Python scenarios aren't supported"),
     ],
 )

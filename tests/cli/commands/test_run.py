@@ -299,7 +299,7 @@ def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pyt
     ending = json.loads(gzip.decompress(Path(crash).read_bytes()).splitlines()[-1])
     assert (ending["digest"], ending["verdict"]) == (report["digest"], report["verdict"])
     assert main(["run", CRASH, "-seed=5", f"-trace={tmp_path}/no/such"]) == 2
-    assert f"the trace {tmp_path}/no/such cannot be written: No such file or directory" in capsys.readouterr().err
+    assert f"can't write the trace to {tmp_path}/no/such: No such file or directory" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -57,9 +57,12 @@ def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFix
     assert small.name == "too-much-shrunk"
     assert [next(iter(step)) for step in read(small.text)["steps"]] == ["until", "crash", "run"]
     comment = [line for line in small.text.splitlines() if line.startswith("#")]
-    assert comment[0].startswith("# Fails by the judge 'expectation': expect {leader: one} does not hold. State: ")
+    assert comment[0].startswith("# Fails the 'expectation' check: expect {leader: one} does not hold. State: ")
     assert any("s  crash leader = n" in line for line in comment)
-    assert comment[-2:] == ["# 20 of the seeds 0 to 19 fail so.", "# Replay: raftsim run small.yaml -seed=3"]
+    assert comment[-2:] == [
+        "# 20 of 20 seeds fail the same way (tested seeds 0 to 19).",
+        "# Replay: raftsim run small.yaml -seed=3",
+    ]
     assert main(["run", "small.yaml", "-seed=3"]) == 1
     assert main(["shrink", "small.yaml", "-seed=3"]) == 0
     again, summary = capsys.readouterr()
@@ -129,7 +132,7 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
     assert line == f"shrink swarm -seed=5 -storm=4s -mutant={MUTANT}"
     assert run(*line.split(), "-budget=60", "-o", "small.yaml").code == 0
     text = Path("small.yaml").read_text()
-    assert text.startswith(f"# Fails with the planted bug {MUTANT} by the judge 'commit quorum': ")
+    assert text.startswith(f"# Fails the 'commit quorum' check with the mutant {MUTANT}: ")
     replay = next(line for line in text.splitlines() if "Replay: " in line).partition("Replay: raftsim ")[2]
     assert replay.endswith(f" -mutant={MUTANT}")
     again = run(*replay.split())
@@ -154,10 +157,10 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
         (
             ["too-much.yaml", "-seed=3", "-mutant=commit-prior-term"],
             3,
-            "too-much.yaml: 'expectation' is violated with seed 3 without commit-prior-term too",
+            "too-much.yaml: seed 3 fails the 'expectation' check even without the mutant commit-prior-term",
         ),
-        (["well.yaml", "-seed=5"], 3, "well.yaml: nothing is violated with seed 5"),
-        (["swarm", "-seed=0", "-storm=1s"], 3, "swarm: nothing is violated in the swarm's run of seed 0"),
+        (["well.yaml", "-seed=5"], 3, "well.yaml: seed 5 doesn't cause a violation"),
+        (["swarm", "-seed=0", "-storm=1s"], 3, "swarm: seed 0 doesn't cause a violation"),
     ],
 )
 def test_a_run_that_cannot_be_shrunk(

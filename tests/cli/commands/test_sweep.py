@@ -137,7 +137,7 @@ def test_nothing_to_resume(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=1", "-j=1"]) == 0
     capsys.readouterr()
     assert main(["sweep", SCENARIO, "-seeds=2", "-resume"]) == 2
-    assert "the state of another sweep, which differs in: seeds" in capsys.readouterr().err
+    assert "is from a different sweep (mismatched fields: seeds)" in capsys.readouterr().err
 
 
 def test_workers_that_die(capsys: Capture) -> None:
@@ -187,4 +187,4 @@ def test_junit_escapes_any_text() -> None:
 def test_a_folder_that_cannot_be_written(tmp_path: Path, capsys: Capture) -> None:
     (tmp_path / "file").touch()
     assert main(["sweep", "leader-crash", "-seeds=1", f"-dir={tmp_path}/file/sweep"]) == 2
-    assert "-dir chooses another folder" in capsys.readouterr().err
+    assert "Use -dir to choose a different directory" in capsys.readouterr().err
