@@ -13,7 +13,8 @@ VACUOUS: Final = "vacuous"  # the run proves nothing, or its result couldn't be 
 BLOCKED: Final = "blocked"  # a membership change blocked the cluster, and no leader could have avoided that
 
 _SIGNATURE_LENGTH: Final = 160  # the maximum length of a signature
-_QUOTED: Final = re.compile(r"b?'(?:[^'\\]|\\.)*'|b?\"(?:[^\"\\]|\\.)*\"")
+# An apostrophe that's attached to a word, as in "can't" or "n1's", doesn't open or close a quoted value.
+_QUOTED: Final = re.compile(r"(?<!\w)b?'(?:[^'\\]|\\.|(?<=\w)'(?=\w))*'(?!\w)|b?\"(?:[^\"\\]|\\.)*\"")
 _NAME: Final = re.compile(
     r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # a server ID in Raft protocol 3
     r"|\b\d+\.\d+\.\d+\.\d+:\d+\b"

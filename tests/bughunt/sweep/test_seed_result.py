@@ -19,6 +19,27 @@ def test_signatures_ignore_random_details(first: str, second: str) -> None:
     assert signature("a judge", first) != signature("another", second)
 
 
+def test_failures_that_differ_between_two_contractions_have_different_signatures() -> None:
+    read, write = (signature("check", f"can't {verb} the key: there's no leader") for verb in ("read", "write"))
+    assert read != write
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("can't read: there's no leader", "can't read: there's no leader"),
+        ("n2's log ends at 3 and the leader's ends at 5", "#'s log ends at # and the leader's ends at #"),
+        ("the servers' logs and the clients' histories", "the servers' logs and the clients' histories"),
+        ("the job's 'a' isn't b'c'", "the job's # isn't #"),
+        ("can't read 'a/b': it's gone", "can't read #: it's gone"),
+        ("the command 'don't sell' wasn't applied", "the command # wasn't applied"),
+        ("can't put(\"it's\") with key='a', value=''", "can't put(#) with key=#, value=#"),
+    ],
+)
+def test_apostrophes_are_not_treated_as_quotes(text: str, expected: str) -> None:
+    assert signature("check", text) == f"check: {expected}"
+
+
 def test_signatures_ignore_the_cluster_state() -> None:
     first, second = (Result(0, FAILED, "a judge", f"it waits: {state}", problem="it waits") for state in ("up", "down"))
     assert first.signature == second.signature == "a judge: it waits"
