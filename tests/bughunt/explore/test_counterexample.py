@@ -1,4 +1,4 @@
-"""The path to a violation as a scenario: it fails with the planted bug and passes without it."""
+"""The scenario for the path to a violation fails with the injected bug and passes without it."""
 
 from collections.abc import Callable
 from functools import partial
@@ -32,12 +32,12 @@ from tests.bughunt.explore.planted import (
     votes_counted_not_voters,
 )
 
-JUDGES: dict[str, type[Any]] = {  # invariant of the model checker -> the checker of the same invariant in a trace
+JUDGES: dict[str, type[Any]] = {  # model checker invariant -> the equivalent trace checker
     "commit of the own term": CommitQuorum,
     "election safety": ElectionSafety,
     "leader completeness": LeaderCompleteness,
 }
-FIRST: dict[Plant, str] = {  # the invariant that all checkers together report first: often the cause of the other
+FIRST: dict[Plant, str] = {  # the invariant reported first with all checkers enabled, which is often the root cause
     figure_8: "commit quorum",
     vote_not_durable: "durable before send",
     vote_forgotten: "one vote per term",
@@ -46,7 +46,7 @@ FIRST: dict[Plant, str] = {  # the invariant that all checkers together report f
 }
 
 
-def told(bounds: dict[str, Any]) -> str:
+def counterexample_for(bounds: dict[str, Any]) -> str:
     explorer = Explorer(Bounds(**bounds))
     result = explorer.run()
     assert result.violation is not None
@@ -59,12 +59,12 @@ def play(text: str, seed: int = 7) -> Report:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
-def test_it_leads_to_the_same_violation_and_passes_without_the_mistake(
+def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
         plant(patch)
-        text = told(bounds)
+        text = counterexample_for(bounds)
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[plant]}")
         patch.setattr("raftsim.sim.world.Judges", partial(Judges, invariants=(JUDGES[invariant], Durability)))
@@ -82,7 +82,7 @@ def test_it_leads_to_the_same_violation_and_passes_without_the_mistake(
         (refusals_ignored, {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2}, "{converged: true}"),
     ],
 )
-def test_a_dead_end_is_one_in_the_simulator_too(
+def test_a_dead_end_reproduces_in_the_simulator(
     plant: Plant, bounds: dict[str, Any], condition: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
@@ -98,7 +98,7 @@ def test_a_dead_end_is_one_in_the_simulator_too(
 
 
 def hand_made(*actions: Callable[[Worlds, World], Action], **bounds: Any) -> str:
-    """The scenario for a path that the test chooses."""
+    """Return the scenario for a handpicked path."""
     worlds = Worlds(Bounds(**bounds))
     story, world = [], worlds.initial()
     for choose in actions:
@@ -122,18 +122,18 @@ def receives(kind: type[Any], term: int) -> Callable[[Worlds, World], Action]:
             message = worlds.table.messages[action.message] if action.kind == DELIVER else None
             if isinstance(message, kind) and message.term == term:
                 return action
-        raise AssertionError("there is no such message")
+        raise AssertionError("no matching message")
 
     return choose
 
 
-def test_a_link_of_two_messages_gives_the_oldest_or_the_newest() -> None:
+def test_a_link_with_two_messages_can_deliver_either_one() -> None:
     newest = hand_made(times_out(0), times_out(0), receives(Vote, 2), receives(Vote, 1), nodes=2, terms=2, inflight=2)
     assert newest.count("which: newest") == 1
     assert play(newest).verdict == PASS
 
 
-def test_one_in_the_middle_cannot_be_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_delivering_the_middle_of_three_messages_cannot_be_expressed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Worlds, "_is_idle", lambda *_: False)
     way = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
     with pytest.raises(CannotBeTold, match="from n1 to n2 is neither the oldest nor the newest on that link"):

@@ -1,4 +1,4 @@
-"""`raftsim explore` finds each bug of the catalogue, or the table says why it cannot: a new bug needs a row."""
+"""`raftsim explore` finds every mutant, or a table here explains why it can't. Each new mutant needs a row."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from raftsim.bughunt.mutants.run_with_mutant import Copy, Planted
 
 TWO = {"nodes": 2, "terms": 1, "entries": 2, "crashes": 0, "inflight": 2}
 TWO_TERMS = {"terms": 2, "entries": 0, "crashes": 0}
-FOUND = {  # the bounds that suffice, and the rule that is broken first
+FOUND = {  # sufficient bounds, and the first invariant that's violated
     "half-of-the-votes": (TWO, "election safety"),
     "match-seeded": (TWO, "commit on a quorum"),
     "half-is-enough": (TWO, "commit on a quorum"),
@@ -31,9 +31,9 @@ FOUND = {  # the bounds that suffice, and the rule that is broken first
     "heartbeat-commits": (TWO_TERMS, "state machine safety"),
 }
 DEAD_ENDS = {"lower-terms-dropped": {"nodes": 2, "terms": 3, "entries": 0, "crashes": 1}}  # found by -reachable
-# Within these bounds the bugs below change nothing, unless they are in CHANGES.
+# Within these bounds, the mutants below have no effect unless they're in TOO_LARGE or OTHERS.
 SMALL = {"nodes": 2, "terms": 2, "entries": 1, "crashes": 1}
-NOT_EXPLORED = {  # by the file of the mutant: what explore does not run
+NOT_EXPLORED = {  # mutant module -> the feature that explore doesn't model
     "autopilot": "the autopilot",
     "clients": "requests, and the limit of uncommitted entries",
     "durability": "disks: a write ends before the next input",
@@ -83,7 +83,7 @@ def healthy() -> tuple[int, int]:
 
 
 @pytest.mark.parametrize("id", [pytest.param(id, marks=[pytest.mark.slow] * (id != "any-append-cuts")) for id in FOUND])
-def test_a_planted_bug_is_found(id: str) -> None:
+def test_an_injected_bug_is_found(id: str) -> None:
     bounds, rule = FOUND[id]
     with closing(Planted(id)) as package:
         assert explore(package, bounds).violation.invariant == rule
@@ -99,7 +99,7 @@ def test_a_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("id", [id for id in CATALOGUE if id not in FOUND.keys() | DEAD_ENDS])
-def test_another_one_is_out_of_reach(id: str) -> None:
+def test_the_remaining_mutants_are_out_of_reach(id: str) -> None:
     file = CATALOGUE[id].plant.__module__.rpartition(".")[2]
     assert TOO_LARGE.get(id) or OTHERS.get(id) or NOT_EXPLORED[file]
     with closing(Planted(id)) as package:

@@ -48,7 +48,7 @@ def watched(bounds: dict[str, Any], *, reduced: bool) -> tuple[Result, set[Clust
         pytest.param({"terms": 2, "entries": 1, "crashes": 0}, marks=pytest.mark.soak),
     ],
 )
-def test_the_same_is_seen(bounds: dict[str, Any]) -> None:
+def test_reductions_preserve_the_reachable_states(bounds: dict[str, Any]) -> None:
     (less, some), (more, every) = (watched(bounds, reduced=reduced) for reduced in (True, False))
     assert less.states < more.states
     assert some == every
@@ -59,7 +59,7 @@ def test_the_same_is_seen(bounds: dict[str, Any]) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
-def test_the_same_is_violated_as_soon(
+def test_reductions_find_the_same_violation_at_the_same_depth(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)

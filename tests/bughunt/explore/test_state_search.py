@@ -1,6 +1,6 @@
-"""The model checker finds no violation and no dead end in Raft, and the shortest path to each planted bug.
+"""The model checker finds no violations or dead ends in Raft, and finds the shortest path to each injected bug.
 
-No dead end: from every state, a leader can be elected and all servers can commit the same log.
+Having no dead ends means that from every state, a leader can be elected and all servers can commit the same log.
 """
 
 from functools import cache
@@ -34,14 +34,14 @@ def explore(**bounds: Any) -> Result:
         {"nodes": 2, "terms": 2, "entries": 1, "crashes": 1},
     ],
 )
-def test_raft_violates_nothing(bounds: dict[str, Any]) -> None:
+def test_raft_has_no_violations(bounds: dict[str, Any]) -> None:
     result = explore(**bounds)
     assert result.violation is None
     assert result.complete
 
 
 @pytest.mark.slow
-def test_two_terms_show_all_that_should_happen_sometimes() -> None:
+def test_two_terms_cover_every_sometimes_event() -> None:
     result = explore(terms=2, entries=0, crashes=0)
     assert (result.violation, result.complete) == (None, True)
     assert result.seen.keys() == set(SOMETIMES)
@@ -55,13 +55,13 @@ def test_three_servers_two_terms_one_entry_one_crash() -> None:
 
 
 @pytest.mark.slow
-def test_the_same_exploration_again_is_the_same() -> None:
+def test_exploration_is_deterministic() -> None:
     one = explore(terms=1, entries=1, crashes=0)
     other = Explorer(Bounds(terms=1, entries=1, crashes=0)).run()
     assert (one.states, one.steps, one.depth, one.seen) == (other.states, other.steps, other.depth, other.seen)
 
 
-def test_states_that_differ_by_names_alone_are_one() -> None:
+def test_states_that_differ_only_in_server_names_are_merged() -> None:
     """After the first timer has fired, three states differ only in the names of the servers."""
     explorer = Explorer(Bounds(terms=1, entries=0, crashes=0))
     first = explorer.worlds.initial()
@@ -70,7 +70,7 @@ def test_states_that_differ_by_names_alone_are_one() -> None:
     assert (len(after), len(fingerprints)) == (3, 1)
 
 
-def test_beyond_the_limit_it_gives_up() -> None:
+def test_the_search_stops_at_the_state_limit() -> None:
     result = explore(terms=2, max_states=100)
     assert not result.complete
     assert result.states > 100
@@ -80,14 +80,14 @@ def test_beyond_the_limit_it_gives_up() -> None:
     ("bounds", "complaint"),
     [({"nodes": 0}, "nodes must be at least 1"), ({"nodes": 6}, "at most 5"), ({"crashes": -1}, "crashes")],
 )
-def test_bounds_that_make_no_sense_are_refused(bounds: dict[str, Any], complaint: str) -> None:
+def test_invalid_bounds_are_rejected(bounds: dict[str, Any], complaint: str) -> None:
     with pytest.raises(ValueError, match=complaint):
         Bounds(**bounds)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
-def test_a_planted_bug_is_found(
+def test_an_injected_bug_is_found(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)
@@ -95,19 +95,19 @@ def test_a_planted_bug_is_found(
     result = explorer.run()
     assert result.violation is not None
     assert result.violation.invariant == invariant
-    told = [sentence(explorer.worlds, before, action) for before, action in result.story]
-    assert len(told) == result.depth
-    assert all(told)
+    descriptions = [sentence(explorer.worlds, before, action) for before, action in result.story]
+    assert len(descriptions) == result.depth
+    assert all(descriptions)
 
 
 @pytest.mark.slow
-def test_without_the_planted_bugs_the_same_bounds_hold() -> None:
+def test_the_same_bounds_pass_without_the_injected_bugs() -> None:
     assert explore(terms=1, entries=0, crashes=1).violation is None
     assert explore(terms=1, entries=0, crashes=0, nodes=4, duplicate=True, max_states=20_000).violation is None
 
 
 @pytest.mark.slow
-def test_what_was_seen_has_the_least_depth() -> None:
+def test_events_are_recorded_at_their_minimum_depth() -> None:
     seen = explore(terms=2, entries=0, crashes=0).seen
     assert seen[COMMITTED] < seen[OLD_COMMITTED]
     assert seen[TWO_LEADERS] == 6  # two timers, two requests, two votes
@@ -143,11 +143,11 @@ def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
         (refusals_ignored, {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2}, COMMON_LOG, 4),
     ],
 )
-def test_a_dead_end_is_found_with_the_shortest_way_there(
+def test_a_dead_end_is_reported_with_the_shortest_path(
     plant: Plant, bounds: dict[str, Any], goal: str, steps: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)
-    assert Explorer(Bounds(**bounds)).run().violation is None  # it breaks no invariant
+    assert Explorer(Bounds(**bounds)).run().violation is None  # no invariant is violated
     mapper = Mapper(Bounds(**bounds))
     result = mapper.run()
     assert result.violation is not None
@@ -157,12 +157,12 @@ def test_a_dead_end_is_found_with_the_shortest_way_there(
     assert all(sentence(mapper.worlds, before, action) for before, action in result.story)
 
 
-def test_what_was_not_explored_is_no_dead_end() -> None:
+def test_an_unexplored_state_is_not_a_dead_end() -> None:
     result = Mapper(Bounds(terms=2, entries=0, crashes=0, max_states=3_000)).run()
     assert (result.violation, result.complete) == (None, False)
 
 
-def test_an_invariant_comes_first(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_invariant_violation_takes_precedence_over_dead_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     figure_8(monkeypatch)
     result = Mapper(Bounds(terms=2, entries=0, crashes=0)).run()
     assert result.violation is not None

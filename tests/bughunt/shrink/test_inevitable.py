@@ -1,4 +1,4 @@
-"""When a failure became inevitable: with steps and bugs for which the answer is known."""
+"""Finding when a failure became inevitable, using steps and bugs for which the answer is known."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ EVENTS = 1000
 
 
 @given(st.integers(0, EVENTS))
-def test_the_last_moment_with_a_good_future_and_the_next_one(lost: int) -> None:
-    """Events come in threes. Until event `lost` other random numbers can save the run; leaving out steps never does."""
+def test_the_search_finds_the_last_passing_point_and_the_next_one(lost: int) -> None:
+    """Events come in threes. Before event `lost`, new random numbers can save the run, but skipping steps can't."""
 
     def play(_: str, __: int, branch: Branch | None) -> RunOutcome:
         if branch is None:
@@ -39,7 +39,7 @@ def play_with(mutant: str) -> PlayBranch:
 
 
 @pytest.mark.slow
-def test_a_bug_that_needs_a_restart_and_one_that_needs_nothing() -> None:
+def test_a_bug_that_needs_a_restart_and_one_that_needs_no_fault() -> None:
     restart = "entries-before-term"
     search = Search(trap_file(CATALOGUE[restart]).read_text(), 1, play_with(restart), lambda _: None)
     found = search.run()

@@ -1,4 +1,4 @@
-"""Failing runs of the swarm are written as short scenarios."""
+"""Converting failing swarm runs to short scenarios."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 
 STORM_S = 4.0
 HEAD = {"name": "x", "cluster": {"nodes": 3, "raft_protocol": 3}}
-WELL = Recording(HEAD, (), 1.0, "", "")
+PASSING = Recording(HEAD, (), 1.0, "", "")
 
 
-def told(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
-    """The scenario that a failing run of the swarm is shrunk to."""
+def shrink_swarm_run(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
+    """Shrink a failing swarm run to a scenario, and return the shrinker."""
     budget = Budget(runs)
     acts = SwarmShrinker(runner.record(seed, STORM_S), seed, runner, budget, lambda _: None)
     acts.run()
@@ -42,7 +42,7 @@ def told(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
 )
 def test_a_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge: str, steps: int) -> None:
     runner = CandidateRunner(mutant)
-    best = told(seed, runner, 40).best
+    best = shrink_swarm_run(seed, runner, 40).best
     assert len(best.document["steps"]) <= steps, best.text
     again = runner.play(best.text, best.played.seed)
     assert again is not None
@@ -54,7 +54,7 @@ def test_a_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge:
 
 @pytest.mark.slow
 def test_a_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
-    """With this bug the copy of the new non-voter counts, while the voter n2 is down."""
+    """With this bug, the new non-voter's copy counts toward the quorum while the voter n2 is down."""
     head, runner = {"name": "x", "cluster": {"nodes": 2}}, CandidateRunner("learners-count")
     acts = (
         Act(2.0, "add", ("n3",)),
@@ -72,7 +72,7 @@ def test_a_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
 
 
 @pytest.mark.slow
-def test_a_failure_that_does_not_replay_gives_way_to_a_later_seed_that_fails_alike() -> None:
+def test_a_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
     runner = CandidateRunner("count-own-unsynced")
     failing = runner.record(5, 4.0)
     by_chance = replace(failing, acts=(), head={"name": "x", "cluster": {"nodes": 1}})
@@ -82,7 +82,7 @@ def test_a_failure_that_does_not_replay_gives_way_to_a_later_seed_that_fails_ali
         first_that_replays(by_chance, 0, lambda _: later[1], runner, Budget(400), lambda _: None)
 
 
-def test_every_act_has_its_steps() -> None:
+def test_every_action_converts_to_steps() -> None:
     acts = [
         Act(0.5, "cut", (("n1", "n2"), ("n1", "n3"), ("n2", "n1"), ("n3", "n1"))),
         Act(0.5, "cut", (("n2", "n3"),)),
@@ -128,18 +128,18 @@ def test_every_act_has_its_steps() -> None:
 @pytest.mark.parametrize(
     ("recording", "text"),
     [
-        (replace(WELL, judge="fresh reads"), "found by the 'fresh reads' check, which isn't available in scenarios"),
+        (replace(PASSING, judge="fresh reads"), "found by the 'fresh reads' check, which isn't available in scenarios"),
         (
-            replace(WELL, judge="log matching"),
+            replace(PASSING, judge="log matching"),
             "replaying the recorded actions with 50 seeds didn't reproduce the 'log matching' failure",
         ),
     ],
 )
-def test_the_reasons_why_a_run_has_no_scenario(recording: Recording, text: str) -> None:
+def test_the_error_explains_why_a_run_has_no_scenario(recording: Recording, text: str) -> None:
     with pytest.raises(NoScenario, match=text):
         SwarmShrinker(recording, 1, CandidateRunner(), Budget(100), lambda _: None)
 
 
-def test_a_run_that_ends_well_is_not_shrunk() -> None:
+def test_a_passing_swarm_run_is_not_shrunk() -> None:
     with pytest.raises(DoesNotFail, match="seed 1 doesn't cause a violation"):
-        SwarmShrinker(WELL, 1, CandidateRunner(), Budget(1), lambda _: None)
+        SwarmShrinker(PASSING, 1, CandidateRunner(), Budget(1), lambda _: None)

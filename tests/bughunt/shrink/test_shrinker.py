@@ -1,4 +1,4 @@
-"""Shrinks scenarios with a planted bug and many unrelated steps: the result is short, and fails in the same way."""
+"""A scenario with a mutant and many unrelated steps shrinks to a short one that fails the same way."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def shrunk(text: str, seed: int, runner: CandidateRunner | None = None, runs: in
 
 
 def padded(name: str) -> str:
-    """The bundled scenario with unrelated steps before it, if it does not depend on indexes and bytes of the log."""
+    """Return a bundled scenario with unrelated steps prepended, unless it depends on exact log indexes or bytes."""
     text = (FOLDER / f"{name}.yaml").read_text()
     head, _, steps = text.partition("steps:\n")
     return text if name in EXACT else f"{head}steps:\n{NOISE}{steps}"
@@ -66,7 +66,7 @@ def padded(name: str) -> str:
     ("name", "mutant", "judge", "steps", "servers"),
     [*TRAPS, *(pytest.param(*trap, marks=pytest.mark.soak) for trap in LONG_TRAPS)],
 )
-def test_a_planted_bug_is_shrunk_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
+def test_a_mutant_failure_shrinks_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
     text, runner = padded(name), CandidateRunner(mutant)
     seed = next(seed for seed in range(20) if (found := runner.play(text, seed)) and found.judge == judge)
     best = shrunk(text, seed, runner, 60).best
@@ -94,10 +94,8 @@ steps:
 """
 
 
-def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
-    """The demand must not be checked sooner, nor with more servers down, nor without the server that was to be
-    replaced.
-    """
+def test_shrinking_does_not_make_an_assertion_harder_to_meet() -> None:
+    """The assertion can't be checked sooner, with more servers down, or without the server to be replaced."""
     document = read(ASSERTIONS)
     first = play(write(document), 0)
     assert first is not None
@@ -122,7 +120,7 @@ def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
     ]
 
 
-def test_every_seed_that_fails_by_the_same_condition_is_counted() -> None:
+def test_every_seed_that_fails_the_same_condition_is_counted() -> None:
     impossible = "name: x\nsteps: [{until: {leader: one}}, {put: 5}]\nexpect: {elections: {max: 0}}\n"
     assert shrunk(impossible, 1).seeds(5) == 5
 
@@ -153,8 +151,8 @@ class Counter:
 """
 
 
-def test_another_exception_is_another_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without the first commands, the machine fails sooner, but by its other bug."""
+def test_a_different_exception_is_a_different_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without the first commands, the machine fails sooner, but because of its other bug."""
     (tmp_path / "two_bugs.py").write_text(TWO_BUGS)
     monkeypatch.chdir(tmp_path)
     steps = "[{until: {leader: one}}, {put: 4}, {get: {count: 1, every: 1ms}}, {put: 4}]"
@@ -177,8 +175,8 @@ steps:
 
 
 @pytest.mark.slow
-def test_a_failure_without_the_mutant_is_no_reduction() -> None:
-    """A leader without requests has no reason to notice that its disk hangs."""
+def test_a_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
+    """A leader that gets no requests can't tell that its disk has stalled."""
     runner, document = CandidateRunner("leader-with-stuck-disk-stays"), read(STUCK)
     idle = write(with_steps(document, [step for step in document["steps"] if "put" not in step]))
     assert [verb_of(step) for step in shrunk(STUCK, 0, runner, 20).best.document["steps"]] == [
@@ -195,7 +193,7 @@ def test_a_failure_without_the_mutant_is_no_reduction() -> None:
         shrunk(idle, 0, runner)
 
 
-def test_no_more_disks_are_lost_than_a_quorum_can_bear() -> None:
+def test_a_candidate_cannot_lose_more_disks_than_the_quorum_tolerates() -> None:
     def played(text: str) -> Played:
         found = play(text, 1)
         assert found is not None
@@ -237,7 +235,7 @@ def test_the_same_input_gives_the_same_file() -> None:
 
 
 @pytest.mark.slow
-def test_the_best_so_far_stands_when_the_budget_is_spent() -> None:
+def test_the_best_result_is_kept_when_the_budget_runs_out() -> None:
     runner = CandidateRunner("commit-prior-term")
     text = (FOLDER / "figure-8.yaml").read_text()
     few, some = shrunk(text, 0, runner, 1), shrunk(text, 0, runner, 24)

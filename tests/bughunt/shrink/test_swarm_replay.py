@@ -1,4 +1,4 @@
-"""Runs of the swarm are recorded and replayed."""
+"""Recording and replaying swarm runs."""
 
 import pytest
 
@@ -22,7 +22,7 @@ def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
     acts = [act for recording in recordings for act in recording.acts]
     changed = {name for act in acts if act.verb == "change" for _, name in act.args[1]}
     assert "add" in verbs
-    assert changed <= {f"n{number}" for number in range(1, 8)}  # added servers have their names, too
+    assert changed <= {f"n{number}" for number in range(1, 8)}  # added servers are also recorded by name
     assert [recording.end_s for recording in recordings[:3]] == [swarm.play(seed, 4.0).virtual_s for seed in range(3)]
     for recording in recordings:
         assert list(recording.acts) == sorted(recording.acts, key=lambda act: act.time_s)
@@ -32,7 +32,7 @@ def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
 
 @pytest.mark.slow
 def test_a_replay_follows_the_servers_that_win_its_elections() -> None:
-    """The faults of this run must hit two leaders, each at the moment of its election."""
+    """This run's faults must hit two leaders, each just as it's elected."""
     runner = CandidateRunner("joint-left-after-failed-transfer")
     recording = runner.record(633, 3.0)
     assert recording.judge == "configuration safety"
@@ -40,7 +40,7 @@ def test_a_replay_follows_the_servers_that_win_its_elections() -> None:
     assert sum(run.judge == recording.judge for run in found) >= 3
 
 
-def test_acts_without_an_effect_are_skipped() -> None:
+def test_actions_with_no_effect_are_skipped() -> None:
     acts = [
         Act(1.0, "restart", ("n1",)),
         Act(1.0, "resume", ("n1",)),
@@ -60,7 +60,7 @@ def test_acts_without_an_effect_are_skipped() -> None:
     assert (found.judge, found.acts) == ("", (acts[8],))
 
 
-def test_all_faults_are_mended_before_the_final_check() -> None:
+def test_all_faults_are_cleared_before_the_final_check() -> None:
     acts = [Act(1.0, "crash", ("n1",)), Act(1.0, "pause", ("n2",))]
     found = replay(HEAD, acts, 1, LIVENESS)
     assert found.judge == ""

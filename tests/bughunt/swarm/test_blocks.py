@@ -74,7 +74,7 @@ def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quor
     assert not find_block(world, losses).unavoidable
 
 
-def test_a_leader_that_hands_over_instead_of_rolling_back_is_not_excused(monkeypatch):
+def test_a_leader_that_transfers_instead_of_rolling_back_is_not_excused(monkeypatch):
     monkeypatch.setattr(membership, "may_need_rollback", lambda _: False)
     world, losses, leader, dead, healthy = three_servers()
     losses.kill_permanently(dead)

@@ -1,4 +1,4 @@
-"""The recovery after a storm."""
+"""Recovery after a storm."""
 
 import re
 from itertools import permutations
@@ -22,8 +22,8 @@ from tests.bughunt.swarm.test_swarm_run import first_violated
 from tests.sim.scenes import change, followers
 
 
-def test_the_log_is_damaged_only_where_recovery_must_notice_it() -> None:
-    """Damage in the last frame might be a torn write: only a file that is followed by another one is certain."""
+def test_the_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
+    """Corruption in the last frame could be a torn write, so it's only certain to be detected in an older file."""
     assert World(1).disk("n1").rottable() == 0  # records
     world = World(1, disk=DiskModel(form=BYTES))
     assert world.disk("n1").rottable() == 0
@@ -36,7 +36,7 @@ def test_the_log_is_damaged_only_where_recovery_must_notice_it() -> None:
         world.disk("n1").rot_log(offset)
         world.restart("n1")
         assert world.hosts["n1"].halted
-        world.disk("n1").rot_log(offset)  # the bit has its first value again
+        world.disk("n1").rot_log(offset)  # flip the bit back
         world.restart("n1")
         assert not world.hosts["n1"].halted
 
@@ -45,7 +45,7 @@ LOSING_SEEDS = range(12)
 
 
 @pytest.mark.slow
-def test_a_failure_after_the_loss_of_a_quorum_is_no_bug() -> None:
+def test_a_failure_after_quorum_loss_is_not_a_bug() -> None:
     endings = [play(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
     assert {ending.verdict for ending in endings} == {"pass", "unrecoverable"}
     assert all(re.match(r"quorum lost after .*\); at ", each.text) for each in endings if each.verdict != "pass")
@@ -58,7 +58,7 @@ def test_a_failure_with_a_quorum_of_copies_is_a_bug(monkeypatch: pytest.MonkeyPa
 
 
 def test_a_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The network is never healed: this must not count as a pass."""
+    """The network is never healed, so the run must not pass."""
     monkeypatch.setattr(World, "heal", lambda _: None)
     monkeypatch.setattr(final_repair, "CONVERGE_S", 5.0)
     assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
@@ -85,12 +85,12 @@ def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monke
     assert removed not in world.alive
 
 
-def test_an_unmet_demand_names_its_judge() -> None:
+def test_an_unmet_requirement_raises_a_violation() -> None:
     with pytest.raises(InvariantViolated, match="it is not so"):
         final_repair.demand(World(1), False, final_repair.SERVICE, "it is not so")  # noqa: FBT003
 
 
-def test_a_cluster_without_progress_is_given_up_early() -> None:
+def test_convergence_fails_early_if_there_is_no_progress() -> None:
     world = World(3)
     world.run(2.0)
     for name, other in permutations(world.names, 2):
@@ -101,8 +101,8 @@ def test_a_cluster_without_progress_is_given_up_early() -> None:
     assert world.now < 2 * final_repair.STUCK_S
 
 
-def test_a_slow_cluster_with_progress_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A server has missed a hundred entries, and gets them one by one."""
+def test_convergence_waits_for_a_slow_cluster_that_makes_progress(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A server has missed 100 entries and receives them one at a time."""
     monkeypatch.setattr(final_repair, "STUCK_S", 0.5)
     one_by_one = Settings(max_append_entries=1, max_inflight_appends=1)
     world = World(3, settings=one_by_one, network=NetworkModel(Uniform(0.02, 0.02)))

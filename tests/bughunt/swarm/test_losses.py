@@ -97,7 +97,7 @@ def test_one_initial_server_always_keeps_its_disk():
     assert {tuple(names) for names in choices(losses)} == {(), ("n2",), ("n3",)}
 
 
-def test_nothing_is_lost_before_all_initial_servers_are_founders():
+def test_nothing_is_lost_until_the_initial_servers_confirm_each_other():
     world = World(3, seed=1, founded=False)
     losses = Losses(world, Random(1), TIMEOUT_S, founded=False)
     assert losses.choose_disks() == []
@@ -125,6 +125,6 @@ def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():
     assert storm.world.run_until(lambda: all_voters_have_their_disks(storm.world), 20)
 
 
-def test_servers_crash_for_good_in_runs_with_membership_changes():
+def test_servers_crash_permanently_in_runs_with_membership_changes():
     endings = (play(seed, 3.0) for seed in range(20))
     assert any(KILLED_PERMANENTLY in ending.facts and ending.drawn["weather"]["change"] for ending in endings)

@@ -1,4 +1,4 @@
-"""A seed of the swarm gives the same run everywhere, and a correct Raft passes it."""
+"""A swarm seed produces the same run everywhere, and a correct Raft implementation passes it."""
 
 from __future__ import annotations
 
@@ -26,15 +26,15 @@ def endings() -> list[Ending]:
 
 
 @pytest.mark.parametrize("seed", [1002423, 1003013, 81016846])
-def test_seeds_that_once_did_not_recover(seed: int) -> None:
-    """A broken server kept deposing the others, through one of them; a restarted server was never met."""
+def test_recovery_regression_seeds(seed: int) -> None:
+    """A broken server kept deposing the leader through one peer, or a restarted server was never contacted."""
     assert play(seed, 5.0).verdict == "pass"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("seed", "storm_s"), [(1001329, 10.0), (2001874, 5.0)])
-def test_a_disk_is_lost_in_calm_and_the_cluster_has_time_to_recover(seed, storm_s) -> None:
-    """An earlier election deposed the leader; a voter needed ten seconds for a snapshot."""
+def test_the_cluster_has_time_to_recover_from_a_disk_loss_after_the_storm(seed, storm_s) -> None:
+    """In these seeds, an earlier election deposes the leader, or a voter takes 10 seconds to receive a snapshot."""
     assert play(seed, storm_s).verdict == "pass"
 
 
@@ -48,7 +48,7 @@ def test_no_false_alarm(endings: list[Ending]) -> None:
 
 
 @pytest.mark.slow
-def test_a_server_may_refuse_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
+def test_a_server_may_reject_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
     assert play(51000141).verdict == "pass"
 
 
@@ -65,7 +65,7 @@ def test_no_false_alarm_in_many_seeds() -> None:
 
 @pytest.mark.slow
 def test_the_swarm_is_not_vacuous(endings: list[Ending]) -> None:
-    """An event that few seeds show is enough; a few events may need more seeds than these."""
+    """An event only has to occur in some seeds, and a few rare events may not occur in this sample at all."""
     seen = {fact for ending in endings for fact in ending.facts}
     assert seen <= set(FACTS)
     assert len(set(FACTS) - seen) < 4, set(FACTS) - seen
@@ -78,7 +78,7 @@ def test_the_swarm_is_not_vacuous(endings: list[Ending]) -> None:
 
 
 def outcome(seed: int) -> str:
-    """The whole result of a run, in one line."""
+    """Return a run's entire result on one line."""
     ending = play(seed, SHORT_S)
     return repr([getattr(ending, field.name) for field in fields(ending)])
 
@@ -95,7 +95,7 @@ def first_violated(seeds: Iterable[int] = range(40)) -> Ending:
     return next(ending for ending in (play(seed, SHORT_S) for seed in seeds) if ending.verdict == "violated")
 
 
-def test_the_history_of_clients_shows_duplicates(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPatch) -> None:
     def forgetful(machine: Sessions, index: int, id: int, sequence: int, command: bytes) -> dict[str, object]:
         del id, sequence
         return {"outcome": "ok", "value": machine._machine.apply(index, command)}
@@ -123,7 +123,7 @@ def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     assert first_violated().judge in {"fresh reads", "monotonic reads", "read your writes", "linearizability"}
 
 
-def test_an_undecided_history_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_undecided_history_is_not_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     from raftsim.check import UNKNOWN, Judgement
 
     monkeypatch.setattr(swarm, "linearizable", lambda *_: Judgement(UNKNOWN, 7, undecided=(("a",),)))
@@ -131,7 +131,7 @@ def test_an_undecided_history_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> Non
     assert (ending.verdict, ending.judge) == ("undecided", swarm.LINEARIZABILITY)
 
 
-def test_an_avalanche_of_messages_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_runaway_message_loop_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(swarm, "EVENT_LIMIT", 2 * swarm.LINES)
     monkeypatch.setattr(swarm, "EVENT_LIMIT_PER_S", 0)
     ending = play(0, SHORT_S)

@@ -18,12 +18,12 @@ from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
         ("tests.bughunt.sweep.planted:nothing", "must return a concurrent.futures.Executor, got object"),
     ],
 )
-def test_an_invalid_executor_is_refused(name: str, why: str) -> None:
+def test_an_invalid_executor_is_rejected(name: str, why: str) -> None:
     with pytest.raises(BadExecutor, match=why), create_executor(name):
         pass
 
 
-def test_dask_that_is_not_installed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_dask_suggests_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(__import__("sys").modules, "distributed", None)
     with pytest.raises(BadExecutor, match="pip install"), create_executor("dask://127.0.0.1:1"):
         pass

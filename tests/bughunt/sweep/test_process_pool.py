@@ -1,4 +1,4 @@
-"""Sweeps on any executor have the same result as one seed after the other."""
+"""A sweep on any executor gives the same result as running the seeds sequentially."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def tally_of(subject: Subject, seeds: range, executor: Executor, workers: int = 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("subject", [SHORT, CRASH], ids=["swarm", "scenario"])
-def test_processes_find_what_one_process_finds(subject: Subject) -> None:
+def test_a_process_pool_matches_a_single_process(subject: Subject) -> None:
     seeds = range(5, 9)
     alone, together = tally_of(subject, seeds, Inline()), tally_of(subject, seeds, processes(2))
     assert together.done == alone.done == set(seeds)
@@ -44,7 +44,7 @@ def test_processes_find_what_one_process_finds(subject: Subject) -> None:
     assert alone.passed == len(seeds)
 
 
-def test_a_dask_cluster_finds_the_same() -> None:
+def test_a_dask_cluster_matches_a_single_process() -> None:
     distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed: raftsim[dask]")
     with (
         distributed.LocalCluster(
@@ -55,7 +55,7 @@ def test_a_dask_cluster_finds_the_same() -> None:
         assert _plain(tally_of(CRASH, range(6), executor)) == _plain(tally_of(CRASH, range(6), Inline()))
 
 
-def test_a_planted_bug_is_reported_once() -> None:
+def test_an_injected_bug_is_reported_once() -> None:
     tally = tally_of(Swarm(10.0), range(12), planted.hasty())
     assert tally.count(FAILED) > 4
     judges = {group.judge for _, group in tally.ordered()}
@@ -82,7 +82,7 @@ def test_an_interruption_cancels_waiting_jobs() -> None:
 
 
 def _plain(tally: Tally) -> object:
-    """The results of a tally, without their order."""
+    """Return a tally's results in a form that doesn't depend on their order."""
     plain = tally.plain()
     plain["groups"] = {name: [*rest, sorted(seeds)] for name, (*rest, seeds) in sorted(plain["groups"].items())}
     plain["seen"] = dict(sorted((fact, tuple(seen)) for fact, seen in plain["seen"].items()))
@@ -91,8 +91,8 @@ def _plain(tally: Tally) -> object:
 
 
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
-def test_workers_end_with_a_sweep_that_is_killed(method: str) -> None:
-    """With `forkserver`, Python's default since 3.14, they are no children of the sweep."""
+def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
+    """With `forkserver`, Python's default since 3.14, the workers aren't children of the sweep."""
     code = (
         "import multiprocessing, os, time; from raftsim.bughunt.sweep.process_pool import processes\n"
         f"multiprocessing.set_start_method({method!r})\n"
@@ -105,12 +105,12 @@ def test_workers_end_with_a_sweep_that_is_killed(method: str) -> None:
     assert worker is None or worker.wait(60)
 
 
-def test_ctrl_c_ends_running_jobs() -> None:
-    """Also if the workers have inherited a handler of SIGTERM."""
+def test_ctrl_c_kills_running_jobs() -> None:
+    """This must work even if the workers inherited a SIGTERM handler."""
 
     def interrupted() -> None:
         with processes(1) as pool:
-            pool.submit(os.getpid).result()  # the worker has begun
+            pool.submit(os.getpid).result()  # wait for the worker to start
             jobs.append(pool.submit(time.sleep, 60))
             raise KeyboardInterrupt
 

@@ -14,14 +14,14 @@ from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", '{"schema": 1, "sweep": {}, "tally": {"done": 3}}', "\x00"])
-def test_a_damaged_state_is_refused(tmp_path: Path, text: str) -> None:
+def test_a_corrupt_state_file_is_rejected(tmp_path: Path, text: str) -> None:
     folder = Folder(tmp_path, SHORT, range(3))
     (tmp_path / "state.json").write_text(text)
     with pytest.raises(BadState, match="isn't a valid sweep state file"):
         folder.load()
 
 
-def test_the_state_of_another_sweep_is_refused(tmp_path: Path) -> None:
+def test_state_from_a_different_sweep_is_rejected(tmp_path: Path) -> None:
     tally = Tally()
     tally.add(Result(0, PASS))
     Folder(tmp_path, SHORT, range(3)).save(tally)

@@ -1,4 +1,4 @@
-"""The signatures of failures."""
+"""Failure signatures."""
 
 import pytest
 
