@@ -53,7 +53,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("sweep scenarios/forgetful.yaml -seeds=1..1", 1, LACKS),
         ("sweep swarm -storm=2s -seeds=7..8 -j=1 -machine=tickets.py:Forgetful", 1, LACKS),
         ("explore -machine=tickets.py:Forgetful", 1, "after applying 'sell' .* 'sell' returned 1 instead of 2"),
-        ("explore -machine=tickets.py:Tickets", 0, "after 3 orders"),
+        ("explore -machine=tickets.py:Tickets", 0, r"\(3 command sequences\)"),
     ],
 )
 def test_commands_find_it(folder: Path, capsys: pytest.CaptureFixture[str], command: str, code: int, told: str) -> None:

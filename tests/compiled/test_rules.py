@@ -26,7 +26,7 @@ IDENTITY = {
     "dst is not src": Host,
     "checked is not history": History,
     "other is not summary": ServerSummary,
-    "(head := next(plains, None)) is _PAUSE": object,
+    "(header := next(objects, None)) is _PAUSE": object,
     "plain is _PAUSE": object,
     "plain is not _PAUSE": object,
 }

@@ -161,7 +161,7 @@ def test_a_vacuous_scenario(tmp_path: Path, capsys: Capture) -> None:
         (["swarm", "-seeds=0..99999999999999999999"], "expected A..B"),
         (["swarm", "-j=0"], "-j"),
         (["swarm", "-keep=some"], "-keep"),
-        (["swarm", "-executor=none", "-seeds=1"], "-executor: none: neither"),
+        (["swarm", "-executor=none", "-seeds=1"], "-executor: expected dask://HOST:PORT or module:factory, got 'none'"),
         (["no-such-scenario"], "scenario not found"),
         ([], "argument"),
     ],
