@@ -1,7 +1,7 @@
-"""The content of a simulated disk as bytes: the real write-ahead log and snapshots, on simulated files.
+"""Store a simulated disk's contents as bytes, by running the real write-ahead log and snapshot code on simulated files.
 
-A crash in the middle of a write runs that write until the power goes out at some byte. Unsynced pages are then lost,
-torn or kept, one by one. The real recovery code decides which writes survived.
+If a crash interrupts a write, the write proceeds until power is lost at a random byte. Each unsynced page is then
+independently lost, torn, or preserved. The real recovery code decides which writes survived.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from raftsim.server.storage.wal import Wal, WalSettings
 from raftsim.sim.disk_content import Kept, Store, UnderWay
 from raftsim.sim.simulated_files import PowerCut, SimFiles
 
-# Small, so that short runs fill segments, remove some and split large writes.
+# These sizes are small so that even short runs fill segments, delete segments, and split large writes.
 SETTINGS: Final = WalSettings(segment_bytes=2048, frame_bytes=512)
 BLOCK_BYTES: Final = 64
 CLUSTER: Final = "sim"
@@ -32,10 +32,11 @@ Fate = Literal["any", "best", "worst"]
 
 
 class ByteStore(Store):
-    """`name` begins the paths in messages; `held` is the first content of the disk.
+    """A store that keeps the write-ahead log and snapshots in simulated files.
 
-    `files` can be made to fail. `fate` says how much of the unsynced data a power cut leaves: any part, all ("best") or
-    nothing ("worst").
+    `name` is the path prefix that appears in error messages, and `contents` is what the disk initially holds. Faults
+    can be injected through `files`. `fate` controls how much unsynced data survives power loss: a random subset
+    ("any"), all of it ("best"), or none of it ("worst").
     """
 
     def __init__(self, name: str, held: Restored, rng: Random, kept: Kept) -> None:
@@ -47,9 +48,9 @@ class ByteStore(Store):
         self._whose = Identity(CLUSTER, name, held.incarnation)
         self._rng = rng
         self._kept = kept
-        self._reported: SnapshotMeta | None = None  # the newest snapshot that was reported as durable
+        self._reported: SnapshotMeta | None = None  # the newest snapshot reported as durable
         self._durable_seq = 0
-        self._position = Position()  # where the log stood after that write
+        self._position = Position()  # the log position after write `_durable_seq`
         self._wal = self._open()
         if held.entries:
             self._wal.append([Write(0, held.hard, 1, held.entries)])
@@ -91,7 +92,7 @@ class ByteStore(Store):
             yield from self._wal.snapshots.load(meta)
 
     def compact(self, index: int, last_seq: int) -> None:
-        del last_seq  # a segment goes as a whole, and never the one that is written
+        del last_seq  # Only whole segments are deleted, and never the active one.
         with explained(self._wal.path):
             self._wal.compact(index)
 
@@ -100,10 +101,10 @@ class ByteStore(Store):
 
     @property
     def torn(self) -> bool:
-        """Whether the last start found a write that was not whole."""
+        """Whether the last startup found a torn write."""
         return self._wal.torn
 
-    # the end of a life
+    # Crashes and shutdown
 
     def crash(self, under_way: UnderWay) -> int:
         self._go_on_until_cut(under_way)
@@ -114,7 +115,7 @@ class ByteStore(Store):
         elif self._rng.random() < 0.7:
             self.files.crash(self._rng)
         else:
-            self.files.restarted()  # only the process is gone
+            self.files.restarted()  # Only the process crashed, not the machine.
         return self._survived(under_way.syncing)
 
     def kill(self, under_way: UnderWay) -> int:
@@ -131,9 +132,9 @@ class ByteStore(Store):
         return self._durable_seq
 
     def _go_on_until_cut(self, under_way: UnderWay) -> None:
-        """Do a random part of the work that is under way, or all of it, until the power is cut."""
+        """Perform a random portion of the in-flight work, possibly all of it, before power is lost."""
         if self.files.power == 0:
-            return  # the power was cut in the middle of an operation
+            return  # Power was already lost in the middle of an operation.
         if under_way.saving is not None:
             meta, state = under_way.saving
             whole = b"".join(state)
@@ -147,11 +148,11 @@ class ByteStore(Store):
                 self._wal.append(under_way.syncing)
 
     def _survived(self, syncing: list[Write]) -> int:
-        """The seq of the last write that the next start will find."""
+        """Return the sequence number of the last write that the next startup will recover."""
         try:
             content = self._look()
         except (StorageError, OSError):
-            return self._durable_seq  # it will not start
+            return self._durable_seq  # The server won't be able to start.
         snapshot = content.restored.snapshot
         if snapshot is not None and (self._reported is None or self._reported.index < snapshot.index):
             self._tell_kept(snapshot)
@@ -164,9 +165,9 @@ class ByteStore(Store):
                 position.offer(write.chunk.meta)
             if position == content.position:
                 return write.seq
-        return self._durable_seq  # the disk lost writes that it had reported as durable
+        return self._durable_seq  # The disk lost writes that it had reported as durable.
 
-    # the files
+    # File access
 
     def _open(self) -> Wal:
         with explained(self._raft.path):
@@ -176,7 +177,7 @@ class ByteStore(Store):
         return look(self._wal_files, Snapshots(self._snapshot_files, BLOCK_BYTES), SETTINGS.segment_bytes)
 
     def _tell_kept(self, meta: SnapshotMeta) -> None:
-        with suppress(FileNotFoundError):  # newer snapshots were saved while it was received
+        with suppress(FileNotFoundError):  # Newer snapshots may have replaced it during the transfer.
             state = b"".join(self._wal.snapshots.load(meta))
             self._reported = meta
             self._kept(meta, state)

@@ -1,12 +1,12 @@
-"""Clients in virtual time: they send requests, retry them on other servers, and record every operation with its result.
+"""Simulate clients that send requests, retry them on other servers, and record every operation and its result.
 
-A call is sent to one server after another until there is an answer, or patience ends. A refused call is retried. So is
-a call with an unknown outcome, if it is a query or a command of a session, which is applied once however often it is
-sent. A call without an answer in the end stays in the history as open, unless every try was refused: then it did not
-happen.
+A client tries one server at a time until a call succeeds or `patience_s` expires. Refused calls are always retried. A
+call with an unknown outcome is retried only if that's safe: it must be a query, or a command in a session, which is
+applied once no matter how often it's sent. A call that never succeeds remains open in the history. The exception is a
+call whose attempts were all refused, because it definitely had no effect.
 
-In a closed loop a client begins its next call when it has an answer. In an open loop calls begin at random times,
-without waiting for earlier ones; each call is a process of its own in the history.
+In a closed loop, a client starts its next call after the previous one finishes. In an open loop, calls start at random
+times without waiting for earlier calls, and each call appears as a separate process in the history.
 """
 
 from __future__ import annotations
@@ -26,33 +26,33 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Quer
 from raftsim.sim.sample_requests import Samples
 from raftsim.sim.workload import Mix, with_values
 
-RESULTS: Final = Limits().results  # that a session keeps
+RESULTS: Final = Limits().results  # the number of results that a session caches
 
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """How `Clients` behave. Times are of the virtual clock."""
+    """The settings for `Clients`. All durations are in virtual time."""
 
     clients: int = 4
     mix: Mix = field(default_factory=Mix)
     sessions: bool = True
-    open_loop_interval_s: float | None = None  # mean time between the calls of a client; None: a closed loop
-    think_s: float = 0.01  # mean time between an answer and the next call of a closed loop
-    travel_s: float = 0.001  # mean time from a client to a server, and back
-    answer_timeout_s: float = 0.5  # a client gives up a server that is silent for longer
-    retry_s: float = 0.05  # mean time before the next try
-    patience_s: float = 5.0  # a call is not tried again after this
+    open_loop_interval_s: float | None = None  # mean time between a client's calls, or None for a closed loop
+    think_s: float = 0.01  # mean time between a response and the next call in a closed loop
+    travel_s: float = 0.001  # mean one-way latency between a client and a server
+    answer_timeout_s: float = 0.5  # how long a client waits for a response before giving up on a server
+    retry_s: float = 0.05  # mean delay before a retry
+    patience_s: float = 5.0  # how long a client keeps retrying a call
 
 
-Choose = Callable[[Random], str]  # the server to ask, by name
+Choose = Callable[[Random], str]  # returns the name of the server to send to
 
 
 class Place(Protocol):
-    """The world as clients use it: a `World`, or real servers."""
+    """The interface that clients need from a cluster, which may be a `World` or a set of live servers."""
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The names of the servers."""
+        """The server names."""
 
     @property
     def now(self) -> float: ...
@@ -63,10 +63,11 @@ class Place(Protocol):
 
 
 class Clients:
-    """Clients that begin at once and go on until `stop`. `history()` has their operations.
+    """A group of clients that start immediately and run until `stop` is called. `history()` returns their operations.
 
-    `name` is the beginning of the clients' names. `choose` picks the server for every try; without it a client stays
-    with a server as long as that answers. `samples`: the requests to an own machine, in place of the load's mix.
+    `name` is the prefix for client names. `choose` picks the server for each attempt. By default, a client sticks with
+    a server for as long as its requests succeed. `samples` provides requests for a custom state machine and overrides
+    `load.mix`.
     """
 
     def __init__(
@@ -84,40 +85,44 @@ class Clients:
         self.choose = choose
         self.samples = samples
         self.sessions = load.sessions and (samples is None or samples.has_sessions)
-        self.ended = {OK: 0, REFUSED: 0, UNKNOWN: 0}  # calls; a Counter is slow in the compiled form
+        self.ended = {OK: 0, REFUSED: 0, UNKNOWN: 0}  # Calls by outcome. A Counter is slow in the compiled build.
         self.stopped = False
         self.operations: list[Operation] = []
         self.under_way: dict[int, Operation] = {}
-        self.given_up: list[tuple[float, float]] = []  # when the calls began and ended that have no answer
+        self.given_up: list[tuple[float, float]] = []  # start and end times of the calls that failed
         self._chances = [Random(f"{seed}/client/{number + 1}") for number in range(load.clients)]
         for number, rng in enumerate(self._chances):
             _Client(self, f"{name}{number + 1}", rng).begin()
 
     def redraw(self, seed: str) -> None:
-        """Use random numbers from another seed from now on, as `World.reseed` does."""
+        """Reseed the clients' random generators. See `World.reseed`."""
         for number, rng in enumerate(self._chances):
             rng.seed(f"{seed}/client/{number + 1}")
 
     def stop(self) -> None:
-        """Begin no more calls. Calls that are under way go on."""
+        """Stop starting new calls. Calls that are already in flight continue."""
         self.stopped = True
 
     @property
     def outcomes(self) -> Counter[str]:
-        """How many calls ended as OK, REFUSED or UNKNOWN. A way in which none ended is not listed."""
+        """The number of calls that ended as OK, REFUSED, or UNKNOWN. Outcomes with a count of zero are omitted."""
         return +Counter(self.ended)
 
     @property
     def idle(self) -> bool:
-        """Whether no call is under way."""
+        """Whether all calls have finished."""
         return not self.under_way
 
     def unanswered(self) -> list[tuple[float, float]]:
-        """When the calls began and ended that have no answer: refused ones, unknown ones, and those under way (inf)."""
+        """Return the start and end times of all calls that were refused, have an unknown outcome, or are in flight.
+
+        The end time of an in-flight call is `inf`.
+        """
         return self.given_up + [(operation.called, inf) for operation in self.under_way.values()]
 
     def history(self) -> list[Operation]:
-        """Every operation that happened or may have, by time of call. Operations that are under way are open."""
+        """Return every operation that may have taken effect, ordered by call time. In-flight operations are left open.
+        """
         return with_values([*self.operations, *self.under_way.values()])
 
 
@@ -141,7 +146,7 @@ class _Client:
         self.world.after(self.some(self.load.think_s if interval_s is None else interval_s), self._next)
 
     def some(self, mean_s: float) -> float:
-        """A random time, as `Random.expovariate` draws it, which is slow in the compiled form."""
+        """Return a random delay, like `Random.expovariate`, which is too slow in the compiled build."""
         return -log(1.0 - self.rng.random()) / (1 / mean_s)
 
     def _next(self) -> None:
@@ -159,14 +164,14 @@ class _Client:
             self._change(operation, request.data)
 
     def _change(self, operation: Operation, data: bytes) -> None:
-        """Send a command, within the client's session if sessions are on."""
+        """Send a command, using the client's session if sessions are enabled."""
         if not self._clients.sessions:
             _Call(self, Command(data), lambda outcome: self._ended(operation, outcome), repeatable=False).go()
         elif self.session is None:
             register = Command(register_command(round(self.world.now * 1e9)))
             _Call(self, register, lambda outcome: self._registered(operation, data, outcome)).go()
         elif self._in_use and self._sequence + 1 - min(self._in_use) >= RESULTS:
-            self._ended(operation, Outcome(REFUSED))  # the session would forget the oldest answer
+            self._ended(operation, Outcome(REFUSED))  # The session would evict a result that's still needed.
         else:
             self._sequence += 1
             number, session = self._sequence, self.session
@@ -176,7 +181,7 @@ class _Client:
 
     def _registered(self, operation: Operation, data: bytes, outcome: Outcome) -> None:
         if outcome.kind != OK:
-            self._ended(operation, Outcome(REFUSED))  # the command itself was not sent
+            self._ended(operation, Outcome(REFUSED))  # The command itself was never sent.
             return
         if self.session is None:
             self.session = outcome.value["value"]
@@ -192,7 +197,7 @@ class _Client:
         elif outcome.kind == OK:
             if session == self.session:
                 self.session = None
-            outcome = Outcome(UNKNOWN)  # an earlier copy may have been applied
+            outcome = Outcome(UNKNOWN)  # An earlier attempt may have been applied.
         self._ended(operation, outcome)
 
     def _ended(self, operation: Operation, outcome: Outcome) -> None:
@@ -210,7 +215,10 @@ class _Client:
 
 
 class _Call:
-    """One request, sent until it succeeds or the client's patience ends. `done` gets OK, REFUSED or UNKNOWN, once."""
+    """A request that's retried until it succeeds or `patience_s` expires.
+
+    `done` is called exactly once, with an outcome of OK, REFUSED, or UNKNOWN.
+    """
 
     def __init__(
         self, client: _Client, request: Command | Query, done: Callable[[Outcome], None], *, repeatable: bool = True
@@ -221,11 +229,11 @@ class _Call:
         self._repeatable = repeatable
         self._choose = client.choose
         self._end = client.world.now + client.load.patience_s
-        self._doubt = False  # whether a copy of a command may have happened
+        self._doubt = False  # whether an attempt at this command may have taken effect
         self._try = 0
 
     def go(self) -> None:
-        """Try once."""
+        """Make one attempt."""
         client = self._client
         self._try += 1
         number = self._try
@@ -235,7 +243,8 @@ class _Call:
 
     def _arrive(self, number: int, server: str) -> None:
         client = self._client
-        travel_s = client.some(client.load.travel_s)  # drawn now, so that the order of draws does not depend on answers
+        # Draw the return latency now, so that the order of random draws doesn't depend on the responses.
+        travel_s = client.some(client.load.travel_s)
         client.world.submit(
             server,
             self._request,
@@ -243,10 +252,10 @@ class _Call:
         )
 
     def _answer(self, number: int, outcome: Outcome) -> None:
-        """Handle the answer to a try, if it is the newest try and has no answer yet."""
+        """Handle the outcome of an attempt, unless the attempt was superseded or already has an outcome."""
         if number != self._try:
             return
-        self._try += 1  # later answers to this try do not count
+        self._try += 1  # Ignore any later outcome for this attempt.
         client = self._client
         if outcome.kind == OK:
             self._done(outcome)

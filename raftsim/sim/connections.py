@@ -1,8 +1,9 @@
-"""TCP connections between simulated servers and programs that are their clients, over the links of the network.
+"""Simulate TCP connections between servers and client programs, on top of the network's links.
 
-A connection carries packets. Each has the delay and the faults of its link, as a Raft message has; a lost one is sent
-again, so that data arrives late but whole and in order. The kernel of a machine goes on while its server is paused: it
-accepts connections and data, which the server reads later. When a server ends, its connections break.
+A connection carries packets, which are subject to the same link delays and faults as Raft messages. Lost packets are
+retransmitted, so data may arrive late, but it arrives complete and in order. A host's kernel keeps running while its
+server is paused, so it still accepts connections and buffers data for the server to read later. When a server exits,
+its connections break.
 """
 
 from __future__ import annotations
@@ -19,24 +20,24 @@ from raftsim.server.peer_messages import Packet
 from raftsim.sim.simulation import Simulation, notify
 from raftsim.trace.events import CRASH, DELIVER, SEND, Event
 
-# kinds of packets
+# Packet kinds
 CONNECT: Final = "connect"
 ACCEPT: Final = "accept"
 DATA: Final = "data"
-END: Final = "end"  # the sender has no more data
+END: Final = "end"  # the sender has no more data to send
 RESET: Final = "reset"
 
-# The times of Linux: a lost packet is sent again after this time, then after twice as long, and so on.
+# These timings match Linux. A lost packet is retransmitted after the initial delay, which doubles with each attempt.
 _AGAIN_S: Final = 0.2
 _CONNECT_AGAIN_S: Final = 1.0
 _LONGEST_S: Final = 120.0
 _TRIES: Final = 16
 _CONNECT_WITHIN_S: Final = 127.0
-_LOCAL_S: Final = 0.00002  # the delay within one machine
+_LOCAL_S: Final = 0.00002  # loopback latency
 
 
 class Computer(Protocol):
-    """A simulated machine as its connections use it. `Host` implements it and describes the methods."""
+    """The interface that connections need from a simulated host. See `Host` for descriptions of the methods."""
 
     id: str
 
@@ -45,7 +46,7 @@ class Computer(Protocol):
 
 
 class Client:
-    """A machine whose programs are clients of the servers. It is always up."""
+    """A host that runs client programs. It's always up."""
 
     def __init__(self, id: str, simulation: Simulation[Any]) -> None:
         self.id = id
@@ -65,33 +66,33 @@ class Receiver(Protocol):
     def receive_end(self) -> None: ...
 
     def lose(self, error: int) -> None:
-        """The connection broke, with this `errno`."""
+        """Handle a broken connection. `error` is an `errno` value."""
 
     def sent(self) -> None:
-        """The other program has read more of the data."""
+        """Handle a notification that the remote program has read more data."""
 
 
 class End:
-    """One end of a connection. Set `receiver` when the connection is open."""
+    """One end of a connection. Set `receiver` once the connection is open."""
 
     receiver: Receiver
 
     def __init__(self, connections: Connections, machine: Computer, number: int, port: int) -> None:
         self.machine = machine
-        self.number = number  # of the connection
-        self.port = port  # of the server
-        self.unread = 0  # bytes that the other program has not read
+        self.number = number  # identifies the connection
+        self.port = port  # the server's port
+        self.unread = 0  # bytes sent that the remote program hasn't read yet
         self.closed = False
-        self.on_open: Callable[[int], None] | None = None  # gets 0, or the `errno` of the failure
+        self.on_open: Callable[[int], None] | None = None  # called with 0 on success, or with an `errno` value
         self.peer: End
         self._connections = connections
-        self._ended = False  # this end sends no more
-        self._packets = 0  # sent
-        self._next = 1  # the number of the next packet to hand over
-        self._early: dict[int, tuple[str, bytes]] = {}  # packets that overtook another one
-        self._waiting = 0  # packets that the server has not read
+        self._ended = False  # whether this end has finished sending
+        self._packets = 0  # the number of packets sent
+        self._next = 1  # the sequence number of the next packet to deliver
+        self._early: dict[int, tuple[str, bytes]] = {}  # packets that arrived out of order
+        self._waiting = 0  # the number of packets that the server hasn't read yet
 
-    # for the program
+    # Methods called by the program
 
     def send(self, data: bytes) -> None:
         if not self._ended:
@@ -99,41 +100,41 @@ class End:
             self.transmit(DATA, data)
 
     def finish(self) -> None:
-        """Send no more data. The other end can go on."""
+        """Half-close the connection. The other end can still send data."""
         if not self._ended:
             self._ended = True
             self.transmit(END)
 
     def close(self) -> None:
-        """Close the connection after the data that was sent."""
+        """Close the connection gracefully. Data that has already been sent is still delivered."""
         self.finish()
         self._forget()
 
     def abort(self) -> None:
-        """Break the connection."""
+        """Reset the connection."""
         if not self.closed:
             self._ended = True
             self.transmit(RESET)
             self._forget()
 
     def read(self, size: int) -> None:
-        """The program has read `size` bytes."""
+        """Record that the program has read `size` bytes."""
         peer = self.peer
         peer.unread -= size
         if not peer.closed:
             peer.receiver.sent()
 
-    # for the kernel
+    # Methods called by the kernel
 
     def process_ended(self) -> None:
-        """Close the connection for a program that has ended: as an error if it left data unread."""
+        """Close the connection after its program has exited. If the program left data unread, reset it instead."""
         if self._waiting:
             self.abort()
         else:
             self.close()
 
     def connect(self) -> None:
-        """Ask the other end to open the connection."""
+        """Send a connection request to the other end."""
         self._connections.timeline.at(self._connections.timeline.now + _CONNECT_WITHIN_S, self._check_open, None)
         self.transmit(CONNECT)
 
@@ -142,12 +143,12 @@ class End:
             self.give_up()
 
     def give_up(self) -> None:
-        """No packet has reached the other end for too long."""
+        """Time out the connection because packets aren't reaching the other end."""
         if not self.closed:
             self._lose(errno.ETIMEDOUT)
 
     def arrive(self, number: int, kind: str, data: bytes) -> None:
-        """Hand over this packet after all earlier ones."""
+        """Buffer a packet, and deliver it once all earlier packets have been delivered."""
         self._early[number] = kind, data
         while self._next in self._early:
             kind, data = self._early.pop(self._next)
@@ -155,7 +156,7 @@ class End:
             self._take(kind, data)
 
     def accept(self, act: Callable[[End], None]) -> None:
-        """Open the connection, and call `act(self)` as soon as the server runs."""
+        """Accept the connection, and call `callback(self)` as soon as the server can handle input."""
         self.transmit(ACCEPT)
         self._when_running(partial(act, self))
 
@@ -178,7 +179,7 @@ class End:
         self.machine.run_external(read)
 
     def _refuse(self, kind: str) -> None:
-        """Answer a packet that came too late: this end is closed."""
+        """Respond to a packet that arrived after this end was closed."""
         if kind == DATA and not self.peer.closed:
             self.transmit(RESET)
 
@@ -212,13 +213,13 @@ class End:
         self._connections.forget(self)
 
     def transmit(self, kind: str, data: bytes = b"") -> None:
-        """Send a packet until it arrives."""
+        """Send a packet, retransmitting it as needed."""
         self._packets += 1
         _Transit(self._connections, self, self._packets, kind, data).go()
 
 
 class _Transit:
-    """A packet on its way, until it arrives."""
+    """A packet in transit."""
 
     def __init__(self, connections: Connections, sender: End, number: int, kind: str, data: bytes) -> None:
         self._connections = connections
@@ -227,13 +228,13 @@ class _Transit:
         self._kind = kind
         self._data = data
         self._tries = 0
-        self._copies = 0  # on their way
+        self._copies = 0  # the number of copies in flight
         self._arrived = False
         src, dst = sender.machine.id, sender.peer.machine.id
         self._packet = Packet(src, dst, sender.number, kind, len(data), start_line(data))
 
     def go(self, _: object = None) -> None:
-        """Send the packet, perhaps again."""
+        """Transmit or retransmit the packet."""
         self._tries += 1
         machine, network = self._sender.machine, self._connections.network
         if self._packet.src == self._packet.dst:
@@ -263,7 +264,7 @@ class _Transit:
         self._sender.peer.arrive(self._number, self._kind, self._data)
 
     def _go_again(self) -> None:
-        """Send the packet again later, if no copy of it is left."""
+        """Schedule a retransmission if every copy of the packet has been lost."""
         if self._copies or (self._kind == CONNECT and self._sender.closed):
             return
         if self._tries == _TRIES:
@@ -275,25 +276,29 @@ class _Transit:
 
 
 class Connections:
-    """All connections and open ports of a simulation.
+    """All the connections and listening ports in a simulation.
 
-    `client` is the name of one more machine, without a server. Faults of links can name it.
+    `client` is the name of an extra host that doesn't run a server. Link faults can refer to it by that name.
     """
 
     def __init__(self, simulation: Simulation[Any], client: str) -> None:
         self.timeline = simulation.timeline
         self.network = simulation.network
-        self.links = LinkModel(Random(f"{simulation.seed}/connections"))  # packets change no delays between servers
+        # Use a separate random generator so that packets don't affect the delays between servers.
+        self.links = LinkModel(Random(f"{simulation.seed}/connections"))
         self._hosts: Mapping[str, Computer] = simulation.hosts
         self._client = Client(client, simulation)
         simulation.ids[client] = client
         simulation.listeners[CRASH].append(self._end_process)
         self._ports: dict[tuple[str, int], Callable[[End], None]] = {}
-        self._open: defaultdict[str, dict[End, None]] = defaultdict(dict)  # by the id of their machine, in order
+        self._open: defaultdict[str, dict[End, None]] = defaultdict(dict)  # ordered sets, keyed by host ID
         self._count = 0
 
     def listen(self, name: str, port: int, accept: Callable[[End], None]) -> None:
-        """Open a port of a machine. `accept` gets the server's end of each connection. Raises OSError: it is in use."""
+        """Listen on a host's port, and call `accept` with the server's end of each new connection.
+
+        Raises OSError if the port is already in use.
+        """
         place = (self._machine(name).id, port)
         if place in self._ports:
             raise OSError(errno.EADDRINUSE, f"port {port} of {name} is in use")
@@ -303,7 +308,9 @@ class Connections:
         self._ports.pop((self._machine(name).id, port), None)
 
     def connect(self, src: str, dst: str, port: int, on_open: Callable[[int], None]) -> End:
-        """Begin a connection. `on_open` gets 0 once it is open, or the `errno` of the failure."""
+        """Start connecting. `on_open` is called with 0 once the connection is open, or with an `errno` value on
+        failure.
+        """
         self._count += 1
         near, far = (End(self, self._machine(name), self._count, port) for name in (src, dst))
         near.peer, far.peer = far, near
@@ -313,7 +320,7 @@ class Connections:
         return near
 
     def accept(self, end: End) -> None:
-        """Accept or refuse a connection that has reached this end."""
+        """Accept an incoming connection, or refuse it if nothing is listening on the port."""
         accept = self._ports.get((end.machine.id, end.port))
         if accept is None:
             end.abort()
@@ -328,7 +335,7 @@ class Connections:
         self._open[end.machine.id].pop(end, None)
 
     def _end_process(self, event: Event) -> None:
-        """Close the ports and the connections of a server that has ended."""
+        """Close the ports and connections of a server that has exited."""
         id = self._machine(event.node).id
         for place in [place for place in self._ports if place[0] == id]:
             del self._ports[place]
@@ -337,6 +344,6 @@ class Connections:
 
 
 def start_line(data: bytes) -> str:
-    """The first line of an HTTP request or response at the beginning of `data`, otherwise ""."""
+    """Return the HTTP request line or status line at the start of `data`, or "" if there isn't one."""
     line = data[:300].partition(b"\r\n")[0]
     return line.decode("ascii", "replace") if b"HTTP/1." in line else ""

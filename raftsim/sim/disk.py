@@ -1,9 +1,11 @@
-"""The disk of a simulated server in virtual time: one sync at a time, snapshots saved and read beside it.
+"""Simulate a server's disk in virtual time.
 
-Writes that arrive while a sync is running share the next one (group commit), as on the real disk. The store of the disk
-has its content and decides how much of that survives a crash: `RecordStore`, or `ByteStore` with files.
+The disk performs one sync at a time, while snapshots are saved and read concurrently. As on a live server, writes that
+arrive during a sync share the next one (group commit). A store holds the disk's contents and decides how much survives
+a crash. It's either a `RecordStore` or a file-based `ByteStore`.
 
-Fail-stop, as live: after a failure the disk does nothing more in this life, and its server gets the reason.
+Like a live disk, a simulated disk is fail-stop. After a failure, it reports the reason to its server and does nothing
+more until the server restarts.
 """
 
 from __future__ import annotations
@@ -33,15 +35,15 @@ RECORDS: Final = "records"
 BYTES: Final = "bytes"
 FORMS: Final[tuple[Form, ...]] = (RECORDS, BYTES)
 
-End = Callable[[], None]  # the end of an operation
+End = Callable[[], None]  # completes an operation
 
 
 @dataclass(frozen=True, slots=True)
 class DiskModel:
-    """The speed of a disk: each operation takes a random time, drawn uniformly between its two limits.
+    """The speed of a disk. Each operation's duration is drawn uniformly between a minimum and a maximum.
 
-    `sync_*` are the limits of a sync and of reading a part of a snapshot, `save_*` those of saving a snapshot. `form`:
-    keep records, or run the real log over simulated files.
+    The `sync_*` bounds apply to syncs and to reading a snapshot chunk. The `save_*` bounds apply to saving a snapshot.
+    `form` selects whether the disk keeps in-memory records or runs the real write-ahead log on simulated files.
     """
 
     sync_min_s: float = 0.0001
@@ -59,7 +61,10 @@ class DiskModel:
 
 
 class Owner(Protocol):
-    """The server of a disk. Its methods are called when an operation has ended; the first three are those of `Node`."""
+    """The server that owns a disk.
+
+    The disk calls these methods when operations complete. The first three match the methods of `Node`.
+    """
 
     name: str
 
@@ -70,22 +75,22 @@ class Owner(Protocol):
     def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None: ...
 
     def snapshot_kept(self, meta: SnapshotMeta, digest: str) -> None:
-        """This snapshot, made here or received, is durable."""
+        """Record that a snapshot is durable, whether it was taken locally or received from the leader."""
 
     def disk_failed(self, reason: str) -> None:
-        """The disk does nothing more: the server must stop."""
+        """Handle a disk failure. The disk has stopped working, so the server must halt."""
 
     def power_cut(self) -> None:
-        """The machine stopped in the middle of an operation of its disk."""
+        """Handle power loss in the middle of a disk operation."""
 
 
 class SimDisk(Disk):
-    """The disk port of a server, and the data that survive its crash. `held` is the first content."""
+    """A server's disk port, along with the data that survives a crash. The disk initially holds `contents`."""
 
     def __init__(self, timeline: Timeline, model: DiskModel, rng: Random, held: Restored, owner: Owner) -> None:
         self.model = model
-        self.slowness = 1.0  # everything takes so many times as long
-        self.felt: Counter[str] = Counter()  # how many operations were slow, and how many were stalled
+        self.slowness = 1.0  # multiplies the duration of every operation
+        self.felt: Counter[str] = Counter()  # the number of slowed and stalled operations
         self._timeline = timeline
         self.rng = rng
         self._owner = owner
@@ -97,31 +102,31 @@ class SimDisk(Disk):
         self._syncing: list[Write] = []
         self._queued: list[Write] = []
         self._saving: tuple[SnapshotMeta, Iterator[bytes]] | None = None
-        self._last_seq = 0  # the last submitted write
+        self._last_seq = 0  # the sequence number of the last submitted write
         self._incarnation = 0
         self._failed = False
         self._stalled_until = 0.0
-        self._waiting: list[End] = []  # operations that would have ended if the disk did not stall
+        self._waiting: list[End] = []  # operations that would have completed if not for a stall
 
     def restored(self) -> Restored:
-        """The content that a server reads if it starts now. Raises StorageError if no server must start from it."""
+        """Return what a server would restore if it started now. Raises StorageError if the contents are unusable."""
         return self.store.look()
 
     def start(self) -> Restored:
-        """Start a server. Raises StorageError if it must not start, and PowerCut."""
+        """Open the disk for a starting server. Raises StorageError if the contents are unusable, or PowerCut."""
         return self.store.start()
 
     def replace_members(self, members: Config) -> None:
-        """Give the server, which is down, a peers.json. Raises ValueError for a disk of bytes."""
+        """Apply a peers.json file while the server is down. Raises ValueError if the disk stores bytes."""
         if not isinstance(self.store, RecordStore):
             raise ValueError("the members can be replaced on disks of records only")
         self.store.replace_members(members)
 
     def refuse(self, reason: str) -> StorageError:
-        """Let every later start fail for `reason`. Returns the error of these starts."""
+        """Make every future startup fail with `reason`, and return the error that will be raised."""
         return self.store.refuse(reason)
 
-    # the port
+    # The disk port
 
     def submit(self, write: Write) -> None:
         self._last_seq = write.seq
@@ -142,34 +147,35 @@ class SimDisk(Disk):
     def compact(self, index: int) -> None:
         self._does(lambda: self.store.compact(index, self._last_seq))
 
-    # faults
+    # Faults
 
     def stall(self, for_s: float) -> None:
-        """Let no operation end for `for_s` seconds, which may be infinite."""
+        """Prevent operations from completing for `for_s` seconds, which may be infinite."""
         end = self._timeline.now + for_s
         self._stalled_until = max(self._stalled_until, end)
         if end < inf:
             self._timeline.at(end, self._end_stall, None)
 
     def release(self) -> None:
-        """End the stall: operations that should have ended meanwhile end now."""
+        """End the stall, and immediately complete the operations that it delayed."""
         self._stalled_until = 0.0
         waiting, self._waiting = self._waiting, []
         for end in waiting:
             self._timeline.at(self._timeline.now, self._end, (self._incarnation, end))
 
-    # the end of a life: each returns the seq of the last write that survives (0: none since it started)
+    # Crashes and shutdown. Each method returns the sequence number of the last surviving write, or 0 if no write since
+    # startup survived.
 
     def crash(self) -> int:
-        """The machine goes down."""
+        """Simulate a machine crash."""
         return self._forget(self.store.crash)
 
     def kill(self) -> int:
-        """The process ends because its disk failed; the machine goes on."""
+        """Simulate the process exiting after a disk failure, while the machine stays up."""
         return self._forget(self.store.kill)
 
     def flush(self) -> int:
-        """The server was stopped in good order: all its writes survive."""
+        """Simulate a graceful shutdown, in which all writes survive."""
         return self._forget(self.store.flush)
 
     def _forget(self, end: Callable[[UnderWay], int]) -> int:
@@ -178,12 +184,12 @@ class SimDisk(Disk):
         self._queued = []
         self._saving = None
         self._last_seq = 0
-        self._incarnation += 1  # operations of the old life must not end in the next one
+        self._incarnation += 1  # The old process's operations must not complete after a restart.
         self._failed = False
         self._waiting.clear()
         return last
 
-    # syncs, saves, reads and stalls come to their ends
+    # Completion of syncs, saves, reads, and stalls
 
     def _start_sync(self) -> None:
         self._syncing, self._queued = self._queued, []
@@ -206,7 +212,7 @@ class SimDisk(Disk):
         def save() -> None:
             nonlocal saved
             try:
-                # The state is read only now: entries that were applied meanwhile must not be in it.
+                # Read the state as late as possible. It must not include entries applied since the snapshot was taken.
                 self.store.save(meta, b"".join(state))
             except NoSpace:
                 saved = None
@@ -230,7 +236,7 @@ class SimDisk(Disk):
     def _kept(self, meta: SnapshotMeta, state: bytes) -> None:
         self._owner.snapshot_kept(meta, blake2b(state, digest_size=16).hexdigest())
 
-    # time and failure
+    # Timing and failures
 
     def _later(self, min_s: float, max_s: float, end: End) -> None:
         duration_s = min_s + (max_s - min_s) * self.rng.random()
@@ -250,8 +256,9 @@ class SimDisk(Disk):
             end()
 
     def _does(self, work: Callable[[], None]) -> bool:
-        """Run an operation of the store. Returns whether it succeeded; if not, the server is told before any other
-        event.
+        """Run a store operation and return whether it succeeded.
+
+        If it fails, the server is notified before any other event is handled.
         """
         try:
             work()

@@ -1,4 +1,4 @@
-"""The interface between a simulated disk and its content. `RecordStore` and `ByteStore` implement it."""
+"""Define the interface between a simulated disk and its contents. `RecordStore` and `ByteStore` implement it."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import Write
 from raftsim.server.storage.errors import StorageError
 
-Kept = Callable[[SnapshotMeta, bytes], None]  # this snapshot, with this state, is durable
+Kept = Callable[[SnapshotMeta, bytes], None]  # called with a snapshot and its state once they're durable
 
 
 @dataclass(slots=True)
 class UnderWay:
-    """The unfinished work of a disk when its server dies: the writes of the running sync, the writes that wait for the
-    next sync, and the snapshot that is being saved.
+    """The work that a disk hasn't finished when its server goes down.
+
+    This consists of the writes in the current sync, the writes queued for the next sync, and any snapshot being saved.
     """
 
     syncing: list[Write] = field(default_factory=list)
@@ -25,41 +26,44 @@ class UnderWay:
 
 
 class Store(Protocol):
-    """The content of a simulated disk. Every method returns at once; `SimDisk` adds the time that it takes.
+    """The contents of a simulated disk. Every method returns immediately, and `SimDisk` adds the latency.
 
-    Every method that touches a file may raise StorageError, OSError and PowerCut. `crash`, `kill` and `flush` return
-    the seq of the last write that survives (0: none since the server started).
+    Any method that accesses a file may raise StorageError, OSError, or PowerCut. `crash`, `kill`, and `flush` return
+    the sequence number of the last surviving write, or 0 if no write since startup survived.
     """
 
     def look(self) -> Restored:
-        """The content that a server reads if it starts now. Changes nothing."""
+        """Return what a server would restore if it started now, without modifying anything."""
 
     def start(self) -> Restored:
-        """Start a server. Returns the content that it reads."""
+        """Open the store for a starting server, and return the restored contents."""
 
     def append(self, writes: Sequence[Write]) -> None:
         """Make `writes` durable, in order."""
 
     def save(self, meta: SnapshotMeta, state: bytes) -> None:
-        """Keep a snapshot that the server made itself."""
+        """Save a snapshot that the server took itself."""
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
-        """Bytes of the state at `index` from `offset` on, and whether they end it; (None, False) if it is not kept."""
+        """Read a chunk of the snapshot at `index`, starting at `offset`.
+
+        Returns the data and whether it's the last chunk, or (None, False) if the snapshot is no longer stored.
+        """
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        """The state in the snapshot `meta`."""
+        """Return the state stored in the snapshot `meta`."""
 
     def compact(self, index: int, last_seq: int) -> None:
-        """Drop the log up to `index`. `last_seq` is the last write that was submitted before."""
+        """Discard the log up to `index`. `last_seq` identifies the last write submitted before this call."""
 
     def refuse(self, reason: str) -> StorageError:
-        """Let every later start fail for `reason`. Returns the error of these starts."""
+        """Make every future startup fail with `reason`, and return the error that will be raised."""
 
     def crash(self, under_way: UnderWay) -> int:
-        """The machine goes down in the middle of the work that is under way."""
+        """Simulate a machine crash that interrupts the in-flight work."""
 
     def kill(self, under_way: UnderWay) -> int:
-        """The process ends because its disk failed; the machine goes on."""
+        """Simulate the process exiting after a disk failure, while the machine stays up."""
 
     def flush(self, under_way: UnderWay) -> int:
-        """The server stops in good order: all its writes become durable."""
+        """Simulate a graceful shutdown, in which all writes become durable."""

@@ -1,7 +1,7 @@
-"""Injects faults into the disk of a simulated server. Each one is recorded as a `fault` event.
+"""Inject faults into a simulated server's disk. Each one is recorded as a `fault` event.
 
-Stalls and slowness work with every disk; the other faults need one that keeps bytes. Faults last until `mend`, also
-beyond a restart.
+Any disk can be stalled or slowed down, but the other faults require a disk that stores bytes. Faults persist across
+restarts until `mend` clears them.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ SECTOR: Final = 512  # bytes
 
 
 class DiskFaults:
-    """The disk of the server `name`. Methods raise ValueError for a fault that this form of disk does not have."""
+    """The fault injector for the disk of server `name`.
+
+    Its methods raise ValueError if the disk's form doesn't support the fault.
+    """
 
     def __init__(self, name: str, disk: SimDisk, tell: Callable[..., None]) -> None:
         self._name = name
@@ -32,62 +35,66 @@ class DiskFaults:
         self._tell = partial(tell, "disk", name)
 
     def stall(self, for_s: float = inf) -> None:
-        """Let no operation of the disk end, for `for_s` seconds or until `mend`."""
+        """Prevent disk operations from completing for `for_s` seconds, or until `mend` is called."""
         self._tell("stall", str(for_s))
         self._disk.stall(for_s)
 
     def slow(self, factor: float) -> None:
-        """Operations that begin from now on take `factor` times as long."""
+        """Make operations that start from now on take `factor` times as long."""
         if factor <= 0:
             raise ValueError(f"a factor must be positive, got {factor}")
         self._tell("slow", str(factor).removesuffix(".0"))
         self._disk.slowness = factor
 
     def fail(self, operation: str, number: int = errno.EIO) -> None:
-        """`create`, `open` (to write), `write`, `sync`, `rename` or `remove` fails with this error from now on."""
+        """Make an operation fail with the `errno` value `number` from now on.
+
+        `operation` is `create`, `open` (for writing), `write`, `sync`, `rename`, or `remove`.
+        """
         if operation not in MUTATING:
             raise ValueError(f"not an operation of a disk: {operation}")
         self._files.failing[operation] = number
         self._tell("fail", operation, errorcode[number])
 
     def read_only(self) -> None:
-        """Refuse every change, as a file system that was mounted again after an error does."""
+        """Reject all modifications, like a file system that was remounted read-only after an error."""
         self._files.failing |= dict.fromkeys(MUTATING, errno.EROFS)
         self._tell("read-only")
 
     def fill(self, room: int = 0) -> None:
-        """Leave room for `room` bytes more. The first write that needs more writes these, then fails with ENOSPC."""
+        """Leave only `room` bytes free. The first write that doesn't fit uses up that space and then fails with ENOSPC.
+        """
         self._files.fill(room)
         self._tell("full", str(room))
 
     def cut_power(self, after: int) -> None:
-        """The machine goes down in the middle of an operation: after so many more bytes and operations."""
+        """Cut the power in the middle of an operation, once `after` more bytes and operations have been processed."""
         self._files.power = after
         self._tell("power cut", str(after))
 
     def lie(self) -> None:
-        """Syncs report success and do nothing: a power cut loses data that they reported as durable."""
+        """Make syncs report success without doing anything, so that power loss destroys supposedly durable data."""
         self._files.lying = True
         self._tell("lying syncs")
 
     def misdirect(self, by_bytes: int = SECTOR) -> None:
-        """The next write lands so many bytes behind its place, and reports success."""
+        """Make the next write land `by_bytes` past its intended offset and still report success."""
         self._files.astray_bytes = by_bytes
         self._tell("misdirected write", str(by_bytes))
 
     def rot(self, path: str, offset: int) -> None:
-        """A bit of a durable byte changes, at `offset` in `path`, such as `n1/raft/wal/0000000001.wal`."""
+        """Flip a bit in the durable byte at `offset` in `path`, for example `n1/raft/wal/0000000001.wal`."""
         self._files.rot(path, offset)
         self._tell("rot", path, str(offset))
 
     def rot_log(self, offset: int) -> None:
-        """As `rot`, in the oldest file of the log."""
+        """Flip a bit at `offset` in the oldest log segment."""
         self.rot(f"{self._log.path}/{next(iter(self._log.names()), '')}", offset)
 
     def rottable(self) -> int:
-        """The length of the oldest file of the log if another file follows it, else 0. Also 0 with a disk of records.
+        """Return the size of the oldest log segment, or 0 if it's the only segment or the disk stores records.
 
-        Damage there cannot be taken for a torn write, which is possible only at the end of the log.
+        Corruption in that segment can't be mistaken for a torn write, which can only occur at the end of the log.
         """
         if not isinstance(self._disk.store, ByteStore):
             return 0
@@ -95,12 +102,12 @@ class DiskFaults:
         return len(self._log.inodes[segments[0]].durable) if len(segments) > 1 else 0
 
     def felt(self, fault: str) -> int:
-        """How often a fault, by the name of its method, took effect on this disk so far."""
+        """Return how many times a fault has taken effect on this disk. `fault` is the name of the fault's method."""
         store = self._disk.store
         return self._disk.felt[fault] + (store.files.felt[fault] if isinstance(store, ByteStore) else 0)
 
     def mend(self) -> None:
-        """Let the disk work again. Data that it lost or damaged stay so."""
+        """Clear all disk faults. Data that has been lost or corrupted isn't recovered."""
         self._tell("mend")
         self._disk.slowness = 1.0
         self._disk.release()

@@ -1,4 +1,4 @@
-"""Simulates `server join`: a server contacts other servers by address and forms a cluster with them."""
+"""Simulate `server join`, in which a server contacts other servers by address and forms a cluster with them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
 
 
 class Contacts:
-    """Answers `ContactServers`, as agent/joining.py does. `submit` sends a request to the server with this name."""
+    """The simulated counterpart of agent/joining.py, which handles `ContactServers` requests.
+
+    `submit` sends a request to a server, identified by name.
+    """
 
     def __init__(self, hosts: Mapping[str, Host], network: Network, submit: Submit) -> None:
         self._hosts = hosts
@@ -23,7 +26,7 @@ class Contacts:
         self._submit = submit
 
     def contact(self, pending: PendingOutcome) -> None:
-        """Contact the servers at the addresses of this request, one after another."""
+        """Contact each address in the request, one at a time."""
         host, request = self._hosts[pending.name], pending.request
         assert isinstance(request, ContactServers)
         if host.node is None:
@@ -44,9 +47,10 @@ class Contacts:
         self._join(host, left[0], answered)
 
     def _join(self, host: Host, given: str, done: Callable[[str], None]) -> None:
-        """Make the server at this address and `host` members of one cluster. `done` gets the error, "" for none."""
+        """Join `host` and the server at `target` into one cluster. Calls `done` with an error, or with "" on success.
+        """
         address = given
-        with suppress(ValueError):  # it has a port
+        with suppress(ValueError):  # raised if the address already has a port
             address = f"{host_of(given)}:{RPC_PORT}"
         running = (other for other in self._hosts.values() if other.node is not None)
         peer = next((other for other in running if other.info.address == address), None)
@@ -58,7 +62,7 @@ class Contacts:
             done(f"failed to join {given}: no answer in time")
         else:
             self._network.learn_addresses(host, {peer.id: address})
-            # A server in no cluster waits to be added, and the other one can do it.
+            # If the peer isn't in a cluster yet, it's waiting to be added, so `host` adds it instead.
             asked, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
             request = Join(joining.id, joining.info.address)
 

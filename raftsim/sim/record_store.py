@@ -1,4 +1,5 @@
-"""The content of a simulated disk as in-memory records. This is the default, and much faster than `ByteStore`."""
+"""Store a simulated disk's contents as in-memory records. This is the default, and it's much faster than `ByteStore`.
+"""
 
 from __future__ import annotations
 
@@ -14,15 +15,18 @@ from raftsim.server.storage.errors import LogRefused, StorageError
 from raftsim.sim.disk_content import Kept, Store, UnderWay
 
 KEPT: Final = 2
-PART_BYTES: Final = 97  # of a state that is read back: small and odd, because a machine must accept any cut
+# The chunk size for loading a snapshot. It's small and odd because a state machine must accept any chunk boundaries.
+PART_BYTES: Final = 97
 
 
 class RecordStore(Store):
-    """The content of a simulated disk as records: fast, with the rules of the real log in fewer words.
+    """A fast, simplified store that follows the same rules as the real write-ahead log.
 
-    A crash keeps every synced write and a random prefix of the others: the log is one file, written in order. A restart
-    combines log and snapshot as the real disk does: the log is kept if it holds the last entry that the snapshot
-    covers; otherwise none of it can be trusted. `held` is the first content of the disk.
+    The log is modeled as a single sequentially written file, so a crash preserves every synced write and a random
+    prefix of the rest. On restart, the log and snapshot are reconciled as they are on a real disk. The log is kept only
+    if it contains the last entry that the snapshot covers, because otherwise none of it can be trusted.
+
+    The disk initially holds `contents`.
     """
 
     __slots__ = ("_bases", "_compacting", "_durable_seq", "_held", "_kept", "_refusal", "_rng", "_snapshots")
@@ -33,10 +37,10 @@ class RecordStore(Store):
         self._kept = kept
         self._refusal: StorageError | None = None
         self._snapshots = SimSnapshots()
-        # The log may go on behind these snapshots, whatever entries it holds: the one that was received last, and the
-        # one before it, for writes that were under way when the last one came.
+        # The log may continue after either of these snapshots, regardless of the entries it contains. They're the last
+        # two snapshots received. The older one is needed for writes that were in flight when the newer one arrived.
         self._bases: tuple[SnapshotMeta, ...] = ()
-        self._compacting = (0, 0)  # (seq, index): forget the log up to this index once this write is durable
+        self._compacting = (0, 0)  # (seq, index): once write `seq` is durable, discard the log up to `index`
         self._durable_seq = 0
 
     def look(self) -> Restored:
@@ -86,8 +90,7 @@ class RecordStore(Store):
         self._compact()
 
     def replace_members(self, members: Config) -> None:
-        """Replace the members in every configuration on the disk, as server/storage/quorum_recovery.py does on a
-        real one.
+        """Replace the members in every stored configuration, as server/storage/quorum_recovery.py does on a real disk.
         """
         held = self._held
         held.hard = replace(held.hard, founder=True)
@@ -96,7 +99,7 @@ class RecordStore(Store):
         held.snapshot = self._snapshots.newest
         self._bases = () if held.snapshot is None else (held.snapshot,)
 
-    # the end of a life
+    # Crashes and shutdown
 
     def crash(self, under_way: UnderWay) -> int:
         pending = [*under_way.syncing, *under_way.queued]
@@ -120,11 +123,11 @@ class RecordStore(Store):
             if not self._holds(snapshot):
                 self._stand_on(snapshot)
             if self._held.hard.term < snapshot.term:
-                # Its own snapshot overtook the write of that term.
+                # The server's own snapshot became durable before the write that recorded this term.
                 self._held.hard = replace(self._held.hard, term=snapshot.term, vote=None)
         return last
 
-    # log and snapshots
+    # The log and snapshots
 
     def _tell_kept(self, meta: SnapshotMeta, state: bytes) -> None:
         self._held.snapshot = self._snapshots.newest
@@ -142,7 +145,7 @@ class RecordStore(Store):
     def _compact(self) -> None:
         seq, index = self._compacting
         if seq > self._durable_seq:
-            return  # an unfinished write may still change entries before the index
+            return  # An in-flight write may still overwrite entries before the index.
         self._compacting = (0, 0)
         held = self._held
         term = self._term_at(index)
@@ -167,12 +170,12 @@ class RecordStore(Store):
 
 
 class SimSnapshots:
-    """The two newest snapshots, which are durable, and the one being received, which a crash loses."""
+    """The two newest durable snapshots, plus any partially received snapshot, which is lost in a crash."""
 
     __slots__ = ("_kept", "_received", "_receiving")
 
     def __init__(self) -> None:
-        self._kept: list[tuple[SnapshotMeta, bytes]] = []  # by index
+        self._kept: list[tuple[SnapshotMeta, bytes]] = []  # sorted by index
         self._receiving: SnapshotMeta | None = None
         self._received = bytearray()
 
@@ -185,11 +188,14 @@ class SimSnapshots:
         self._kept = sorted([*others, (meta, state)], key=lambda kept: kept[0].index)[-KEPT:]
 
     def replace_members(self, members: Config) -> None:
-        """Replace the configuration in all kept snapshots."""
+        """Replace the configuration in every stored snapshot."""
         self._kept = [(replace(meta, config=members), state) for meta, state in self._kept]
 
     def receive(self, chunk: Chunk) -> bytes | None:
-        """Add the bytes that follow the received ones, or begin anew. Returns the whole state with the last chunk."""
+        """Append a chunk to the incoming snapshot, or start over if its offset is 0.
+
+        Returns the complete state after the last chunk, and None otherwise.
+        """
         if chunk.offset == 0:
             self._receiving = chunk.meta
             self._received.clear()
@@ -208,7 +214,7 @@ class SimSnapshots:
         self._received.clear()
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
-        """Bytes of the state at `index` from `offset` on, and whether they end it; (None, False) if it is not kept."""
+        """Read a chunk of the snapshot at `index`. See `Store.read`."""
         for meta, state in self._kept:
             if meta.index == index:
                 return state[offset : offset + max_bytes], offset + max_bytes >= len(state)

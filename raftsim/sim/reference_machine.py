@@ -1,7 +1,7 @@
-"""Checks an own state machine: every server must answer as a machine that applied all commands and never restarted.
+"""Check a custom state machine by comparing every server's results with those of a reference machine.
 
-That machine is the reference. It needs no snapshot. So a server that answers otherwise has lost a part of its state in
-a snapshot, or `apply` depends on more than the commands.
+The reference applies every command and never restarts, so it never needs a snapshot. If a server returns a different
+result, then either a snapshot lost part of its state, or `apply` depends on something other than the commands.
 """
 
 from __future__ import annotations
@@ -15,36 +15,36 @@ from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, requ
 from raftsim.trace.command_text import inner
 from raftsim.trace.events import REQUEST, Event
 
-EQUAL_ANSWERS: Final = "equal answers"  # the name of this check in violations
+EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for this check
 
-Work = bytes | list[bytes]  # a command, or the parts of a state that an operator restored
+Work = bytes | list[bytes]  # a command, or the chunks of a state that an operator restored
 
 
 class Reference:
-    """`report` is called with the name of a server and a sentence for the first wrong answer."""
+    """The reference state machine. On the first wrong result, it calls `report` with the server name and a message."""
 
     def __init__(self, make: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
-        self.index = 0  # of the last entry that was applied
+        self.index = 0  # the index of the last applied entry
         self._make = make
         self._machine = make()
         self.samples = Samples(self._machine)
         self._report = report
-        self._work: dict[int, Work] = {}  # by log index, in order
+        self._work: dict[int, Work] = {}  # keyed by log index, in order
         self._answers: dict[int, Any] = {}
-        self._given: set[tuple[bytes, str]] = set()  # commands with their answers
-        self._asked: dict[tuple[str, int], bytes] = {}  # commands of clients, by server and number of the request
+        self._given: set[tuple[bytes, str]] = set()  # (command, result) pairs
+        self._asked: dict[tuple[str, int], bytes] = {}  # client commands, keyed by server and request number
         self._ended = False
 
     def compared(self, name: str) -> Machine:
-        """A new machine for the server `name`, whose answers are compared."""
+        """Create a state machine for server `name` whose results are checked against the reference."""
         return ComparedMachine(self._make(), self, name)
 
     def end(self) -> None:
-        """Compare no more: after a recovery without a quorum, an index may have another command."""
+        """Stop comparing results. After recovery from quorum loss, an index may hold a different command."""
         self._ended = True
 
     def applied(self, name: str, index: int, data: bytes, answer: Any, *, restored: bool) -> None:
-        """The server has answered the command at `index`. `restored`: its state came from a snapshot."""
+        """Check a server's result for the command at `index`. `restored` is true if its state came from a snapshot."""
         if self._ended:
             return
         if index > self.index:
@@ -58,21 +58,21 @@ class Reference:
             self._compare(name, f"'{request_text(data)}' at index {index}", given, expected, restored=restored)
 
     def replaced(self, index: int, state: list[bytes]) -> None:
-        """The entry at `index` has restored a state that an operator gave."""
+        """Apply an operator's restore, which replaces the state at `index`."""
         if index > self.index and not self._ended:
             at_once(self._machine.replace(index, iter(state)))
             self._work[index] = state
             self.index = index
 
     def queried(self, name: str, query: tuple[Any, ...], answer: Any, *, restored: bool) -> None:
-        """A server that has applied all commands has answered a query."""
+        """Check a query result from a server that has applied every command."""
         if not self._ended:
             given = plain_answer(answer)
             expected = plain_answer(self._machine.query(query))
             self._compare(name, f"{request_text(query)} after index {self.index}", given, expected, restored=restored)
 
     def observe(self, event: Event) -> None:
-        """Check that a client gets the answer to its own command."""
+        """Check that each client receives the result of its own command."""
         number, subject = event.subject
         if event.kind == REQUEST:
             if isinstance(subject, Command):
@@ -92,11 +92,15 @@ class Reference:
             self._end(name, f"{name} answers {asked} with {answer!r}, not with {expected!r}: {cause}")
 
     def _end(self, name: str, sentence: str) -> None:
-        self._ended = True  # other differences follow from the first one
+        self._ended = True  # Any further mismatches would be caused by this one.
         self._report(name, sentence)
 
     def _cause(self, *, restored: bool) -> str:
-        """If another machine with the same commands differs from the reference, no snapshot is to blame."""
+        """Describe the likely cause of a mismatch.
+
+        Replays the commands on a fresh machine. If that machine also differs from the reference, snapshots aren't to
+        blame.
+        """
         again = self._make()
         for index, work in self._work.items():
             if isinstance(work, list):
@@ -107,16 +111,16 @@ class Reference:
 
 
 class ComparedMachine:
-    """A `Machine` around that of the server `name`. It changes nothing."""
+    """A transparent wrapper that reports the results of a server's state machine to the reference."""
 
     def __init__(self, machine: Machine, reference: Reference, name: str) -> None:
         self._machine = machine
         self._leasing = leasing(machine)
         self._reference = reference
         self._name = name
-        self._index = 0  # of the last applied command, 0 if a snapshot replaced the state since
+        self._index = 0  # the index of the last applied command, or 0 if a snapshot has been restored since
         self._restored = False
-        self._unseen = False  # whether no query has seen the restored state
+        self._unseen = False  # whether the restored state has yet to be queried
 
     def listen(self, listener: Listener) -> None:
         """See `EventSource`."""
@@ -164,5 +168,5 @@ class ComparedMachine:
 
 
 def _for_client(data: bytes, answer: Any) -> Any:
-    """The answer without that of the client's session."""
+    """Unwrap a result from its session envelope, if it has one."""
     return answer.get("value") if inner(data) != data and isinstance(answer, dict) else answer

@@ -1,4 +1,4 @@
-"""The requests that simulated clients send to a custom state machine, taken from its `sample_requests`."""
+"""Generate client requests for a custom state machine from its `sample_requests`."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from raftsim.machine.sessions import Sessions
 from raftsim.server.requests import Command, Query
 from raftsim.trace import command_text
 
-COMMAND: Final = "command"  # the functions of operations
+COMMAND: Final = "command"  # values for `Operation.function`
 QUERY: Final = "query"
-ANY_MACHINE: Final = (AUTOPILOT.name,)  # a query that every server answers, whatever its machine
+ANY_MACHINE: Final = (AUTOPILOT.name,)  # a query that works with any state machine
 
 
 class Samples:
-    """The sample requests of `machine`. They take the place of a `Mix` of reads and writes of variables."""
+    """A state machine's sample requests, which clients use instead of a `Mix` of variable reads and writes."""
 
     def __init__(self, machine: object) -> None:
         self.commands, queries = sample_requests(machine)
@@ -30,22 +30,22 @@ class Samples:
         self._numbers = count()
 
     def command(self) -> Command:
-        """Another command with every call, from the first one again after the last. Raises RuntimeError without any."""
+        """Return the next sample command, cycling through the list. Raises RuntimeError if there are none."""
         if not self.commands:
             raise RuntimeError("the state machine has no sample_requests, so clients know no command for it")
         return Command(self.commands[next(self._numbers) % len(self.commands)])
 
     def query(self) -> Query:
-        """As `command`."""
+        """Return the next sample query, cycling through the list."""
         return Query(self.queries[next(self._numbers) % len(self.queries)])
 
     def script(self, name: str, rng: Random) -> SampleScript:
-        """The operations of one client."""
+        """Create the source of operations for one client."""
         return SampleScript(name, self, rng)
 
 
 class SampleScript:
-    """Draws the operations of one client, as `Script` in workload.py does. Half of them are queries."""
+    """A source of random operations for one client, like `Script` in workload.py. Half of them are queries."""
 
     def __init__(self, name: str, samples: Samples, rng: Random) -> None:
         self._name = name
@@ -53,7 +53,7 @@ class SampleScript:
         self._rng = rng
 
     def next(self, now: float) -> tuple[Operation, Command | Query]:
-        """An operation that begins now, and the request for it."""
+        """Return a new operation that starts at `now`, along with its request."""
         if self._rng.random() < 0.5:
             query = self._rng.choice(self._samples.queries)
             return Operation(self._name, QUERY, "", request_text(query), None, now), Query(query)
@@ -61,17 +61,20 @@ class SampleScript:
         return Operation(self._name, COMMAND, "", request_text(data), None, now), Command(data)
 
     def answered(self, operation: Operation, answer: Any, now: float) -> None:
-        """Record the machine's answer."""
+        """Record the state machine's result."""
         operation.output = plain_answer(answer)
         operation.returned = now
 
 
 def plain_answer(answer: Any) -> Any:
-    """The answer as a client gets it, by MessagePack. Raises TypeError for an object that has no such form."""
+    """Return a result as a client would see it, after a round trip through MessagePack.
+
+    Raises TypeError if the result can't be serialized.
+    """
     packed: bytes = msgpack.packb(answer)
     return msgpack.unpackb(packed, strict_map_key=False)
 
 
 def request_text(request: bytes | tuple[Any, ...]) -> str:
-    """A command or a query for people."""
+    """Format a command or query for display."""
     return repr(request) if isinstance(request, tuple) else command_text.command(request.hex())

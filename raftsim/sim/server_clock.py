@@ -1,4 +1,4 @@
-"""The clock of a simulated server: one timer, and virtual time as that server sees it."""
+"""Simulate a server's clock, which provides a single timer and the server's own view of virtual time."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from raftsim.server.faults.clock_model import TRUE, ClockModel
 from raftsim.server.ports import Clock
 from raftsim.sim.virtual_time import Timeline
 
-EPOCH_NS = 1_700_000_000 * 10**9  # the wall time at which every run begins
+EPOCH_NS = 1_700_000_000 * 10**9  # the wall-clock time at which every run starts
 
 
 class SimClock(Clock):
-    """Calls `turn` when the timer rings or a turn was asked for. `set` gives the clock a wrong rate.
+    """A clock that calls `turn` when its timer fires or a turn is requested. Use `set` to skew it.
 
-    A server moves its deadline with almost every message, nearly always further away. So a queue entry stays in its
-    place and is renewed when it rings too early, instead of filling the queue with dead entries.
+    A server moves its deadline on almost every message, and nearly always to a later time. To avoid filling the queue
+    with stale entries, the clock leaves the existing entry in place and reschedules it if it fires too early.
     """
 
     __slots__ = ("_armed", "_deadline", "_dial", "_due", "_timeline", "_turn", "_turn_due")
@@ -25,10 +25,10 @@ class SimClock(Clock):
         self._timeline = timeline
         self._turn = turn
         self._turn_due = False
-        self._due = self._take_turn  # made once, not for every turn
+        self._due = self._take_turn  # Bind the method once instead of on every turn.
         self._deadline = inf
-        self._armed = inf  # the true time of the entry in the queue
-        self._dial: ClockModel | None = None  # None: true time, as nearly all clocks have
+        self._armed = inf  # the true time of the queued entry
+        self._dial: ClockModel | None = None  # None for an accurate clock, which is the usual case
 
     def now(self) -> float:
         if self._dial is None:
@@ -39,9 +39,9 @@ class SimClock(Clock):
         return EPOCH_NS + round(self.now() * 1e9)
 
     def set(self, rate: float, jump_s: float) -> None:
-        """Jump forward, and run `rate` times as fast as true time from now on. Raises ValueError for a step back.
+        """Jump forward by `jump_s`, and then run at `rate` times true speed. Raises ValueError for a backward jump.
 
-        A timer that is armed rings at its deadline on the new clock.
+        A pending timer fires when the adjusted clock reaches its deadline.
         """
         self._dial = (self._dial or TRUE).turned(self._timeline.now, rate, jump_s)
         self._armed = inf
@@ -60,18 +60,19 @@ class SimClock(Clock):
             self._timeline.due.append(self._due)
 
     def cancel(self) -> None:
-        """Forget the deadline: the server is gone."""
+        """Cancel the timer because the server has gone down."""
         self._deadline = self._armed = inf
 
     def _ring(self, armed: float) -> None:
         if armed != self._armed:
-            return  # an earlier deadline took its place
+            return  # An earlier deadline superseded this entry.
         self._armed = inf
         due = self._deadline if self._dial is None else self._dial.true_time(self._deadline)
         if due > self._timeline.now:
             self.wake_at(self._deadline)
             return
-        if self.now() < self._deadline:  # rounding error: the server would go back to sleep until now, for ever
+        # Correct for rounding error. Otherwise, the server would keep rescheduling its timer for the current instant.
+        if self.now() < self._deadline:
             self._dial = ClockModel(self._timeline.now, self._deadline, self._dial.rate if self._dial else 1.0)
         self._deadline = inf
         self.schedule_turn()

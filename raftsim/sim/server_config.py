@@ -1,4 +1,4 @@
-"""The settings and components that all servers of a simulated cluster share."""
+"""Define the settings and components shared by all servers in a simulated cluster."""
 
 from __future__ import annotations
 
@@ -18,15 +18,16 @@ Observer = Callable[[Event], None]
 
 @dataclass(frozen=True, slots=True)
 class ServerConfig:
-    """The arguments of `World` that every `Host` needs to make its server."""
+    """The `World` arguments that each `Host` needs to create its server."""
 
     settings: Settings
     node_settings: NodeSettings
-    machine: Callable[[str], Machine]  # made by the server's name
+    machine: Callable[[str], Machine]  # creates a state machine, given a server name
     disk: DiskModel
     seed: int
-    listeners: dict[str, list[Observer]]  # by kind of event
+    listeners: dict[str, list[Observer]]  # keyed by event kind
     timeline: Timeline
     network: Network
     cluster_id: str
-    listener: Callable[[str], Listener] | None = None  # made by the server's name; hears the changes of its machine
+    # Creates a listener for state machine changes, given a server name.
+    listener: Callable[[str], Listener] | None = None

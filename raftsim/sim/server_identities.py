@@ -1,4 +1,4 @@
-"""Assigns names, IDs, and addresses to simulated servers, in the form that real servers have."""
+"""Assign names, IDs, and addresses to simulated servers, in the same formats that live servers use."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ PORT_STEP = 10
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """The id and the address of a server in a real cluster. "": simulated as for other servers."""
+    """A server's ID and address, taken from a real cluster. Empty fields are generated as usual."""
 
     id: str = ""
     address: str = ""
 
 
 class Members:
-    """`infos` by name, `names` by id: of the first servers and of added ones.
+    """The identities of all servers, including those added later.
 
-    `identities`: the given ids and addresses of some servers, by name.
+    `infos` is keyed by name, and `names` by ID. `identities` maps server names to predefined IDs and addresses.
     """
 
     def __init__(
@@ -46,7 +46,8 @@ class Members:
         self._identities = identities or {}
 
     def add(self, name: str, raft_protocol: int | None = None) -> PeerInfo:
-        """In raft protocol 2 a server's id is its address, in 3 a UUID drawn from the seed."""
+        """Create a server's identity. Its ID is its address in Raft protocol 2, and a UUID derived from the seed in 3.
+        """
         if name in self.infos:
             raise ValueError(f"there is a server {name} already")
         identity = self._identities.get(name, Identity())
@@ -60,7 +61,7 @@ class Members:
         return info
 
     def _free_address(self) -> str:
-        """The next address that no server has."""
+        """Return the next unused address."""
         taken = {info.address for info in self.infos.values()}
         taken |= {identity.address for identity in self._identities.values()}
         ports = range(FIRST_PORT + PORT_STEP * len(self.infos), MOVED_PORT, PORT_STEP)
@@ -68,8 +69,9 @@ class Members:
         return next(address for address in addresses if address not in taken)
 
     def move(self, name: str, address: str = "") -> PeerInfo:
-        """Give a server another address, by default a new one; it keeps its id. Raises ValueError in raft protocol 2,
-        where the id is the address.
+        """Change a server's address but keep its ID. By default, a new address is generated.
+
+        Raises ValueError in Raft protocol 2, where the ID is the address.
         """
         info = self.infos[name]
         if info.raft_protocol == 2:
@@ -81,10 +83,10 @@ class Members:
         return moved
 
     def speak(self, name: str, peer_protocol: int) -> PeerInfo:
-        """Set the version of the peer protocol that a server announces from now on."""
+        """Set the peer protocol version that a server advertises from now on."""
         info = self.infos[name] = replace(self.infos[name], peer_protocol=peer_protocol)
         return info
 
     def new_incarnation(self) -> int:
-        """Draw the incarnation number of a new, empty disk."""
+        """Generate the incarnation number for a new, empty disk."""
         return self._incarnations.randrange(1, INCARNATIONS)

@@ -1,9 +1,9 @@
-"""The file interface of storage in memory: files that forget, tear, fail and lie as real ones do.
+"""Implement the storage file interface in memory, with files that lose data, tear, fail, and lie like real ones.
 
-Written data are durable after a sync and not before. Until then a power cut keeps any subset of the written pages, and
-a part of one. Names are durable after the directory's sync; until then a power cut keeps a prefix of the changes. After
-a failed sync the pages look clean although the disk never got them (B40). If only the process dies, everything that it
-wrote is still there for the next one.
+Written data becomes durable only after a sync. Until then, power loss preserves an arbitrary subset of the written
+pages, plus part of one more page. Likewise, directory entries become durable when the directory is synced, and until
+then power loss preserves a prefix of the changes. After a failed sync, pages are marked clean even though they never
+reached the disk (B40). If only the process crashes, the next process still sees everything that was written.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ ENDLESS: Final = 1 << 40  # bytes
 
 
 class PowerCut(Exception):
-    """The machine stopped in the middle of an operation. After it every operation raises this, too."""
+    """Power was lost in the middle of an operation. All subsequent operations raise this exception too."""
 
 
 class Inode:
-    """The content of one file: `cached` as programs read it, `durable` as it is on the platter."""
+    """A file's contents. `cached` is what programs read, and `durable` is what has reached the disk."""
 
     __slots__ = ("cached", "dirty", "durable", "note")
 
@@ -33,7 +33,7 @@ class Inode:
         self.cached = bytearray()
         self.durable = bytearray()
         self.dirty: set[int] = set()
-        self.note = b""  # the beginning of `cached` that a `File.note` wrote since the last sync
+        self.note = b""  # the prefix of `cached` that `File.note` has written since the last sync
 
     def write(self, data: bytes, offset: int) -> None:
         end = offset + len(data)
@@ -56,7 +56,7 @@ class Inode:
         self.note = b""
 
     def tear(self, rng: Random) -> None:
-        """Keep some of the dirty pages, and the beginning of one more."""
+        """Persist a random subset of the dirty pages, plus the beginning of one more."""
         kept = {page for page in sorted(self.dirty) if rng.random() < 0.5}
         torn = rng.choice(sorted(self.dirty)) if self.dirty else None
         if self.dirty and rng.random() < 0.9:
@@ -68,7 +68,7 @@ class Inode:
 
 
 class SimFile:
-    """Implements `File` of storage/files.py."""
+    """An implementation of `File` from server/storage/files.py."""
 
     __slots__ = ("_files", "_inode", "_path")
 
@@ -104,7 +104,7 @@ class SimFile:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), self._path)
 
     def note(self, data: bytes) -> None:
-        """Costs no operation of the disk: neither a fault of one nor a power cut happens in the middle of it."""
+        """Overwrite the start of the file. This isn't a disk operation, so faults and power loss can't interrupt it."""
         self._inode.cached[: len(data)] = data
         self._inode.note = data
 
@@ -128,13 +128,13 @@ class SimFile:
 
 
 class SimDirectory:
-    """Implements `Directory` of storage/files.py."""
+    """An implementation of `Directory` from server/storage/files.py."""
 
     def __init__(self, files: SimFiles, path: str) -> None:
         self.files = files
         self.path = path
         self.inodes: dict[str, Inode] = {}
-        self._names: list[dict[str, Inode]] = [{}]  # durable, then after each change since
+        self._names: list[dict[str, Inode]] = [{}]  # the durable entries, then the entries after each later change
 
     def names(self) -> list[str]:
         return sorted(self.inodes)
@@ -179,7 +179,7 @@ class SimDirectory:
         return len(self._names) == 1 and not any(inode.dirty for inode in self.inodes.values())
 
     def lose_power(self, choose: Callable[[list[dict[str, Inode]]], dict[str, Inode]]) -> list[Inode]:
-        """Set the names to those of one moment since the last sync. Returns the files that have a name."""
+        """Revert the directory to some point since its last sync, and return the files that it then contains."""
         self.inodes = dict(choose(self._names))
         self._names = [dict(self.inodes)]
         return [self.inodes[name] for name in self.names()]
@@ -197,11 +197,14 @@ class SimDirectory:
 
 
 class SimFiles(FileFaults):
-    """The file system of one machine, with its faults.
+    """A host's file system, with injectable faults.
 
-    `failing`, `failing_once`: see FileFaults; `capacity`: bytes there is room for; `lying`: a sync reports success and
-    does nothing; `astray_bytes`: how far from its place the next write lands; `power`: bytes and operations until the
-    power is cut. `witness` is called with every operation, its path and its bytes.
+    - `failing` and `failing_once` are described in `FileFaults`.
+    - `capacity` is the size of the disk in bytes.
+    - `lying` makes syncs report success without doing anything.
+    - `astray_bytes` is how far the next write lands from its intended offset.
+    - `power` is the number of bytes and operations remaining until power is lost.
+    - `witness` is called with the name, path, and byte count of every operation.
     """
 
     def __init__(self, *, capacity: int = ENDLESS) -> None:
@@ -216,17 +219,17 @@ class SimFiles(FileFaults):
         self._directories: dict[str, SimDirectory] = {}
 
     def directory(self, path: str) -> SimDirectory:
-        """The directory of this path; it is durable."""
+        """Return the directory at `path`, creating it durably if necessary."""
         return self._directories.setdefault(path, SimDirectory(self, path))
 
-    # faults
+    # Faults
 
     def fill(self, room: int) -> None:
-        """Leave room for `room` bytes more."""
+        """Leave only `room` bytes free."""
         self.capacity = self._used() + room
 
     def rot(self, path: str, offset: int) -> None:
-        """Flip a bit of the byte at `offset`. Raises ValueError if there is no such byte."""
+        """Flip a bit in the byte at `offset`. Raises ValueError if there's no durable byte there."""
         place, _, name = path.rpartition("/")
         directory = self._directories.get(place)
         inode = directory.inodes.get(name) if directory else None
@@ -236,7 +239,7 @@ class SimFiles(FileFaults):
         inode.cached[offset] ^= 1
 
     def mend(self) -> None:
-        """From now on everything works."""
+        """Clear all faults."""
         self.capacity = ENDLESS
         self.power = None
         self.failing.clear()
@@ -244,12 +247,12 @@ class SimFiles(FileFaults):
         self.lying = False
         self.astray_bytes = 0
 
-    # how a machine or a process ends
+    # Machine and process crashes
 
     def crash(self, rng: Random) -> None:
-        """Cut the power: lose all unsynced data, or a part of them. Then the power is back."""
+        """Cut the power, losing some or all unsynced data, and then restore it."""
         of_notes = Random()
-        of_notes.setstate(rng.getstate())  # so that notes do not change what else is lost
+        of_notes.setstate(rng.getstate())  # Use a copy of the generator so that notes don't affect what else is lost.
         for directory in self._directories.values():
             for inode in directory.lose_power(rng.choice):
                 inode.tear(rng)
@@ -259,14 +262,14 @@ class SimFiles(FileFaults):
         self.restarted()
 
     def lose_unsynced(self) -> None:
-        """Cut the power in the worst way: only synced data survive."""
+        """Simulate the worst case of power loss, in which only synced data survives."""
         for directory in self._directories.values():
             for inode in directory.lose_power(lambda names: names[0]):
                 inode.lose()
         self.restarted()
 
     def keep_all(self) -> None:
-        """Cut the power in the best way: all written data were on the platter already."""
+        """Simulate the best case of power loss, in which all written data had already reached the disk."""
         for directory in self._directories.values():
             for inode in directory.lose_power(lambda names: names[-1]):
                 inode.flush(inode.dirty)
@@ -275,11 +278,11 @@ class SimFiles(FileFaults):
         self.restarted()
 
     def restarted(self) -> None:
-        """End all processes and their open files, and restore the power."""
+        """Close all open files, as if every process had exited, and restore the power."""
         self.power = None
         self.open_files = 0
 
-    # checks before an operation
+    # Checks that precede an operation
 
     def step(self, operation: str, path: str) -> None:
         if self.spend(operation, path, 1) == 0:
@@ -287,7 +290,7 @@ class SimFiles(FileFaults):
             raise PowerCut
 
     def spend(self, operation: str, path: str, count: int) -> int:
-        """How many of `count` bytes are still written before the power is cut."""
+        """Return how many of `count` bytes can be written before power is lost."""
         if self.witness is not None:
             self.witness(operation, path, count)
         if self.power is None:
@@ -297,12 +300,12 @@ class SimFiles(FileFaults):
         return allowed
 
     def room(self, inode: Inode) -> int:
-        """The largest size that `inode` may have."""
+        """Return the maximum size that `inode` can grow to."""
         return self.capacity - self._used() + len(inode.cached)
 
     @property
     def clean(self) -> bool:
-        """Whether a power cut would lose nothing."""
+        """Whether all data would survive power loss."""
         return all(directory.clean for directory in self._directories.values())
 
     def _used(self) -> int:

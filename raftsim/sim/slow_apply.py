@@ -1,4 +1,4 @@
-"""A fault that makes a server slow to apply entries."""
+"""Simulate a server that's slow to apply entries."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from raftsim.trace.events import APPLY
 
 
 class SlowApply:
-    """A server that is slow to apply entries. It applies them in its turn, so all its other work waits, as in a live
-    server.
+    """An observer that charges a server `apply_s` seconds for each entry it applies.
 
-    Observes a server for which every entry takes `apply_s` of work; `applied` counts the entries.
+    Entries are applied during the server's turn, so all its other work has to wait, just as on a live server. `applied`
+    counts the entries.
     """
 
     def __init__(self, apply_s: float, observer: Callable[[str, object], None]) -> None:
@@ -21,13 +21,13 @@ class SlowApply:
         self._owed_s = 0.0
 
     def observe(self, kind: str, subject: object) -> None:
-        """Pass an event of the server on to its observer."""
+        """Forward a server event to the wrapped observer."""
         if kind == APPLY:
             self.applied += 1
             self._owed_s += self._apply_s
         self._observer(kind, subject)
 
     def take_owed_s(self) -> float:
-        """The time that the entries applied since the last call should have taken."""
+        """Return the time that applying entries should have taken since the last call, and reset the total."""
         owed_s, self._owed_s = self._owed_s, 0.0
         return owed_s

@@ -1,8 +1,9 @@
-"""Virtual time: the event queue, and the server turns that are due.
+"""Implement virtual time with an event queue and a list of pending server turns.
 
-The times are a list of their own, because `bisect` compares numbers several times as fast as a heap compares tuples.
-All lists are in falling order of time: the next event is the last item, and most new events come soon, so few items
-move. Events of the same time happen in the order they were added. Nothing here is random.
+Times are stored in a separate list because `bisect` compares numbers several times faster than a heap compares tuples.
+All the lists are sorted by descending time, so the next event is the last item. Most new events are due soon, which
+means that an insertion moves few items. Events scheduled for the same time run in the order they were added. Nothing in
+this module is random.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-Entry = tuple[float, Callable[[Any], None], Any]  # a time, the function to call then, and its argument
+Entry = tuple[float, Callable[[Any], None], Any]  # (time, callback, argument)
 
 
 class Timeline:
@@ -19,15 +20,15 @@ class Timeline:
 
     def __init__(self) -> None:
         self.now = 0.0
-        self.events = 0  # entries of the queue that have happened
-        # The queue. Times are negated, because `bisect` needs a rising order.
+        self.events = 0  # the number of queue entries handled so far
+        # The event queue. Times are negated because `bisect` requires ascending order.
         self._times: list[float] = []
         self._acts: list[Callable[[Any], None]] = []
         self._args: list[Any] = []
-        self.due: list[Callable[[], None]] = []  # turns to take before the next entry, in the order they were asked for
+        self.due: list[Callable[[], None]] = []  # turns to run before the next entry, in the order requested
 
     def at(self, time: float, act: Callable[[Any], None], arg: Any) -> None:
-        """Call `act(arg)` at `time`, or now if that has passed."""
+        """Call `action(arg)` at `time`, or at the current time if `time` is in the past."""
         key = -time if time > self.now else -self.now
         place = bisect_left(self._times, key)
         self._times.insert(place, key)
@@ -36,11 +37,11 @@ class Timeline:
 
     @property
     def next_time(self) -> float | None:
-        """The time of the next entry. None if there is none."""
+        """The time of the next entry, or None if the queue is empty."""
         return -self._times[-1] if self._times else None
 
     def entries(self) -> Iterator[Entry]:
-        """The queue, the next entry first."""
+        """Yield the queued entries in the order they'll run."""
         for key, act, arg in zip(reversed(self._times), reversed(self._acts), reversed(self._args), strict=True):
             yield -key, act, arg
 
@@ -50,14 +51,17 @@ class Timeline:
         del self._times[place], self._acts[place], self._args[place]
 
     def take_turns(self) -> None:
-        """Take every turn that is due, also those that become due meanwhile."""
-        for turn in self.due:  # grows while it is walked
+        """Run all pending turns, including any that those turns request."""
+        for turn in self.due:  # The list can grow during iteration.
             turn()
         self.due.clear()
 
     def advance(self, end: float, until: Callable[[], bool] | None, alarms: Sequence[object]) -> bool:
-        """Handle all events up to `end`. Returns True as soon as `until()` holds, False at `end` or the first alarm."""
-        times = self._times  # local names are faster in the simulator's innermost loop
+        """Handle all events up to time `end`.
+
+        Returns True as soon as `until()` is true. Returns False on reaching `end`, or as soon as `alarms` isn't empty.
+        """
+        times = self._times  # Local variables are faster, and this is the simulator's innermost loop.
         acts = self._acts
         args = self._args
         due = self.due
@@ -67,7 +71,7 @@ class Timeline:
             self.events += 1
             acts.pop()(args.pop())
             if due:
-                for turn in due:  # as in `take_turns`
+                for turn in due:  # This inlines `take_turns`.
                     turn()
                 due.clear()
             if until is not None and until():

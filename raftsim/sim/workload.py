@@ -1,6 +1,6 @@
-"""Draws a client's random operations on variables, and records their results for check/client_history.
+"""Generate random client operations on variables, and record their results for check/client_history.
 
-Every value is written by one operation alone, so a read of it proves that this operation took effect.
+Each value is written by exactly one operation, so reading the value proves that the operation took effect.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ FUNCTIONS: Final = ("get", "put", "cas", "delete", "list")
 
 @dataclass(frozen=True, slots=True)
 class Mix:
-    """The keys under `prefix`, and how often each function is drawn, in proportion."""
+    """A workload mix: the number of keys under `prefix`, and the relative weight of each kind of operation."""
 
     prefix: str = "load/"
     keys: int = 4
@@ -35,30 +35,31 @@ class Mix:
     lists: float = 0
 
     def names(self) -> list[str]:
-        """The keys."""
+        """Return the key names."""
         return [f"{self.prefix}{number}" for number in range(self.keys)]
 
     def script(self, name: str, rng: Random) -> Script:
-        """The operations of one client."""
+        """Create the source of operations for one client."""
         return Script(name, self, rng)
 
 
 class Script:
-    """The operations of one client. A check-and-set is drawn only for a key whose value the client has seen."""
+    """A source of random operations for one client. It only uses check-and-set on keys that the client has seen."""
 
     def __init__(self, name: str, mix: Mix, rng: Random) -> None:
         self.name = name
         self._keys = mix.names()
         self._prefix = mix.prefix
-        self._shares = list(accumulate((mix.gets, mix.puts, mix.cas, mix.deletes, mix.lists)))  # in order of FUNCTIONS
+        # Cumulative weights, in the same order as FUNCTIONS.
+        self._shares = list(accumulate((mix.gets, mix.puts, mix.cas, mix.deletes, mix.lists)))
         self._rng = rng
-        self._seen: dict[str, tuple[str | None, int]] = {}  # by key: the value last seen, and its modify index
+        self._seen: dict[str, tuple[str | None, int]] = {}  # each key's last seen value and modify index
         self._count = 0
 
     def next(self, now: float) -> tuple[Operation, Command | Query]:
-        """An operation that begins now, and the request for it."""
+        """Return a new operation that starts at `now`, along with its request."""
         key = self._rng.choice(self._keys)
-        # as `Random.choices` does, without its checks
+        # This is equivalent to `Random.choices`, but skips its argument checks.
         function = FUNCTIONS[bisect(self._shares, self._rng.random() * self._shares[-1], 0, len(FUNCTIONS) - 1)]
         if function == "cas" and key in self._seen:
             value, index = self._seen[key]
@@ -81,7 +82,7 @@ class Script:
         return self._operation("put", key, value, now), _put(key, value, None, now)
 
     def answered(self, operation: Operation, answer: Any, now: float) -> None:
-        """Record the machine's answer. Lists keep modify indexes in place of values until `with_values`."""
+        """Record the state machine's result. List results hold modify indexes until `with_values` resolves them."""
         operation.returned = now
         operation.index = answer["index"]
         if operation.function == "list":
@@ -104,7 +105,10 @@ class Script:
 
 
 def with_values(history: Iterable[Operation]) -> list[Operation]:
-    """The history by time of call. Lists get values for modify indexes that another operation returned with a value."""
+    """Sort the history by call time, and replace the modify indexes in list results with values.
+
+    An index can be resolved only if another operation returned it along with a value.
+    """
     operations = sorted(history, key=lambda operation: operation.called)
     values: dict[tuple[str, int], Any] = {}
     for operation in operations:

@@ -1,8 +1,9 @@
-"""A simulated cluster of raftsim's own servers. The base class has everything that does not depend on them.
+"""Simulate a cluster of raftsim servers. Everything that's independent of the Raft implementation is in the base class.
 
-Ids are addresses in raft protocol 2 and UUIDs in 3 (`ids` maps names to them). An added server has an empty disk and is
-no member until a configuration names it. A wiped server finds the first configuration on its new disk if it was among
-the first servers, as an agent with the same configuration file does.
+Server IDs are addresses in Raft protocol 2 and UUIDs in protocol 3, and `ids` maps names to IDs. A newly added server
+has an empty disk, and it isn't a member until a configuration includes it. When one of the initial servers is wiped,
+its new disk contains the initial configuration, just as it would for an agent restarted with the same configuration
+file.
 """
 
 from __future__ import annotations
@@ -40,25 +41,30 @@ from raftsim.sim.server_identities import Identity, Members
 from raftsim.sim.simulation import PendingOutcome, Simulation
 from raftsim.trace.events import FAULT, OUTCOME, REQUEST, TOLD_BY_NODE
 
-MAX_TIMERS: Final = 1000  # in one caption; the oldest ones are left out
-EARLIER_CLUSTER_S: Final = 3.0  # enough for an election and for replication
+MAX_TIMERS: Final = 1000  # The maximum per caption. The oldest timers are omitted.
+EARLIER_CLUSTER_S: Final = 3.0  # long enough for an election and replication
 NEVER_SNAPSHOT: Final = 1 << 30
 
 
 class World(Simulation[Host]):
-    """A cluster of `nodes` servers (a number, or their names) that starts at time 0.
+    """A simulated cluster that starts at time 0.
 
-    `judges`: check every invariant; `strict`: raise InvariantViolated at the first violation (else `violations` has
-    them all). `observers` are called with every Event, in order. `machine` makes the state machine of a starting
-    server. `down`: names of servers that are not started. `held` makes the first content of a server's disk, from its
-    name and the first configuration. `links`: one direction of one link (src, dst), by names, that differs from
-    `network`. `founded`: the first servers know that they are founders; else they find out (raft/disk_incarnation.py).
-    `compared`: check all answers of the machines, as reference_machine.py describes. `listener` makes the listener to
-    the changes of a starting server's machine, from the server's name. `identities`: the ids and addresses of some
-    servers, by name.
+    - `nodes` is the number of servers, or their names.
+    - `judges` enables the invariant checkers.
+    - `strict` raises InvariantViolated on the first violation. Otherwise, violations accumulate in `violations`.
+    - `observers` are called with every Event, in order.
+    - `machine` creates the state machine each time a server starts.
+    - `down` lists the servers that shouldn't be started.
+    - `held` returns the initial contents of a server's disk, given the server name and the initial configuration.
+    - `links` overrides `network` for individual one-way links, keyed by (src, dst) server names.
+    - `founded` starts the initial servers as confirmed founders. Otherwise, they have to establish that first (see
+      raft/disk_incarnation.py).
+    - `compared` checks every state machine result, as described in reference_machine.py.
+    - `listener` creates a listener for state machine changes each time a server starts, given the server name.
+    - `identities` maps server names to predefined IDs and addresses.
 
-    Attributes to read: `names`, `ids` and `hosts` (both by name), `network` (with its counters), `cluster_id`,
-    `judges` and `reference` (or None).
+    Useful attributes include `names`, `ids` and `hosts` (both keyed by name), `network` and its counters, `cluster_id`,
+    `judges`, and `reference`. The last two may be None.
     """
 
     def __init__(
@@ -95,7 +101,7 @@ class World(Simulation[Host]):
         super().__init__(names, seed=seed, network=network, judges=checkers, strict=strict, observers=observers)
         self._machine = machine
         self._pings = False
-        self._timers: dict[tuple[str, float], float] = {}  # the start of each, by its server and its end
+        self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
         self._contacts = Contacts(self.hosts, self.network, super().submit)
         self._first = self.names
         self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
@@ -128,10 +134,10 @@ class World(Simulation[Host]):
 
     @property
     def samples(self) -> Samples | None:
-        """The requests to an own machine whose answers are compared, None for other machines."""
+        """The sample requests for a custom state machine, or None if results aren't being compared."""
         return None if self.reference is None else self.reference.samples
 
-    # clients
+    # Clients
 
     def submit(self, name: str, request: Request, done: Callable[[Outcome], None] | None = None) -> PendingOutcome:
         if not isinstance(request, ContactServers):
@@ -141,20 +147,23 @@ class World(Simulation[Host]):
         return pending
 
     def restore(self, name: str, state: Iterable[bytes]) -> PendingOutcome:
-        """Replace the state of the machine on all servers, as an operator's restore by way of server `name`.
+        """Replace the state machine's state on all servers, as if an operator had restored a snapshot through `name`.
 
         The handle's `request` is the current step, and its `outcome` comes from `operator_restore.restore_steps`.
         """
         return self.submit_all(name, restore_steps(state))
 
     def leave(self, name: str) -> PendingOutcome:
-        """Let server `name` leave the cluster, as at a graceful stop; it runs on. The handle is as for `restore`."""
+        """Make server `name` leave the cluster as it would during a graceful shutdown, but keep it running.
+
+        Returns the same kind of handle as `restore`.
+        """
         return self.submit_all(name, graceful_leave.leave_steps(self.ids[name]))
 
     def start_pings(self) -> None:
-        """From now on servers ping each other, as live ones do (server/failure_detector.py).
+        """Make the servers start pinging each other, as live servers do (see server/failure_detector.py).
 
-        This changes every trace, so it is off by default.
+        Pings change every trace, so they're off by default.
         """
         if not self._pings:
             self._pings = True
@@ -165,16 +174,19 @@ class World(Simulation[Host]):
             host.ping()
         self.after(PING_INTERVAL_S, self._ping)
 
-    # views
+    # Inspection
 
     def status(self, name: str) -> ServerStatus | None:
-        """`NodeView.status()` of a server that is up, without its measurements, else None."""
+        """Return a server's `NodeView.status()` without measurements, or None if the server is down."""
         node = self.hosts[name].node
         return None if node is None else node.view.status(measured=False)
 
     def caption(self, kind: str, text: str) -> None:
-        """Record a text of a lecture, and each election timer that ran since the text before: `name left_s since`."""
-        if self._note_timers not in self.listeners[FAULT]:  # only runs with captions pay for it
+        """Record a lecture caption, along with every election timer that has run since the previous caption.
+
+        Each timer is formatted as `name left_s since`.
+        """
+        if self._note_timers not in self.listeners[FAULT]:  # Only runs with captions pay this cost.
             self._listen(self._note_timers, (FAULT, *TOLD_BY_NODE))
         self._note_timers(None)
         timers = [f"{name} {ends - self.now:.6f} {since:.6f}" for (name, ends), since in self._timers.items()]
@@ -190,18 +202,18 @@ class World(Simulation[Host]):
             del self._timers[next(iter(self._timers))]
 
     def members(self, name: str) -> dict[str, str]:
-        """The status (alive, failed or left) of every member by name, as the server `name`, which is up, reports it."""
+        """Return each member's status (alive, failed, or left) as reported by server `name`, which must be up."""
         node = self.hosts[name].node
         assert node is not None, name
         return {self.name_of(member["id"]): member["status"] for member in node.view.members()}
 
     def leader(self) -> str | None:
-        """The name of the leader with the highest term among the servers that are up (paused ones too), or None."""
+        """Return the name of the leader with the highest term, or None. Paused servers are included."""
         up = [(host.node.raft, name) for name, host in self.hosts.items() if host.node is not None]
         leaders = [(raft.term, name) for raft, name in up if raft.role == LEADER and not self.hosts[name].is_foreign]
         return max(leaders, default=(0, None))[1]
 
-    # servers and faults
+    # Servers and faults
 
     def start(self, name: str) -> None:
         host = self.hosts[name]
@@ -211,8 +223,10 @@ class World(Simulation[Host]):
             super().start(name)
 
     def add(self, name: str, raft_protocol: int | None = None) -> None:
-        """Start one more server, with an empty disk, that no configuration knows yet; by default in the raft protocol
-        of the others. Raises ValueError: it exists."""
+        """Start a new server with an empty disk. It isn't part of any configuration yet.
+
+        By default, it uses the same Raft protocol as the other servers. Raises ValueError if the name is taken.
+        """
         self._members.add(name, raft_protocol)
         self._tell("add", name)
         self.names += (name,)
@@ -220,17 +234,17 @@ class World(Simulation[Host]):
         self.start(name)
 
     def wipe(self, name: str) -> None:
-        """Lose the disk of a server; one that is up crashes first. It can be restarted, under its old name."""
+        """Erase a server's disk, killing the server first if it's up. It can then be restarted under the same name."""
         if self.hosts[name].node is not None:
             self.crash(name)
         self._tell("wipe", name)
         self.hosts[name].wipe(self._new_store(name))
 
     def restart_with_stale_data(self, name: str, requests: Iterable[Request] = ()) -> None:
-        """Restart a server with a data directory that is left from an earlier cluster on the same addresses.
+        """Restart a server with a data directory left over from an earlier cluster at the same addresses.
 
-        The earlier cluster is simulated first, and handles `requests`. The server loses its current disk. It stays
-        outside this cluster, and its events aren't recorded, until you `wipe` it.
+        The earlier cluster is simulated first, and it handles `requests`. The server's current disk is discarded. Until
+        you `wipe` the server, it stays outside this cluster and its events aren't recorded.
         """
         earlier = self._run_earlier_cluster(name, requests)
         if self.hosts[name].node is not None:
@@ -240,15 +254,17 @@ class World(Simulation[Host]):
         self.start(name)
 
     def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
-        """Give a server that is down the protocol version `peer_protocol`, from its next start on."""
+        """Set the peer protocol version that a stopped server will use from its next startup on."""
         self.hosts[name].info = self._members.speak(name, peer_protocol)
         self._tell("peer protocol", name, str(peer_protocol))
 
     def readdress(self, name: str, address: str = "", *, told: bool = True) -> str:
-        """Start a server that is down at another address, by default a new one, with its disk. Returns the address.
+        """Restart a stopped server at a different address with its existing disk, and return the address.
 
-        `told`: it knows the present addresses of all others. Otherwise it finds only those that have not moved since
-        they met. Raises ValueError in raft protocol 2, where the id is the address.
+        By default, a new address is generated. If `told` is true, the server knows the current addresses of all its
+        peers. Otherwise, it can only reach the peers that haven't moved since it last connected to them.
+
+        Raises ValueError in Raft protocol 2, where the ID is the address.
         """
         info = self.hosts[name].info = self._members.move(name, address)
         self._tell("readdress", name, info.address)
@@ -260,9 +276,10 @@ class World(Simulation[Host]):
         return info.address
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> None:
-        """Start recovery without a quorum: give a server a peers.json with these members and whether each has a vote.
+        """Start recovering from quorum loss by giving a server a peers.json file.
 
-        Raises ValueError while any server is up: it would go on in the old cluster, and there would be two.
+        `members` maps each member's name to whether it's a voter. Raises ValueError if any server is up, because that
+        server would keep running the old cluster alongside the new one.
         """
         if self.alive:
             raise ValueError(f"{', '.join(self.alive)} must be stopped first, or there would be two clusters")
@@ -283,15 +300,15 @@ class World(Simulation[Host]):
                     listeners[listeners.index(before.observe)] = self.judges.observe
 
     def slow_apply(self, name: str, apply_s: float) -> None:
-        """Let a server take `apply_s` seconds for every entry that it applies, also after restarts; 0: no time."""
+        """Make a server take `apply_s` seconds to apply each entry, even after restarts. Pass 0 to remove the delay."""
         self._tell("slow apply", name, repr(apply_s))
         self.hosts[name].slow_apply(apply_s)
 
     def disk(self, name: str) -> DiskFaults:
-        """The faults of the disk of server `name`, up or down."""
+        """Return the fault injector for a server's disk. The server can be up or down."""
         return DiskFaults(name, self.hosts[name].disk, self._tell)
 
-    # within
+    # Internals
 
     def _set_up(self, name: str, held: Restored) -> None:
         self.place(Host(self._members.infos[name], name, held, self._build))
