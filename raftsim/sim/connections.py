@@ -301,7 +301,7 @@ class Connections:
         """
         place = (self._machine(name).id, port)
         if place in self._ports:
-            raise OSError(errno.EADDRINUSE, f"port {port} of {name} is in use")
+            raise OSError(errno.EADDRINUSE, f"port {port} is already in use on {name}")
         self._ports[place] = accept
 
     def stop_listening(self, name: str, port: int) -> None:

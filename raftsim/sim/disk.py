@@ -55,9 +55,9 @@ class DiskModel:
     def __post_init__(self) -> None:
         for least, most in ((self.sync_min_s, self.sync_max_s), (self.save_min_s, self.save_max_s)):
             if not 0 <= least <= most:
-                raise ValueError(f"times of a disk must be 0 <= min <= max, got {least} and {most}")
+                raise ValueError(f"disk latencies must satisfy 0 <= min <= max, got {least} and {most}")
         if self.form not in FORMS:
-            raise ValueError(f"the form of a disk must be one of {', '.join(FORMS)}, got {self.form}")
+            raise ValueError(f"disk form must be one of {', '.join(FORMS)}, got {self.form!r}")
 
 
 class Owner(Protocol):
@@ -119,7 +119,7 @@ class SimDisk(Disk):
     def replace_members(self, members: Config) -> None:
         """Apply a peers.json file while the server is down. Raises ValueError if the disk stores bytes."""
         if not isinstance(self.store, RecordStore):
-            raise ValueError("the members can be replaced on disks of records only")
+            raise ValueError("peers.json recovery requires a disk that stores records")
         self.store.replace_members(members)
 
     def refuse(self, reason: str) -> StorageError:

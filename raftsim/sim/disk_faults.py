@@ -42,7 +42,7 @@ class DiskFaults:
     def slow(self, factor: float) -> None:
         """Make operations that start from now on take `factor` times as long."""
         if factor <= 0:
-            raise ValueError(f"a factor must be positive, got {factor}")
+            raise ValueError(f"the slowdown factor must be positive, got {factor}")
         self._tell("slow", str(factor).removesuffix(".0"))
         self._disk.slowness = factor
 
@@ -52,7 +52,7 @@ class DiskFaults:
         `operation` is `create`, `open` (for writing), `write`, `sync`, `rename`, or `remove`.
         """
         if operation not in MUTATING:
-            raise ValueError(f"not an operation of a disk: {operation}")
+            raise ValueError(f"can't inject a failure into disk operation {operation!r}")
         self._files.failing[operation] = number
         self._tell("fail", operation, errorcode[number])
 
@@ -62,8 +62,7 @@ class DiskFaults:
         self._tell("read-only")
 
     def fill(self, room: int = 0) -> None:
-        """Leave only `room` bytes free. The first write that doesn't fit uses up that space and then fails with ENOSPC.
-        """
+        """Leave only `room` bytes free. The first write that doesn't fit uses up that space and then fails with ENOSPC."""
         self._files.fill(room)
         self._tell("full", str(room))
 
@@ -122,5 +121,5 @@ class DiskFaults:
     def _files(self) -> SimFiles:
         store = self._disk.store
         if not isinstance(store, ByteStore):
-            raise ValueError("this fault needs a disk that keeps bytes: DiskModel(form=BYTES)")
+            raise ValueError("this fault requires a disk that stores bytes: use DiskModel(form=BYTES)")
         return store.files

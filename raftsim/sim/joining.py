@@ -47,8 +47,7 @@ class Contacts:
         self._join(host, left[0], answered)
 
     def _join(self, host: Host, given: str, done: Callable[[str], None]) -> None:
-        """Join `host` and the server at `target` into one cluster. Calls `done` with an error, or with "" on success.
-        """
+        """Join `host` and the server at `target` into one cluster. Calls `done` with an error, or with "" on success."""
         address = given
         with suppress(ValueError):  # raised if the address already has a port
             address = f"{host_of(given)}:{RPC_PORT}"
@@ -59,7 +58,7 @@ class Contacts:
         elif peer.id == host.id:
             done("")
         elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
-            done(f"failed to join {given}: no answer in time")
+            done(f"failed to join {given}: timed out")
         else:
             self._network.learn_addresses(host, {peer.id: address})
             # If the peer isn't in a cluster yet, it's waiting to be added, so `host` adds it instead.

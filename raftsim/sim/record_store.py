@@ -1,5 +1,4 @@
-"""Store a simulated disk's contents as in-memory records. This is the default, and it's much faster than `ByteStore`.
-"""
+"""Store a simulated disk's contents as in-memory records. This is the default, and it's much faster than `ByteStore`."""
 
 from __future__ import annotations
 
@@ -59,7 +58,7 @@ class RecordStore(Store):
     def append(self, writes: Sequence[Write]) -> None:
         held = self._held
         for write in writes:
-            assert write.seq > self._durable_seq, f"write {write.seq} after {self._durable_seq}"
+            assert write.seq > self._durable_seq, f"write {write.seq} arrived after write {self._durable_seq}"
             self._durable_seq = write.seq
             held.hard = write.hard or held.hard
             if write.entries:
@@ -84,14 +83,13 @@ class RecordStore(Store):
 
     def compact(self, index: int, last_seq: int) -> None:
         snapshot = self._snapshots.newest
-        assert snapshot is not None, "nothing stands for what is to be forgotten"
-        assert index <= snapshot.index, f"the log up to {index} is needed behind the snapshot at {snapshot.index}"
+        assert snapshot is not None, "can't compact the log without a snapshot"
+        assert index <= snapshot.index, f"can't compact up to index {index}, past the snapshot at {snapshot.index}"
         self._compacting = (last_seq, index)
         self._compact()
 
     def replace_members(self, members: Config) -> None:
-        """Replace the members in every stored configuration, as server/storage/quorum_recovery.py does on a real disk.
-        """
+        """Replace the members in every stored configuration, as server/storage/quorum_recovery.py does on a real disk."""
         held = self._held
         held.hard = replace(held.hard, founder=True)
         held.entries = [Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in held.entries]
@@ -139,7 +137,7 @@ class RecordStore(Store):
             if first_index == base.index + 1 and not self._holds(base):
                 self._stand_on(base)
         place = first_index - held.base_index - 1
-        assert 0 <= place <= len(held.entries), f"a gap before index {first_index}"
+        assert 0 <= place <= len(held.entries), f"gap in the log before index {first_index}"
         held.entries[place:] = entries
 
     def _compact(self) -> None:
@@ -200,7 +198,7 @@ class SimSnapshots:
             self._receiving = chunk.meta
             self._received.clear()
         place = (chunk.meta, chunk.offset)
-        assert place == (self._receiving, len(self._received)), f"a chunk that does not follow: {place}"
+        assert place == (self._receiving, len(self._received)), f"out-of-order chunk: {place}"
         self._received += chunk.data
         if not chunk.last:
             return None

@@ -83,13 +83,13 @@ class Reference:
             return
         answer = plain_answer(subject.value)
         if inner(data) is not None and (data, repr(answer)) not in self._given:
-            told = f"'{request_text(data)}' with {_for_client(data, answer)!r}, which is the answer to no such command"
-            self._end(event.node, f"{event.node} answers a client's {told}")
+            response = f"{_for_client(data, answer)!r} to a client for '{request_text(data)}'"
+            self._end(event.node, f"{event.node} returned {response}, but that command never produced this result")
 
     def _compare(self, name: str, asked: str, answer: Any, expected: Any, *, restored: bool) -> None:
         if answer != expected:
             cause = self._cause(restored=restored)
-            self._end(name, f"{name} answers {asked} with {answer!r}, not with {expected!r}: {cause}")
+            self._end(name, f"{name} returned {answer!r} instead of {expected!r} for {asked}: {cause}")
 
     def _end(self, name: str, sentence: str) -> None:
         self._ended = True  # Any further mismatches would be caused by this one.
@@ -106,8 +106,12 @@ class Reference:
             if isinstance(work, list):
                 at_once(again.replace(index, iter(work)))
             elif plain_answer(again.apply(index, work)) != self._answers[index]:
-                return "equal commands give different answers"
-        return "its snapshot lacks a part of the state" if restored else "its state depends on more than the commands"
+                return "the same commands produce different results"
+        return (
+            "its snapshot is missing part of the state"
+            if restored
+            else "its state depends on something other than the commands"
+        )
 
 
 class ComparedMachine:

@@ -32,7 +32,7 @@ class Samples:
     def command(self) -> Command:
         """Return the next sample command, cycling through the list. Raises RuntimeError if there are none."""
         if not self.commands:
-            raise RuntimeError("the state machine has no sample_requests, so clients know no command for it")
+            raise RuntimeError("the state machine has no sample_requests, so clients have no commands to send")
         return Command(self.commands[next(self._numbers) % len(self.commands)])
 
     def query(self) -> Query:

@@ -46,10 +46,9 @@ class Members:
         self._identities = identities or {}
 
     def add(self, name: str, raft_protocol: int | None = None) -> PeerInfo:
-        """Create a server's identity. Its ID is its address in Raft protocol 2, and a UUID derived from the seed in 3.
-        """
+        """Create a server's identity. Its ID is its address in Raft protocol 2, and a UUID derived from the seed in 3."""
         if name in self.infos:
-            raise ValueError(f"there is a server {name} already")
+            raise ValueError(f"server {name} already exists")
         identity = self._identities.get(name, Identity())
         address = identity.address or self._free_address()
         protocol = raft_protocol or self._raft_protocol
@@ -75,7 +74,7 @@ class Members:
         """
         info = self.infos[name]
         if info.raft_protocol == 2:
-            raise ValueError("with raft_protocol 2 a server with another address is another server")
+            raise ValueError("can't change a server's address with raft_protocol 2, because the address is its ID")
         if not address:
             self._moves += 1
             address = f"127.0.0.1:{MOVED_PORT + self._moves}"

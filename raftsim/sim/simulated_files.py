@@ -234,7 +234,7 @@ class SimFiles(FileFaults):
         directory = self._directories.get(place)
         inode = directory.inodes.get(name) if directory else None
         if inode is None or offset >= len(inode.durable):
-            raise ValueError(f"no durable byte at {offset} in {path}")
+            raise ValueError(f"no durable byte at offset {offset} in {path}")
         inode.durable[offset] ^= 1
         inode.cached[offset] ^= 1
 

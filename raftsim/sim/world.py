@@ -218,7 +218,7 @@ class World(Simulation[Host]):
     def start(self, name: str) -> None:
         host = self.hosts[name]
         if any(other.info.address == host.info.address for other in self.hosts.values() if other.node is not None):
-            host.halted = f"cannot listen for peers on {host.info.address}: another server runs there"
+            host.halted = f"can't listen for peers on {host.info.address}: another server is using that address"
         else:
             super().start(name)
 
@@ -282,7 +282,7 @@ class World(Simulation[Host]):
         server would keep running the old cluster alongside the new one.
         """
         if self.alive:
-            raise ValueError(f"{', '.join(self.alive)} must be stopped first, or there would be two clusters")
+            raise ValueError(f"{', '.join(self.alive)} must be stopped first, or the cluster would split in two")
         servers = tuple(Server(info.id, info.address) for info in (self._members.infos[member] for member in members))
         voters = tuple(sorted(self.ids[member] for member, has_vote in members.items() if has_vote))
         learners = tuple(sorted(self.ids[member] for member, has_vote in members.items() if not has_vote))
