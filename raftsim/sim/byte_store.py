@@ -39,21 +39,21 @@ class ByteStore(Store):
     ("any"), all of it ("best"), or none of it ("worst").
     """
 
-    def __init__(self, name: str, held: Restored, rng: Random, kept: Kept) -> None:
+    def __init__(self, name: str, contents: Restored, rng: Random, on_durable: Kept) -> None:
         self.files = SimFiles()
         self.fate: Fate = "any"
         self._raft = self.files.directory(f"{name}/raft")
         self._wal_files = self.files.directory(f"{name}/raft/{WAL}")
         self._snapshot_files = self.files.directory(f"{name}/raft/{SNAPSHOTS}")
-        self._whose = Identity(CLUSTER, name, held.incarnation)
+        self._whose = Identity(CLUSTER, name, contents.incarnation)
         self._rng = rng
-        self._kept = kept
+        self._kept = on_durable
         self._reported: SnapshotMeta | None = None  # the newest snapshot reported as durable
         self._durable_seq = 0
         self._position = Position()  # the log position after write `_durable_seq`
         self._wal = self._open()
-        if held.entries:
-            self._wal.append([Write(0, held.hard, 1, held.entries)])
+        if contents.entries:
+            self._wal.append([Write(0, contents.hard, 1, contents.entries)])
         self._wal.close()
 
     def look(self) -> Restored:
@@ -106,8 +106,8 @@ class ByteStore(Store):
 
     # Crashes and shutdown
 
-    def crash(self, under_way: UnderWay) -> int:
-        self._go_on_until_cut(under_way)
+    def crash(self, in_flight: UnderWay) -> int:
+        self._go_on_until_cut(in_flight)
         if self.fate == "best":
             self.files.keep_all()
         elif self.fate == "worst":
@@ -116,36 +116,36 @@ class ByteStore(Store):
             self.files.crash(self._rng)
         else:
             self.files.restarted()  # Only the process crashed, not the machine.
-        return self._survived(under_way.syncing)
+        return self._survived(in_flight.syncing)
 
-    def kill(self, under_way: UnderWay) -> int:
+    def kill(self, in_flight: UnderWay) -> int:
         self.files.restarted()
-        return self._survived(under_way.syncing)
+        return self._survived(in_flight.syncing)
 
-    def flush(self, under_way: UnderWay) -> int:
+    def flush(self, in_flight: UnderWay) -> int:
         try:
-            if writes := [*under_way.syncing, *under_way.queued]:
+            if writes := [*in_flight.syncing, *in_flight.queued]:
                 self.append(writes)
             self._wal.close()
         except (StorageError, PowerCut):
-            return self.crash(under_way)
+            return self.crash(in_flight)
         return self._durable_seq
 
-    def _go_on_until_cut(self, under_way: UnderWay) -> None:
+    def _go_on_until_cut(self, in_flight: UnderWay) -> None:
         """Perform a random portion of the in-flight work, possibly all of it, before power is lost."""
         if self.files.power == 0:
             return  # Power was already lost in the middle of an operation.
-        if under_way.saving is not None:
-            meta, state = under_way.saving
-            whole = b"".join(state)
-            self.files.power = self._rng.randrange(2 * len(whole) + 200)
+        if in_flight.saving is not None:
+            meta, state = in_flight.saving
+            data = b"".join(state)
+            self.files.power = self._rng.randrange(2 * len(data) + 200)
             with suppress(PowerCut, StorageError, OSError):
-                self._wal.snapshots.save(meta, [whole])
-        if under_way.syncing:
-            size = sum(100 + sum(entry.size for entry in write.entries) for write in under_way.syncing)
+                self._wal.snapshots.save(meta, [data])
+        if in_flight.syncing:
+            size = sum(100 + sum(entry.size for entry in write.entries) for write in in_flight.syncing)
             self.files.power = self._rng.randrange(2 * size)
             with suppress(PowerCut, StorageError):
-                self._wal.append(under_way.syncing)
+                self._wal.append(in_flight.syncing)
 
     def _survived(self, syncing: list[Write]) -> int:
         """Return the sequence number of the last write that the next startup will recover."""

@@ -173,10 +173,10 @@ class _Client:
             self._ended(operation, Outcome(REFUSED))  # The session would evict a result that's still needed.
         else:
             self._sequence += 1
-            number, session = self._sequence, self.session
-            self._in_use.add(number)
-            command = Command(session_command(session, number, data))
-            _Call(self, command, lambda outcome: self._applied(operation, session, number, outcome)).go()
+            sequence, session = self._sequence, self.session
+            self._in_use.add(sequence)
+            command = Command(session_command(session, sequence, data))
+            _Call(self, command, lambda outcome: self._applied(operation, session, sequence, outcome)).go()
 
     def _registered(self, operation: Operation, data: bytes, outcome: Outcome) -> None:
         if outcome.kind != OK:
@@ -188,9 +188,9 @@ class _Client:
             self._in_use.clear()
         self._change(operation, data)
 
-    def _applied(self, operation: Operation, session: int, number: int, outcome: Outcome) -> None:
+    def _applied(self, operation: Operation, session: int, sequence: int, outcome: Outcome) -> None:
         if session == self.session:
-            self._in_use.discard(number)
+            self._in_use.discard(sequence)
         if outcome.kind == OK and outcome.value["outcome"] == sessions.OK:
             outcome = Outcome(OK, outcome.value["value"])
         elif outcome.kind == OK:
@@ -235,24 +235,24 @@ class _Call:
         """Make one attempt."""
         client = self._client
         self._try += 1
-        number = self._try
+        attempt = self._try
         server = client.server if self._choose is None else self._choose(client.rng)
-        client.world.after(client.some(client.load.travel_s), lambda: self._arrive(number, server))
-        client.world.after(client.load.answer_timeout_s, lambda: self._answer(number, Outcome(UNKNOWN)))
+        client.world.after(client.some(client.load.travel_s), lambda: self._arrive(attempt, server))
+        client.world.after(client.load.answer_timeout_s, lambda: self._answer(attempt, Outcome(UNKNOWN)))
 
-    def _arrive(self, number: int, server: str) -> None:
+    def _arrive(self, attempt: int, server: str) -> None:
         client = self._client
         # Draw the return latency now, so that the order of random draws doesn't depend on the responses.
         travel_s = client.some(client.load.travel_s)
         client.world.submit(
             server,
             self._request,
-            lambda outcome: client.world.after(travel_s, lambda: self._answer(number, outcome)),
+            lambda outcome: client.world.after(travel_s, lambda: self._answer(attempt, outcome)),
         )
 
-    def _answer(self, number: int, outcome: Outcome) -> None:
+    def _answer(self, attempt: int, outcome: Outcome) -> None:
         """Handle the outcome of an attempt, unless the attempt was superseded or already has an outcome."""
-        if number != self._try:
+        if attempt != self._try:
             return
         self._try += 1  # Ignore any later outcome for this attempt.
         client = self._client

@@ -42,7 +42,7 @@ class Computer(Protocol):
     id: str
 
     def emit(self, kind: str, subject: object) -> None: ...
-    def run_external(self, act: Callable[[], None]) -> None: ...
+    def run_external(self, callback: Callable[[], None]) -> None: ...
 
 
 class Client:
@@ -55,8 +55,8 @@ class Client:
     def emit(self, kind: str, subject: object) -> None:
         notify(self._simulation.listeners[kind], self._simulation.now, self.id, kind, subject)
 
-    def run_external(self, act: Callable[[], None]) -> None:
-        act()
+    def run_external(self, callback: Callable[[], None]) -> None:
+        callback()
 
 
 class Receiver(Protocol):
@@ -155,10 +155,10 @@ class End:
             self._next += 1
             self._take(kind, data)
 
-    def accept(self, act: Callable[[End], None]) -> None:
+    def accept(self, callback: Callable[[End], None]) -> None:
         """Accept the connection, and call `callback(self)` as soon as the server can handle input."""
         self.transmit(ACCEPT)
-        self._when_running(partial(act, self))
+        self._when_running(partial(callback, self))
 
     def _take(self, kind: str, data: bytes) -> None:
         if kind == CONNECT:
@@ -170,10 +170,10 @@ class End:
         else:
             self._when_running(partial(self._hand_over, kind, data))
 
-    def _when_running(self, act: Callable[[], None]) -> None:
+    def _when_running(self, callback: Callable[[], None]) -> None:
         def read() -> None:
             self._waiting -= 1
-            act()
+            callback()
 
         self._waiting += 1
         self.machine.run_external(read)
@@ -299,10 +299,10 @@ class Connections:
 
         Raises OSError if the port is already in use.
         """
-        place = (self._machine(name).id, port)
-        if place in self._ports:
+        address = (self._machine(name).id, port)
+        if address in self._ports:
             raise OSError(errno.EADDRINUSE, f"port {port} is already in use on {name}")
-        self._ports[place] = accept
+        self._ports[address] = accept
 
     def stop_listening(self, name: str, port: int) -> None:
         self._ports.pop((self._machine(name).id, port), None)
@@ -312,12 +312,12 @@ class Connections:
         failure.
         """
         self._count += 1
-        near, far = (End(self, self._machine(name), self._count, port) for name in (src, dst))
-        near.peer, far.peer = far, near
-        near.on_open = on_open
-        self._open[near.machine.id][near] = None
-        near.connect()
-        return near
+        local, remote = (End(self, self._machine(name), self._count, port) for name in (src, dst))
+        local.peer, remote.peer = remote, local
+        local.on_open = on_open
+        self._open[local.machine.id][local] = None
+        local.connect()
+        return local
 
     def accept(self, end: End) -> None:
         """Accept an incoming connection, or refuse it if nothing is listening on the port."""
@@ -337,8 +337,8 @@ class Connections:
     def _end_process(self, event: Event) -> None:
         """Close the ports and connections of a server that has exited."""
         id = self._machine(event.node).id
-        for place in [place for place in self._ports if place[0] == id]:
-            del self._ports[place]
+        for address in [address for address in self._ports if address[0] == id]:
+            del self._ports[address]
         for end in list(self._open[id]):
             end.process_ended()
 

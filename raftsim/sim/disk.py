@@ -53,9 +53,9 @@ class DiskModel:
     form: Form = RECORDS
 
     def __post_init__(self) -> None:
-        for least, most in ((self.sync_min_s, self.sync_max_s), (self.save_min_s, self.save_max_s)):
-            if not 0 <= least <= most:
-                raise ValueError(f"disk latencies must satisfy 0 <= min <= max, got {least} and {most}")
+        for min_s, max_s in ((self.sync_min_s, self.sync_max_s), (self.save_min_s, self.save_max_s)):
+            if not 0 <= min_s <= max_s:
+                raise ValueError(f"disk latencies must satisfy 0 <= min <= max, got {min_s} and {max_s}")
         if self.form not in FORMS:
             raise ValueError(f"disk form must be one of {', '.join(FORMS)}, got {self.form!r}")
 
@@ -160,8 +160,8 @@ class SimDisk(Disk):
         """End the stall, and immediately complete the operations that it delayed."""
         self._stalled_until = 0.0
         waiting, self._waiting = self._waiting, []
-        for end in waiting:
-            self._timeline.at(self._timeline.now, self._end, (self._incarnation, end))
+        for complete in waiting:
+            self._timeline.at(self._timeline.now, self._end, (self._incarnation, complete))
 
     # Crashes and shutdown. Each method returns the sequence number of the last surviving write, or 0 if no write since
     # startup survived.
@@ -178,8 +178,8 @@ class SimDisk(Disk):
         """Simulate a graceful shutdown, in which all writes survive."""
         return self._forget(self.store.flush)
 
-    def _forget(self, end: Callable[[UnderWay], int]) -> int:
-        last = end(UnderWay(self._syncing, self._queued, self._saving))
+    def _forget(self, shut_down: Callable[[UnderWay], int]) -> int:
+        last_seq = shut_down(UnderWay(self._syncing, self._queued, self._saving))
         self._syncing = []
         self._queued = []
         self._saving = None
@@ -187,7 +187,7 @@ class SimDisk(Disk):
         self._incarnation += 1  # The old process's operations must not complete after a restart.
         self._failed = False
         self._waiting.clear()
-        return last
+        return last_seq
 
     # Completion of syncs, saves, reads, and stalls
 
@@ -221,13 +221,13 @@ class SimDisk(Disk):
             self._saving = None
             self._owner.snapshot_saved(saved)
 
-    def _end_read(self, wanted: ChunkWanted, max_bytes: int) -> None:
+    def _end_read(self, request: ChunkWanted, max_bytes: int) -> None:
         try:
-            data, last = self.store.read(wanted.index, wanted.offset, max_bytes)
+            data, last = self.store.read(request.index, request.offset, max_bytes)
         except StorageError as error:
             self._fail(str(error))
         else:
-            self._owner.chunk_read(wanted, data, last)
+            self._owner.chunk_read(request, data, last)
 
     def _end_stall(self, _: None) -> None:
         if self._timeline.now >= self._stalled_until:
@@ -238,30 +238,30 @@ class SimDisk(Disk):
 
     # Timing and failures
 
-    def _later(self, min_s: float, max_s: float, end: End) -> None:
+    def _later(self, min_s: float, max_s: float, complete: End) -> None:
         duration_s = min_s + (max_s - min_s) * self.rng.random()
         if self.slowness != 1.0:
             duration_s *= self.slowness
             self.felt["slow"] += 1
-        self._timeline.at(self._timeline.now + duration_s, self._end, (self._incarnation, end))
+        self._timeline.at(self._timeline.now + duration_s, self._end, (self._incarnation, complete))
 
     def _end(self, job: tuple[int, End]) -> None:
-        incarnation, end = job
+        incarnation, complete = job
         if incarnation != self._incarnation or self._failed:
             return
         if self._timeline.now < self._stalled_until:
-            self._waiting.append(end)
+            self._waiting.append(complete)
             self.felt["stall"] += 1
         else:
-            end()
+            complete()
 
-    def _does(self, work: Callable[[], None]) -> bool:
+    def _does(self, operation: Callable[[], None]) -> bool:
         """Run a store operation and return whether it succeeded.
 
         If it fails, the server is notified before any other event is handled.
         """
         try:
-            work()
+            operation()
         except PowerCut:
             self._failed = True
             self._timeline.due.append(partial(self._report, self._incarnation, self._owner.power_cut))
@@ -273,6 +273,6 @@ class SimDisk(Disk):
         self._failed = True
         self._timeline.due.append(partial(self._report, self._incarnation, partial(self._owner.disk_failed, reason)))
 
-    def _report(self, incarnation: int, tell: Callable[[], None]) -> None:
+    def _report(self, incarnation: int, notify: Callable[[], None]) -> None:
         if incarnation == self._incarnation:
-            tell()
+            notify()

@@ -34,38 +34,38 @@ class Contacts:
             return
         self._next(pending, host, list(request.addresses), [])
 
-    def _next(self, pending: PendingOutcome, host: Host, left: list[str], errors: list[str]) -> None:
-        if not left:
+    def _next(self, pending: PendingOutcome, host: Host, remaining: list[str], errors: list[str]) -> None:
+        if not remaining:
             assert isinstance(pending.request, ContactServers)
             joined = len(pending.request.addresses) - len(errors)
             pending.answer(Outcome(OK, {"joined": joined, "errors": errors}))
             return
 
-        def answered(error: str) -> None:
-            self._next(pending, host, left[1:], [*errors, error] if error else errors)
+        def on_done(error: str) -> None:
+            self._next(pending, host, remaining[1:], [*errors, error] if error else errors)
 
-        self._join(host, left[0], answered)
+        self._join(host, remaining[0], on_done)
 
-    def _join(self, host: Host, given: str, done: Callable[[str], None]) -> None:
+    def _join(self, host: Host, target: str, done: Callable[[str], None]) -> None:
         """Join `host` and the server at `target` into one cluster. Calls `done` with an error, or with "" on success."""
-        address = given
+        address = target
         with suppress(ValueError):  # raised if the address already has a port
-            address = f"{host_of(given)}:{RPC_PORT}"
+            address = f"{host_of(target)}:{RPC_PORT}"
         running = (other for other in self._hosts.values() if other.node is not None)
         peer = next((other for other in running if other.info.address == address), None)
         if peer is None or peer.node is None:
-            done(f"failed to join {given}: Connection refused")
+            done(f"failed to join {target}: Connection refused")
         elif peer.id == host.id:
             done("")
         elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
-            done(f"failed to join {given}: timed out")
+            done(f"failed to join {target}: timed out")
         else:
             self._network.learn_addresses(host, {peer.id: address})
             # If the peer isn't in a cluster yet, it's waiting to be added, so `host` adds it instead.
-            asked, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
+            member, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
             request = Join(joining.id, joining.info.address)
 
-            def answered(outcome: Outcome) -> None:
-                done("" if outcome.kind == OK else f"{given}: {join_failure(outcome)}")
+            def on_done(outcome: Outcome) -> None:
+                done("" if outcome.kind == OK else f"{target}: {join_failure(outcome)}")
 
-            self._submit(asked.name, request, answered)
+            self._submit(member.name, request, on_done)

@@ -30,10 +30,10 @@ class RecordStore(Store):
 
     __slots__ = ("_bases", "_compacting", "_durable_seq", "_held", "_kept", "_refusal", "_rng", "_snapshots")
 
-    def __init__(self, held: Restored, rng: Random, kept: Kept) -> None:
-        self._held = held
+    def __init__(self, contents: Restored, rng: Random, on_durable: Kept) -> None:
+        self._held = contents
         self._rng = rng
-        self._kept = kept
+        self._kept = on_durable
         self._refusal: StorageError | None = None
         self._snapshots = SimSnapshots()
         # The log may continue after either of these snapshots, regardless of the entries it contains. They're the last
@@ -43,8 +43,15 @@ class RecordStore(Store):
         self._durable_seq = 0
 
     def look(self) -> Restored:
-        held = self._held
-        return Restored(held.hard, list(held.entries), held.base_index, held.base_term, held.snapshot, held.incarnation)
+        contents = self._held
+        return Restored(
+            contents.hard,
+            list(contents.entries),
+            contents.base_index,
+            contents.base_term,
+            contents.snapshot,
+            contents.incarnation,
+        )
 
     def start(self) -> Restored:
         if self._refusal is not None:
@@ -56,11 +63,11 @@ class RecordStore(Store):
         return self._refusal
 
     def append(self, writes: Sequence[Write]) -> None:
-        held = self._held
+        contents = self._held
         for write in writes:
             assert write.seq > self._durable_seq, f"write {write.seq} arrived after write {self._durable_seq}"
             self._durable_seq = write.seq
-            held.hard = write.hard or held.hard
+            contents.hard = write.hard or contents.hard
             if write.entries:
                 self._append(write.first_index, write.entries)
             if write.chunk is not None:
@@ -90,28 +97,30 @@ class RecordStore(Store):
 
     def replace_members(self, members: Config) -> None:
         """Replace the members in every stored configuration, as server/storage/quorum_recovery.py does on a real disk."""
-        held = self._held
-        held.hard = replace(held.hard, founder=True)
-        held.entries = [Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in held.entries]
+        contents = self._held
+        contents.hard = replace(contents.hard, founder=True)
+        contents.entries = [
+            Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in contents.entries
+        ]
         self._snapshots.replace_members(members)
-        held.snapshot = self._snapshots.newest
-        self._bases = () if held.snapshot is None else (held.snapshot,)
+        contents.snapshot = self._snapshots.newest
+        self._bases = () if contents.snapshot is None else (contents.snapshot,)
 
     # Crashes and shutdown
 
-    def crash(self, under_way: UnderWay) -> int:
-        pending = [*under_way.syncing, *under_way.queued]
+    def crash(self, in_flight: UnderWay) -> int:
+        pending = [*in_flight.syncing, *in_flight.queued]
         return self._end(pending[: self._rng.randint(0, len(pending))])
 
-    def kill(self, under_way: UnderWay) -> int:
-        return self.crash(under_way)
+    def kill(self, in_flight: UnderWay) -> int:
+        return self.crash(in_flight)
 
-    def flush(self, under_way: UnderWay) -> int:
-        return self._end([*under_way.syncing, *under_way.queued])
+    def flush(self, in_flight: UnderWay) -> int:
+        return self._end([*in_flight.syncing, *in_flight.queued])
 
     def _end(self, surviving: list[Write]) -> int:
         self.append(surviving)
-        last = self._durable_seq
+        last_seq = self._durable_seq
         self._durable_seq = 0
         self._compacting = (0, 0)
         self._snapshots.forget_unfinished()
@@ -123,7 +132,7 @@ class RecordStore(Store):
             if self._held.hard.term < snapshot.term:
                 # The server's own snapshot became durable before the write that recorded this term.
                 self._held.hard = replace(self._held.hard, term=snapshot.term, vote=None)
-        return last
+        return last_seq
 
     # The log and snapshots
 
@@ -132,39 +141,39 @@ class RecordStore(Store):
         self._kept(meta, state)
 
     def _append(self, first_index: int, entries: list[Entry]) -> None:
-        held = self._held
+        contents = self._held
         for base in self._bases:
             if first_index == base.index + 1 and not self._holds(base):
                 self._stand_on(base)
-        place = first_index - held.base_index - 1
-        assert 0 <= place <= len(held.entries), f"gap in the log before index {first_index}"
-        held.entries[place:] = entries
+        position = first_index - contents.base_index - 1
+        assert 0 <= position <= len(contents.entries), f"gap in the log before index {first_index}"
+        contents.entries[position:] = entries
 
     def _compact(self) -> None:
         seq, index = self._compacting
         if seq > self._durable_seq:
             return  # An in-flight write may still overwrite entries before the index.
         self._compacting = (0, 0)
-        held = self._held
+        contents = self._held
         term = self._term_at(index)
         if term is not None:
-            del held.entries[: index - held.base_index]
-            held.base_index, held.base_term = index, term
+            del contents.entries[: index - contents.base_index]
+            contents.base_index, contents.base_term = index, term
 
     def _holds(self, snapshot: SnapshotMeta) -> bool:
         return self._term_at(snapshot.index) == snapshot.term
 
     def _stand_on(self, snapshot: SnapshotMeta) -> None:
-        held = self._held
-        held.entries = []
-        held.base_index, held.base_term = snapshot.index, snapshot.term
+        contents = self._held
+        contents.entries = []
+        contents.base_index, contents.base_term = snapshot.index, snapshot.term
 
     def _term_at(self, index: int) -> int | None:
-        held = self._held
-        place = index - held.base_index
-        if place == 0:
-            return held.base_term
-        return held.entries[place - 1].term if 0 < place <= len(held.entries) else None
+        contents = self._held
+        position = index - contents.base_index
+        if position == 0:
+            return contents.base_term
+        return contents.entries[position - 1].term if 0 < position <= len(contents.entries) else None
 
 
 class SimSnapshots:
@@ -182,8 +191,8 @@ class SimSnapshots:
         return self._kept[-1][0] if self._kept else None
 
     def keep(self, meta: SnapshotMeta, state: bytes) -> None:
-        others = [kept for kept in self._kept if kept[0].index != meta.index]
-        self._kept = sorted([*others, (meta, state)], key=lambda kept: kept[0].index)[-KEPT:]
+        others = [snapshot for snapshot in self._kept if snapshot[0].index != meta.index]
+        self._kept = sorted([*others, (meta, state)], key=lambda snapshot: snapshot[0].index)[-KEPT:]
 
     def replace_members(self, members: Config) -> None:
         """Replace the configuration in every stored snapshot."""
@@ -197,8 +206,8 @@ class SimSnapshots:
         if chunk.offset == 0:
             self._receiving = chunk.meta
             self._received.clear()
-        place = (chunk.meta, chunk.offset)
-        assert place == (self._receiving, len(self._received)), f"out-of-order chunk: {place}"
+        position = (chunk.meta, chunk.offset)
+        assert position == (self._receiving, len(self._received)), f"out-of-order chunk: {position}"
         self._received += chunk.data
         if not chunk.last:
             return None
@@ -220,4 +229,4 @@ class SimSnapshots:
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         state = dict(self._kept)[meta]
-        return (state[place : place + PART_BYTES] for place in range(0, len(state), PART_BYTES))
+        return (state[offset : offset + PART_BYTES] for offset in range(0, len(state), PART_BYTES))

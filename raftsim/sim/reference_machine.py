@@ -23,10 +23,10 @@ Work = bytes | list[bytes]  # a command, or the chunks of a state that an operat
 class Reference:
     """The reference state machine. On the first wrong result, it calls `report` with the server name and a message."""
 
-    def __init__(self, make: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
+    def __init__(self, new_machine: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
         self.index = 0  # the index of the last applied entry
-        self._make = make
-        self._machine = make()
+        self._make = new_machine
+        self._machine = new_machine()
         self.samples = Samples(self._machine)
         self._report = report
         self._work: dict[int, Work] = {}  # keyed by log index, in order
@@ -43,7 +43,7 @@ class Reference:
         """Stop comparing results. After recovery from quorum loss, an index may hold a different command."""
         self._ended = True
 
-    def applied(self, name: str, index: int, data: bytes, answer: Any, *, restored: bool) -> None:
+    def applied(self, name: str, index: int, data: bytes, result: Any, *, restored: bool) -> None:
         """Check a server's result for the command at `index`. `restored` is true if its state came from a snapshot."""
         if self._ended:
             return
@@ -53,9 +53,9 @@ class Reference:
             self._work[index] = data
             self.index = index
         if index in self._answers:
-            given = _for_client(data, plain_answer(answer))
+            actual = _for_client(data, plain_answer(result))
             expected = _for_client(data, self._answers[index])
-            self._compare(name, f"'{request_text(data)}' at index {index}", given, expected, restored=restored)
+            self._compare(name, f"'{request_text(data)}' at index {index}", actual, expected, restored=restored)
 
     def replaced(self, index: int, state: list[bytes]) -> None:
         """Apply an operator's restore, which replaces the state at `index`."""
@@ -64,12 +64,12 @@ class Reference:
             self._work[index] = state
             self.index = index
 
-    def queried(self, name: str, query: tuple[Any, ...], answer: Any, *, restored: bool) -> None:
+    def queried(self, name: str, query: tuple[Any, ...], result: Any, *, restored: bool) -> None:
         """Check a query result from a server that has applied every command."""
         if not self._ended:
-            given = plain_answer(answer)
+            actual = plain_answer(result)
             expected = plain_answer(self._machine.query(query))
-            self._compare(name, f"{request_text(query)} after index {self.index}", given, expected, restored=restored)
+            self._compare(name, f"{request_text(query)} after index {self.index}", actual, expected, restored=restored)
 
     def observe(self, event: Event) -> None:
         """Check that each client receives the result of its own command."""
@@ -81,19 +81,19 @@ class Reference:
         data = self._asked.pop((event.node, number), None)
         if data is None or subject.kind != OK or self._ended:
             return
-        answer = plain_answer(subject.value)
-        if inner(data) is not None and (data, repr(answer)) not in self._given:
-            response = f"{_for_client(data, answer)!r} to a client for '{request_text(data)}'"
+        result = plain_answer(subject.value)
+        if inner(data) is not None and (data, repr(result)) not in self._given:
+            response = f"{_for_client(data, result)!r} to a client for '{request_text(data)}'"
             self._end(event.node, f"{event.node} returned {response}, but that command never produced this result")
 
-    def _compare(self, name: str, asked: str, answer: Any, expected: Any, *, restored: bool) -> None:
-        if answer != expected:
+    def _compare(self, name: str, request: str, result: Any, expected: Any, *, restored: bool) -> None:
+        if result != expected:
             cause = self._cause(restored=restored)
-            self._end(name, f"{name} returned {answer!r} instead of {expected!r} for {asked}: {cause}")
+            self._end(name, f"{name} returned {result!r} instead of {expected!r} for {request}: {cause}")
 
-    def _end(self, name: str, sentence: str) -> None:
+    def _end(self, name: str, message: str) -> None:
         self._ended = True  # Any further mismatches would be caused by this one.
-        self._report(name, sentence)
+        self._report(name, message)
 
     def _cause(self, *, restored: bool) -> str:
         """Describe the likely cause of a mismatch.
@@ -101,11 +101,11 @@ class Reference:
         Replays the commands on a fresh machine. If that machine also differs from the reference, snapshots aren't to
         blame.
         """
-        again = self._make()
+        replay = self._make()
         for index, work in self._work.items():
             if isinstance(work, list):
-                at_once(again.replace(index, iter(work)))
-            elif plain_answer(again.apply(index, work)) != self._answers[index]:
+                at_once(replay.replace(index, iter(work)))
+            elif plain_answer(replay.apply(index, work)) != self._answers[index]:
                 return "the same commands produce different results"
         return (
             "its snapshot is missing part of the state"
@@ -138,21 +138,21 @@ class ComparedMachine:
         return self._machine.check_command(data)
 
     def apply(self, index: int, data: bytes) -> Any:
-        answer = self._machine.apply(index, data)
+        result = self._machine.apply(index, data)
         self._index = index
-        self._reference.applied(self._name, index, data, answer, restored=self._restored)
+        self._reference.applied(self._name, index, data, result, restored=self._restored)
         if self._unseen and index == self._reference.index:
             self._unseen = False
             for query in self._reference.samples.queries:
                 if query != ANY_MACHINE:
                     self.query(query)
-        return answer
+        return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
-        answer = self._machine.query(query)
+        result = self._machine.query(query)
         if self._index and self._index == self._reference.index:
-            self._reference.queried(self._name, query, answer, restored=self._restored)
-        return answer
+            self._reference.queried(self._name, query, result, restored=self._restored)
+        return result
 
     def snapshot(self) -> Iterator[bytes]:
         return self._machine.snapshot()
@@ -164,13 +164,13 @@ class ComparedMachine:
         self._unseen = True
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        whole = list(state)
-        yield from self._machine.replace(index, iter(whole))
-        self._reference.replaced(index, whole)
+        chunks = list(state)
+        yield from self._machine.replace(index, iter(chunks))
+        self._reference.replaced(index, chunks)
         self._index = index
         self._restored = False
 
 
-def _for_client(data: bytes, answer: Any) -> Any:
+def _for_client(data: bytes, result: Any) -> Any:
     """Unwrap a result from its session envelope, if it has one."""
-    return answer.get("value") if inner(data) != data and isinstance(answer, dict) else answer
+    return result.get("value") if inner(data) != data and isinstance(result, dict) else result

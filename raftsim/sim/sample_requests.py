@@ -60,18 +60,18 @@ class SampleScript:
         data = self._rng.choice(self._samples.commands)
         return Operation(self._name, COMMAND, "", request_text(data), None, now), Command(data)
 
-    def answered(self, operation: Operation, answer: Any, now: float) -> None:
+    def answered(self, operation: Operation, result: Any, now: float) -> None:
         """Record the state machine's result."""
-        operation.output = plain_answer(answer)
+        operation.output = plain_answer(result)
         operation.returned = now
 
 
-def plain_answer(answer: Any) -> Any:
+def plain_answer(result: Any) -> Any:
     """Return a result as a client would see it, after a round trip through MessagePack.
 
     Raises TypeError if the result can't be serialized.
     """
-    packed: bytes = msgpack.packb(answer)
+    packed: bytes = msgpack.packb(result)
     return msgpack.unpackb(packed, strict_map_key=False)
 
 

@@ -57,11 +57,11 @@ class Inode:
 
     def tear(self, rng: Random) -> None:
         """Persist a random subset of the dirty pages, plus the beginning of one more."""
-        kept = {page for page in sorted(self.dirty) if rng.random() < 0.5}
+        surviving = {page for page in sorted(self.dirty) if rng.random() < 0.5}
         torn = rng.choice(sorted(self.dirty)) if self.dirty else None
         if self.dirty and rng.random() < 0.9:
-            self.flush(kept)
-        if torn is not None and torn not in kept and len(self.durable) == len(self.cached):
+            self.flush(surviving)
+        if torn is not None and torn not in surviving and len(self.durable) == len(self.cached):
             start = torn * PAGE
             end = start + rng.randrange(PAGE)
             self.durable[start:end] = self.cached[start:end]
@@ -230,8 +230,8 @@ class SimFiles(FileFaults):
 
     def rot(self, path: str, offset: int) -> None:
         """Flip a bit in the byte at `offset`. Raises ValueError if there's no durable byte there."""
-        place, _, name = path.rpartition("/")
-        directory = self._directories.get(place)
+        parent, _, name = path.rpartition("/")
+        directory = self._directories.get(parent)
         inode = directory.inodes.get(name) if directory else None
         if inode is None or offset >= len(inode.durable):
             raise ValueError(f"no durable byte at offset {offset} in {path}")
@@ -251,12 +251,12 @@ class SimFiles(FileFaults):
 
     def crash(self, rng: Random) -> None:
         """Cut the power, losing some or all unsynced data, and then restore it."""
-        of_notes = Random()
-        of_notes.setstate(rng.getstate())  # Use a copy of the generator so that notes don't affect what else is lost.
+        note_rng = Random()
+        note_rng.setstate(rng.getstate())  # Use a copy of the generator so that notes don't affect what else is lost.
         for directory in self._directories.values():
             for inode in directory.lose_power(rng.choice):
                 inode.tear(rng)
-                if of_notes.random() < 0.5:
+                if note_rng.random() < 0.5:
                     inode.flush_note()
                 inode.lose()
         self.restarted()

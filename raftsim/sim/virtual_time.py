@@ -27,13 +27,13 @@ class Timeline:
         self._args: list[Any] = []
         self.due: list[Callable[[], None]] = []  # turns to run before the next entry, in the order requested
 
-    def at(self, time: float, act: Callable[[Any], None], arg: Any) -> None:
+    def at(self, time: float, action: Callable[[Any], None], arg: Any) -> None:
         """Call `action(arg)` at `time`, or at the current time if `time` is in the past."""
         key = -time if time > self.now else -self.now
-        place = bisect_left(self._times, key)
-        self._times.insert(place, key)
-        self._acts.insert(place, act)
-        self._args.insert(place, arg)
+        position = bisect_left(self._times, key)
+        self._times.insert(position, key)
+        self._acts.insert(position, action)
+        self._args.insert(position, arg)
 
     @property
     def next_time(self) -> float | None:
@@ -42,13 +42,13 @@ class Timeline:
 
     def entries(self) -> Iterator[Entry]:
         """Yield the queued entries in the order they'll run."""
-        for key, act, arg in zip(reversed(self._times), reversed(self._acts), reversed(self._args), strict=True):
-            yield -key, act, arg
+        for key, action, arg in zip(reversed(self._times), reversed(self._acts), reversed(self._args), strict=True):
+            yield -key, action, arg
 
     def cancel(self, entry: Entry) -> None:
         """Remove an entry from the queue."""
-        place = -1 - list(self.entries()).index(entry)
-        del self._times[place], self._acts[place], self._args[place]
+        position = -1 - list(self.entries()).index(entry)
+        del self._times[position], self._acts[position], self._args[position]
 
     def take_turns(self) -> None:
         """Run all pending turns, including any that those turns request."""
@@ -62,14 +62,14 @@ class Timeline:
         Returns True as soon as `until()` is true. Returns False on reaching `end`, or as soon as `alarms` isn't empty.
         """
         times = self._times  # Local variables are faster, and this is the simulator's innermost loop.
-        acts = self._acts
+        actions = self._acts
         args = self._args
         due = self.due
         self.take_turns()
         while not alarms and times and -times[-1] <= end:
             self.now = -times.pop()
             self.events += 1
-            acts.pop()(args.pop())
+            actions.pop()(args.pop())
             if due:
                 for turn in due:  # This inlines `take_turns`.
                     turn()

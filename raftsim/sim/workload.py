@@ -81,20 +81,20 @@ class Script:
         value = self._value()
         return self._operation("put", key, value, now), _put(key, value, None, now)
 
-    def answered(self, operation: Operation, answer: Any, now: float) -> None:
+    def answered(self, operation: Operation, result: Any, now: float) -> None:
         """Record the state machine's result. List results hold modify indexes until `with_values` resolves them."""
         operation.returned = now
-        operation.index = answer["index"]
+        operation.index = result["index"]
         if operation.function == "list":
-            operation.output = {plain["Path"]: plain["ModifyIndex"] for plain in answer["variables"]}
+            operation.output = {listed["Path"]: listed["ModifyIndex"] for listed in result["variables"]}
             return
-        variable = answer["variable"]
-        here = (variable["Items"][ITEM], variable["ModifyIndex"]) if variable else (None, 0)
+        variable = result["variable"]
+        current = (variable["Items"][ITEM], variable["ModifyIndex"]) if variable else (None, 0)
         if operation.function == "get":
-            operation.output = here[0]
+            operation.output = current[0]
         elif operation.function == "cas":
-            operation.output = answer["result"] == "ok"
-        self._seen[operation.key] = here
+            operation.output = result["result"] == "ok"
+        self._seen[operation.key] = current
 
     def _operation(self, function: str, key: str, argument: Any, now: float) -> Operation:
         return Operation(self.name, function, key, argument, None, now)

@@ -109,11 +109,11 @@ class World(Simulation[Host]):
         self.reference = Reference(machine, self._differs) if compared else None
         if self.reference is not None:
             self._listen(self.reference.observe, (REQUEST, OUTCOME))
-        make = (lambda _: machine()) if self.reference is None else self.reference.compared
+        new_machine = (lambda _: machine()) if self.reference is None else self.reference.compared
         self._build = ServerConfig(
             settings=settings,
             node_settings=node_settings,
-            machine=make,
+            machine=new_machine,
             disk=disk or DiskModel(),
             seed=seed,
             listeners=self.listeners,
@@ -189,15 +189,17 @@ class World(Simulation[Host]):
         if self._note_timers not in self.listeners[FAULT]:  # Only runs with captions pay this cost.
             self._listen(self._note_timers, (FAULT, *TOLD_BY_NODE))
         self._note_timers(None)
-        timers = [f"{name} {ends - self.now:.6f} {since:.6f}" for (name, ends), since in self._timers.items()]
+        timers = [
+            f"{name} {deadline - self.now:.6f} {started:.6f}" for (name, deadline), started in self._timers.items()
+        ]
         self._timers = {}
         self._tell(kind, text, *timers)
 
     def _note_timers(self, _: object) -> None:
         for name, host in self.hosts.items():
             if host.node is not None and host.node.raft.role != LEADER:
-                ends = self.now + host.node.raft.election_deadline - host.clock.now()
-                self._timers.setdefault((name, round(ends, 6)), self.now)
+                deadline = self.now + host.node.raft.election_deadline - host.clock.now()
+                self._timers.setdefault((name, round(deadline, 6)), self.now)
         while len(self._timers) > MAX_TIMERS:
             del self._timers[next(iter(self._timers))]
 
@@ -284,8 +286,8 @@ class World(Simulation[Host]):
         if self.alive:
             raise ValueError(f"{', '.join(self.alive)} must be stopped first, or the cluster would split in two")
         servers = tuple(Server(info.id, info.address) for info in (self._members.infos[member] for member in members))
-        voters = tuple(sorted(self.ids[member] for member, has_vote in members.items() if has_vote))
-        learners = tuple(sorted(self.ids[member] for member, has_vote in members.items() if not has_vote))
+        voters = tuple(sorted(self.ids[member] for member, is_voter in members.items() if is_voter))
+        learners = tuple(sorted(self.ids[member] for member, is_voter in members.items() if not is_voter))
         config = check(Config(voters, learners=learners, servers=servers))
         disk = self.hosts[name].disk
         disk.replace_members(config)
@@ -293,11 +295,11 @@ class World(Simulation[Host]):
         if self.reference is not None:
             self.reference.end()
         if self.judges is not None:
-            before = self.judges
-            self.judges = before.after_recovery(name, disk.restored(), config)
+            old_checkers = self.judges
+            self.judges = old_checkers.after_recovery(name, disk.restored(), config)
             for listeners in self.listeners.values():
-                if before.observe in listeners:
-                    listeners[listeners.index(before.observe)] = self.judges.observe
+                if old_checkers.observe in listeners:
+                    listeners[listeners.index(old_checkers.observe)] = self.judges.observe
 
     def slow_apply(self, name: str, apply_s: float) -> None:
         """Make a server take `apply_s` seconds to apply each entry, even after restarts. Pass 0 to remove the delay."""
@@ -310,8 +312,8 @@ class World(Simulation[Host]):
 
     # Internals
 
-    def _set_up(self, name: str, held: Restored) -> None:
-        self.place(Host(self._members.infos[name], name, held, self._build))
+    def _set_up(self, name: str, contents: Restored) -> None:
+        self.place(Host(self._members.infos[name], name, contents, self._build))
 
     def _run_earlier_cluster(self, member: str, requests: Iterable[Request]) -> World:
         """Bootstrap another cluster with the same initial servers, add `member` if necessary, and stop `member`."""
@@ -341,5 +343,5 @@ class World(Simulation[Host]):
         store.incarnation = self._members.new_incarnation()
         return store
 
-    def _differs(self, name: str, sentence: str) -> None:
-        self.violations.append(Violation(EQUAL_ANSWERS, self.now, name, sentence))
+    def _differs(self, name: str, message: str) -> None:
+        self.violations.append(Violation(EQUAL_ANSWERS, self.now, name, message))
