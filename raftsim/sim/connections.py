@@ -308,8 +308,9 @@ class Connections:
         self._ports.pop((self._machine(name).id, port), None)
 
     def connect(self, src: str, dst: str, port: int, on_open: Callable[[int], None]) -> End:
-        """Start connecting. `on_open` is called with 0 once the connection is open, or with an `errno` value on
-        failure.
+        """Start opening a connection.
+
+        `on_open` is called with 0 once the connection is open, or with an `errno` value on failure.
         """
         self._count += 1
         local, remote = (End(self, self._machine(name), self._count, port) for name in (src, dst))
