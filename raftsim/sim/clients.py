@@ -121,7 +121,7 @@ class Clients:
         return self.given_up + [(operation.called, inf) for operation in self.under_way.values()]
 
     def history(self) -> list[Operation]:
-        """Return every operation that may have taken effect, ordered by call time. In-flight operations are left open."""
+        """Return every operation that may have taken effect, by call time. In-flight operations are left open."""
         return with_values([*self.operations, *self.under_way.values()])
 
 

@@ -62,7 +62,7 @@ class DiskFaults:
         self._tell("read-only")
 
     def fill(self, room: int = 0) -> None:
-        """Leave only `room` bytes free. The first write that doesn't fit uses up that space and then fails with ENOSPC."""
+        """Leave only `room` bytes free. The first write that doesn't fit fills that space and fails with ENOSPC."""
         self._files.fill(room)
         self._tell("full", str(room))
 

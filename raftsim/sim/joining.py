@@ -47,7 +47,7 @@ class Contacts:
         self._join(host, remaining[0], on_done)
 
     def _join(self, host: Host, target: str, done: Callable[[str], None]) -> None:
-        """Join `host` and the server at `target` into one cluster. Calls `done` with an error, or with "" on success."""
+        """Join `host` and the server at `target` into one cluster. Calls `done` with the error, or ""."""
         address = target
         with suppress(ValueError):  # raised if the address already has a port
             address = f"{host_of(target)}:{RPC_PORT}"

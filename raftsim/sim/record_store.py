@@ -1,4 +1,4 @@
-"""Store a simulated disk's contents as in-memory records. This is the default, and it's much faster than `ByteStore`."""
+"""Store a simulated disk's contents as in-memory records. This default store is much faster than `ByteStore`."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ class RecordStore(Store):
         self._compact()
 
     def replace_members(self, members: Config) -> None:
-        """Replace the members in every stored configuration, as server/storage/quorum_recovery.py does on a real disk."""
+        """Replace the members in every stored configuration, like server/storage/quorum_recovery.py."""
         contents = self._held
         contents.hard = replace(contents.hard, founder=True)
         contents.entries = [

@@ -46,7 +46,7 @@ class Members:
         self._identities = identities or {}
 
     def add(self, name: str, raft_protocol: int | None = None) -> PeerInfo:
-        """Create a server's identity. Its ID is its address in Raft protocol 2, and a UUID derived from the seed in 3."""
+        """Create a server's identity. The ID is the address in Raft protocol 2, or a seeded UUID in protocol 3."""
         if name in self.infos:
             raise ValueError(f"server {name} already exists")
         identity = self._identities.get(name, Identity())
