@@ -20,7 +20,7 @@ from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import DiskContent, look
 from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal, WalSettings
-from raftsim.sim.disk_content import Kept, Store, UnderWay
+from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
 from raftsim.sim.simulated_files import PowerCut, SimFiles
 
 # These sizes are small so that even short runs fill segments, delete segments, and split large writes.
@@ -39,15 +39,15 @@ class ByteStore(Store):
     ("any"), all of it ("best"), or none of it ("worst").
     """
 
-    def __init__(self, name: str, contents: Restored, rng: Random, on_durable: Kept) -> None:
+    def __init__(self, name: str, contents: Restored, rng: Random, on_durable: OnDurable) -> None:
         self.files = SimFiles()
         self.fate: Fate = "any"
         self._raft = self.files.directory(f"{name}/raft")
         self._wal_files = self.files.directory(f"{name}/raft/{WAL}")
         self._snapshot_files = self.files.directory(f"{name}/raft/{SNAPSHOTS}")
-        self._whose = Identity(CLUSTER, name, contents.incarnation)
+        self._identity = Identity(CLUSTER, name, contents.incarnation)
         self._rng = rng
-        self._kept = on_durable
+        self._on_durable = on_durable
         self._reported: SnapshotMeta | None = None  # the newest snapshot reported as durable
         self._durable_seq = 0
         self._position = Position()  # the log position after write `_durable_seq`
@@ -56,9 +56,9 @@ class ByteStore(Store):
             self._wal.append([Write(0, contents.hard, 1, contents.entries)])
         self._wal.close()
 
-    def look(self) -> Restored:
-        restored = self._look().restored
-        restored.incarnation = self._whose.incarnation
+    def peek(self) -> Restored:
+        restored = self._read_contents().restored
+        restored.incarnation = self._identity.incarnation
         return restored
 
     def start(self) -> Restored:
@@ -76,12 +76,12 @@ class ByteStore(Store):
         self._position = self._wal.position
         for write in writes:
             if write.chunk is not None and write.chunk.last:
-                self._tell_kept(write.chunk.meta)
+                self._report_durable(write.chunk.meta)
 
     def save(self, meta: SnapshotMeta, state: bytes) -> None:
         with explained(self._snapshot_files.path):
             self._wal.snapshots.save(meta, [state])
-        self._tell_kept(meta)
+        self._report_durable(meta)
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
         with explained(self._snapshot_files.path):
@@ -106,8 +106,8 @@ class ByteStore(Store):
 
     # Crashes and shutdown
 
-    def crash(self, in_flight: UnderWay) -> int:
-        self._go_on_until_cut(in_flight)
+    def crash(self, in_flight: InFlightWork) -> int:
+        self._run_until_power_loss(in_flight)
         if self.fate == "best":
             self.files.keep_all()
         elif self.fate == "worst":
@@ -116,13 +116,13 @@ class ByteStore(Store):
             self.files.crash(self._rng)
         else:
             self.files.restarted()  # Only the process crashed, not the machine.
-        return self._survived(in_flight.syncing)
+        return self._last_surviving_seq(in_flight.syncing)
 
-    def kill(self, in_flight: UnderWay) -> int:
+    def kill(self, in_flight: InFlightWork) -> int:
         self.files.restarted()
-        return self._survived(in_flight.syncing)
+        return self._last_surviving_seq(in_flight.syncing)
 
-    def flush(self, in_flight: UnderWay) -> int:
+    def flush(self, in_flight: InFlightWork) -> int:
         try:
             if writes := [*in_flight.syncing, *in_flight.queued]:
                 self.append(writes)
@@ -131,7 +131,7 @@ class ByteStore(Store):
             return self.crash(in_flight)
         return self._durable_seq
 
-    def _go_on_until_cut(self, in_flight: UnderWay) -> None:
+    def _run_until_power_loss(self, in_flight: InFlightWork) -> None:
         """Perform a random portion of the in-flight work, possibly all of it, before power is lost."""
         if self.files.power == 0:
             return  # Power was already lost in the middle of an operation.
@@ -147,15 +147,15 @@ class ByteStore(Store):
             with suppress(PowerCut, StorageError):
                 self._wal.append(in_flight.syncing)
 
-    def _survived(self, syncing: list[Write]) -> int:
+    def _last_surviving_seq(self, syncing: list[Write]) -> int:
         """Return the sequence number of the last write that the next startup will recover."""
         try:
-            content = self._look()
+            content = self._read_contents()
         except (StorageError, OSError):
             return self._durable_seq  # The server won't be able to start.
         snapshot = content.restored.snapshot
         if snapshot is not None and (self._reported is None or self._reported.index < snapshot.index):
-            self._tell_kept(snapshot)
+            self._report_durable(snapshot)
         if content.position == self._position:
             return self._durable_seq
         position = self._position.copy()
@@ -171,13 +171,13 @@ class ByteStore(Store):
 
     def _open(self) -> Wal:
         with explained(self._raft.path):
-            return open_wal(self._raft, self._wal_files, self._snapshot_files, self._whose, SETTINGS, BLOCK_BYTES)
+            return open_wal(self._raft, self._wal_files, self._snapshot_files, self._identity, SETTINGS, BLOCK_BYTES)
 
-    def _look(self) -> DiskContent:
+    def _read_contents(self) -> DiskContent:
         return look(self._wal_files, Snapshots(self._snapshot_files, BLOCK_BYTES), SETTINGS.segment_bytes)
 
-    def _tell_kept(self, meta: SnapshotMeta) -> None:
+    def _report_durable(self, meta: SnapshotMeta) -> None:
         with suppress(FileNotFoundError):  # Newer snapshots may have replaced it during the transfer.
             state = b"".join(self._wal.snapshots.load(meta))
             self._reported = meta
-            self._kept(meta, state)
+            self._on_durable(meta, state)

@@ -26,7 +26,7 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Quer
 from raftsim.sim.sample_requests import Samples
 from raftsim.sim.workload import Mix, with_values
 
-RESULTS: Final = Limits().results  # the number of results that a session caches
+SESSION_RESULTS: Final = Limits().results  # the number of results that a session caches
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,14 +89,14 @@ class Clients:
         self.stopped = False
         self.operations: list[Operation] = []
         self.under_way: dict[int, Operation] = {}
-        self.given_up: list[tuple[float, float]] = []  # start and end times of the calls that failed
-        self._chances = [Random(f"{seed}/client/{number + 1}") for number in range(load.clients)]
-        for number, rng in enumerate(self._chances):
-            _Client(self, f"{name}{number + 1}", rng).begin()
+        self.failed_calls: list[tuple[float, float]] = []  # start and end times of the calls that failed
+        self._rngs = [Random(f"{seed}/client/{number + 1}") for number in range(load.clients)]
+        for number, rng in enumerate(self._rngs):
+            _Client(self, f"{name}{number + 1}", rng).schedule_next()
 
     def redraw(self, seed: str) -> None:
         """Reseed the clients' random generators. See `World.reseed`."""
-        for number, rng in enumerate(self._chances):
+        for number, rng in enumerate(self._rngs):
             rng.seed(f"{seed}/client/{number + 1}")
 
     def stop(self) -> None:
@@ -118,7 +118,7 @@ class Clients:
 
         The end time of an in-flight call is `inf`.
         """
-        return self.given_up + [(operation.called, inf) for operation in self.under_way.values()]
+        return self.failed_calls + [(operation.called, inf) for operation in self.under_way.values()]
 
     def history(self) -> list[Operation]:
         """Return every operation that may have taken effect, by call time. In-flight operations are left open."""
@@ -140,11 +140,11 @@ class _Client:
         self._in_use: set[int] = set()
         self._calls = 0
 
-    def begin(self) -> None:
+    def schedule_next(self) -> None:
         interval_s = self.load.open_loop_interval_s
-        self.world.after(self.some(self.load.think_s if interval_s is None else interval_s), self._next)
+        self.world.after(self.random_delay(self.load.think_s if interval_s is None else interval_s), self._next)
 
-    def some(self, mean_s: float) -> float:
+    def random_delay(self, mean_s: float) -> float:
         """Return a random delay, like `Random.expovariate`, which is too slow in the compiled build."""
         return -log(1.0 - self.rng.random()) / (1 / mean_s)
 
@@ -155,38 +155,38 @@ class _Client:
         self._calls += 1
         if self.load.open_loop_interval_s is not None:
             operation.process = f"{operation.process}.{self._calls}"
-            self.begin()
+            self.schedule_next()
         self._clients.under_way[id(operation)] = operation
         if isinstance(request, Query):
-            _Call(self, request, lambda outcome: self._ended(operation, outcome)).go()
+            _Call(self, request, lambda outcome: self._finish(operation, outcome)).send()
         else:
-            self._change(operation, request.data)
+            self._send_command(operation, request.data)
 
-    def _change(self, operation: Operation, data: bytes) -> None:
+    def _send_command(self, operation: Operation, data: bytes) -> None:
         """Send a command, using the client's session if sessions are enabled."""
         if not self._clients.sessions:
-            _Call(self, Command(data), lambda outcome: self._ended(operation, outcome), repeatable=False).go()
+            _Call(self, Command(data), lambda outcome: self._finish(operation, outcome), repeatable=False).send()
         elif self.session is None:
             register = Command(register_command(round(self.world.now * 1e9)))
-            _Call(self, register, lambda outcome: self._registered(operation, data, outcome)).go()
-        elif self._in_use and self._sequence + 1 - min(self._in_use) >= RESULTS:
-            self._ended(operation, Outcome(REFUSED))  # The session would evict a result that's still needed.
+            _Call(self, register, lambda outcome: self._registered(operation, data, outcome)).send()
+        elif self._in_use and self._sequence + 1 - min(self._in_use) >= SESSION_RESULTS:
+            self._finish(operation, Outcome(REFUSED))  # The session would evict a result that's still needed.
         else:
             self._sequence += 1
             sequence, session = self._sequence, self.session
             self._in_use.add(sequence)
             command = Command(session_command(session, sequence, data))
-            _Call(self, command, lambda outcome: self._applied(operation, session, sequence, outcome)).go()
+            _Call(self, command, lambda outcome: self._applied(operation, session, sequence, outcome)).send()
 
     def _registered(self, operation: Operation, data: bytes, outcome: Outcome) -> None:
         if outcome.kind != OK:
-            self._ended(operation, Outcome(REFUSED))  # The command itself was never sent.
+            self._finish(operation, Outcome(REFUSED))  # The command itself was never sent.
             return
         if self.session is None:
             self.session = outcome.value["value"]
             self._sequence = 0
             self._in_use.clear()
-        self._change(operation, data)
+        self._send_command(operation, data)
 
     def _applied(self, operation: Operation, session: int, sequence: int, outcome: Outcome) -> None:
         if session == self.session:
@@ -197,9 +197,9 @@ class _Client:
             if session == self.session:
                 self.session = None
             outcome = Outcome(UNKNOWN)  # An earlier attempt may have been applied.
-        self._ended(operation, outcome)
+        self._finish(operation, outcome)
 
-    def _ended(self, operation: Operation, outcome: Outcome) -> None:
+    def _finish(self, operation: Operation, outcome: Outcome) -> None:
         clients = self._clients
         clients.ended[outcome.kind] += 1
         del clients.under_way[id(operation)]
@@ -208,9 +208,9 @@ class _Client:
         if outcome.kind == OK:
             self._script.answered(operation, outcome.value, self.world.now)
         else:
-            clients.given_up.append((operation.called, self.world.now))
+            clients.failed_calls.append((operation.called, self.world.now))
         if self.load.open_loop_interval_s is None:
-            self.begin()
+            self.schedule_next()
 
 
 class _Call:
@@ -227,23 +227,23 @@ class _Call:
         self._done = done
         self._repeatable = repeatable
         self._choose = client.choose
-        self._end = client.world.now + client.load.patience_s
-        self._doubt = False  # whether an attempt at this command may have taken effect
-        self._try = 0
+        self._deadline = client.world.now + client.load.patience_s
+        self._maybe_applied = False  # whether an attempt at this command may have taken effect
+        self._attempt = 0
 
-    def go(self) -> None:
+    def send(self) -> None:
         """Make one attempt."""
         client = self._client
-        self._try += 1
-        attempt = self._try
+        self._attempt += 1
+        attempt = self._attempt
         server = client.server if self._choose is None else self._choose(client.rng)
-        client.world.after(client.some(client.load.travel_s), lambda: self._arrive(attempt, server))
+        client.world.after(client.random_delay(client.load.travel_s), lambda: self._arrive(attempt, server))
         client.world.after(client.load.answer_timeout_s, lambda: self._answer(attempt, Outcome(UNKNOWN)))
 
     def _arrive(self, attempt: int, server: str) -> None:
         client = self._client
         # Draw the return latency now, so that the order of random draws doesn't depend on the responses.
-        travel_s = client.some(client.load.travel_s)
+        travel_s = client.random_delay(client.load.travel_s)
         client.world.submit(
             server,
             self._request,
@@ -252,17 +252,17 @@ class _Call:
 
     def _answer(self, attempt: int, outcome: Outcome) -> None:
         """Handle the outcome of an attempt, unless the attempt was superseded or already has an outcome."""
-        if attempt != self._try:
+        if attempt != self._attempt:
             return
-        self._try += 1  # Ignore any later outcome for this attempt.
+        self._attempt += 1  # Ignore any later outcome for this attempt.
         client = self._client
         if outcome.kind == OK:
             self._done(outcome)
             return
         client.server = client.rng.choice(client.world.names)
         if outcome.kind == UNKNOWN and isinstance(self._request, Command):
-            self._doubt = True
-        if (self._doubt and not self._repeatable) or client.world.now >= self._end:
-            self._done(Outcome(UNKNOWN if self._doubt else REFUSED))
+            self._maybe_applied = True
+        if (self._maybe_applied and not self._repeatable) or client.world.now >= self._deadline:
+            self._done(Outcome(UNKNOWN if self._maybe_applied else REFUSED))
         else:
-            client.world.after(client.some(client.load.retry_s), self.go)
+            client.world.after(client.random_delay(client.load.retry_s), self.send)

@@ -28,15 +28,15 @@ END: Final = "end"  # the sender has no more data to send
 RESET: Final = "reset"
 
 # These timings match Linux. A lost packet is retransmitted after the initial delay, which doubles with each attempt.
-_AGAIN_S: Final = 0.2
-_CONNECT_AGAIN_S: Final = 1.0
-_LONGEST_S: Final = 120.0
-_TRIES: Final = 16
-_CONNECT_WITHIN_S: Final = 127.0
-_LOCAL_S: Final = 0.00002  # loopback latency
+_RETRANSMIT_S: Final = 0.2
+_CONNECT_RETRANSMIT_S: Final = 1.0
+_MAX_RETRANSMIT_S: Final = 120.0
+_MAX_ATTEMPTS: Final = 16
+_CONNECT_TIMEOUT_S: Final = 127.0
+_LOOPBACK_S: Final = 0.00002  # loopback latency
 
 
-class Computer(Protocol):
+class SocketHost(Protocol):
     """The interface that connections need from a simulated host. See `Host` for descriptions of the methods."""
 
     id: str
@@ -77,7 +77,7 @@ class End:
 
     receiver: Receiver
 
-    def __init__(self, connections: Connections, machine: Computer, number: int, port: int) -> None:
+    def __init__(self, connections: Connections, machine: SocketHost, number: int, port: int) -> None:
         self.machine = machine
         self.number = number  # identifies the connection
         self.port = port  # the server's port
@@ -89,7 +89,7 @@ class End:
         self._ended = False  # whether this end has finished sending
         self._packets = 0  # the number of packets sent
         self._next = 1  # the sequence number of the next packet to deliver
-        self._early: dict[int, tuple[str, bytes]] = {}  # packets that arrived out of order
+        self._out_of_order: dict[int, tuple[str, bytes]] = {}  # packets that arrived out of order
         self._waiting = 0  # the number of packets that the server hasn't read yet
 
     # Methods called by the program
@@ -135,32 +135,32 @@ class End:
 
     def connect(self) -> None:
         """Send a connection request to the other end."""
-        self._connections.timeline.at(self._connections.timeline.now + _CONNECT_WITHIN_S, self._check_open, None)
+        self._connections.timeline.at(self._connections.timeline.now + _CONNECT_TIMEOUT_S, self._check_open, None)
         self.transmit(CONNECT)
 
     def _check_open(self, _: None) -> None:
         if self.on_open is not None:
-            self.give_up()
+            self.time_out()
 
-    def give_up(self) -> None:
+    def time_out(self) -> None:
         """Time out the connection because packets aren't reaching the other end."""
         if not self.closed:
             self._lose(errno.ETIMEDOUT)
 
     def arrive(self, number: int, kind: str, data: bytes) -> None:
         """Buffer a packet, and deliver it once all earlier packets have been delivered."""
-        self._early[number] = kind, data
-        while self._next in self._early:
-            kind, data = self._early.pop(self._next)
+        self._out_of_order[number] = kind, data
+        while self._next in self._out_of_order:
+            kind, data = self._out_of_order.pop(self._next)
             self._next += 1
-            self._take(kind, data)
+            self._handle(kind, data)
 
     def accept(self, callback: Callable[[End], None]) -> None:
         """Accept the connection, and call `callback(self)` as soon as the server can handle input."""
         self.transmit(ACCEPT)
         self._when_running(partial(callback, self))
 
-    def _take(self, kind: str, data: bytes) -> None:
+    def _handle(self, kind: str, data: bytes) -> None:
         if kind == CONNECT:
             self._connections.accept(self)
         elif kind == ACCEPT or self.on_open is not None:
@@ -168,7 +168,7 @@ class End:
         elif self.closed:
             self._refuse(kind)
         else:
-            self._when_running(partial(self._hand_over, kind, data))
+            self._when_running(partial(self._deliver, kind, data))
 
     def _when_running(self, callback: Callable[[], None]) -> None:
         def read() -> None:
@@ -190,7 +190,7 @@ class End:
         if on_open is not None:
             on_open(error)
 
-    def _hand_over(self, kind: str, data: bytes) -> None:
+    def _deliver(self, kind: str, data: bytes) -> None:
         if self.closed:
             self._refuse(kind)
         elif kind == DATA:
@@ -215,7 +215,7 @@ class End:
     def transmit(self, kind: str, data: bytes = b"") -> None:
         """Send a packet, retransmitting it as needed."""
         self._packets += 1
-        _Transit(self._connections, self, self._packets, kind, data).go()
+        _Transit(self._connections, self, self._packets, kind, data).send()
 
 
 class _Transit:
@@ -227,22 +227,22 @@ class _Transit:
         self._number = number
         self._kind = kind
         self._data = data
-        self._tries = 0
+        self._attempts = 0
         self._copies = 0  # the number of copies in flight
         self._arrived = False
         src, dst = sender.machine.id, sender.peer.machine.id
         self._packet = Packet(src, dst, sender.number, kind, len(data), start_line(data))
 
-    def go(self, _: object = None) -> None:
+    def send(self, _: object = None) -> None:
         """Transmit or retransmit the packet."""
-        self._tries += 1
+        self._attempts += 1
         machine, network = self._sender.machine, self._connections.network
         if self._packet.src == self._packet.dst:
-            self._connections.timeline.at(self._connections.timeline.now + _LOCAL_S, self._hand_over, None)
+            self._connections.timeline.at(self._connections.timeline.now + _LOOPBACK_S, self._deliver, None)
             return
         machine.emit(SEND, self._packet)
         self._copies = network.transmit(self._connections.links, machine, self._packet, self._arrive)
-        self._go_again()
+        self._schedule_retransmit()
 
     def _arrive(self, packet: Packet) -> None:
         network, machine = self._connections.network, self._sender.peer.machine
@@ -254,25 +254,25 @@ class _Transit:
             return
         if link in network.cuts:
             network.drop(machine, packet, CUT)
-            self._go_again()
+            self._schedule_retransmit()
             return
         machine.emit(DELIVER, packet)
-        self._hand_over(None)
+        self._deliver(None)
 
-    def _hand_over(self, _: None) -> None:
+    def _deliver(self, _: None) -> None:
         self._arrived = True
         self._sender.peer.arrive(self._number, self._kind, self._data)
 
-    def _go_again(self) -> None:
+    def _schedule_retransmit(self) -> None:
         """Schedule a retransmission if every copy of the packet has been lost."""
         if self._copies or (self._kind == CONNECT and self._sender.closed):
             return
-        if self._tries == _TRIES:
-            self._sender.give_up()
+        if self._attempts == _MAX_ATTEMPTS:
+            self._sender.time_out()
             return
-        first_s = _CONNECT_AGAIN_S if self._kind == CONNECT else _AGAIN_S
-        wait_s = min(first_s * 2 ** (self._tries - 1), _LONGEST_S)
-        self._connections.timeline.at(self._connections.timeline.now + wait_s, self.go, None)
+        first_s = _CONNECT_RETRANSMIT_S if self._kind == CONNECT else _RETRANSMIT_S
+        wait_s = min(first_s * 2 ** (self._attempts - 1), _MAX_RETRANSMIT_S)
+        self._connections.timeline.at(self._connections.timeline.now + wait_s, self.send, None)
 
 
 class Connections:
@@ -286,7 +286,7 @@ class Connections:
         self.network = simulation.network
         # Use a separate random generator so that packets don't affect the delays between servers.
         self.links = LinkModel(Random(f"{simulation.seed}/connections"))
-        self._hosts: Mapping[str, Computer] = simulation.hosts
+        self._hosts: Mapping[str, SocketHost] = simulation.hosts
         self._client = Client(client, simulation)
         simulation.ids[client] = client
         simulation.listeners[CRASH].append(self._end_process)
@@ -329,7 +329,7 @@ class Connections:
         self._open[end.machine.id][end] = None
         end.accept(accept)
 
-    def _machine(self, name: str) -> Computer:
+    def _machine(self, name: str) -> SocketHost:
         return self._client if name == self._client.id else self._hosts[name]
 
     def forget(self, end: End) -> None:

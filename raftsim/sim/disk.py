@@ -25,7 +25,7 @@ from raftsim.raft.output import ChunkWanted, Write
 from raftsim.server.ports import Disk
 from raftsim.server.storage.errors import NoSpace, StorageError
 from raftsim.sim.byte_store import ByteStore
-from raftsim.sim.disk_content import Store, UnderWay
+from raftsim.sim.disk_content import InFlightWork, Store
 from raftsim.sim.record_store import RecordStore
 from raftsim.sim.simulated_files import PowerCut
 from raftsim.sim.virtual_time import Timeline
@@ -35,7 +35,7 @@ RECORDS: Final = "records"
 BYTES: Final = "bytes"
 FORMS: Final[tuple[Form, ...]] = (RECORDS, BYTES)
 
-End = Callable[[], None]  # completes an operation
+Completion = Callable[[], None]  # completes an operation
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,9 +72,9 @@ class Owner(Protocol):
 
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
 
-    def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None: ...
+    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None: ...
 
-    def snapshot_kept(self, meta: SnapshotMeta, digest: str) -> None:
+    def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
         """Record that a snapshot is durable, whether it was taken locally or received from the leader."""
 
     def disk_failed(self, reason: str) -> None:
@@ -87,18 +87,18 @@ class Owner(Protocol):
 class SimDisk(Disk):
     """A server's disk port, along with the data that survives a crash. The disk initially holds `contents`."""
 
-    def __init__(self, timeline: Timeline, model: DiskModel, rng: Random, held: Restored, owner: Owner) -> None:
+    def __init__(self, timeline: Timeline, model: DiskModel, rng: Random, contents: Restored, owner: Owner) -> None:
         self.model = model
         self.slowness = 1.0  # multiplies the duration of every operation
-        self.felt: Counter[str] = Counter()  # the number of slowed and stalled operations
+        self.effect_counts: Counter[str] = Counter()  # the number of slowed and stalled operations
         self._timeline = timeline
         self.rng = rng
         self._owner = owner
         self.store: Store
         if model.form == BYTES:
-            self.store = ByteStore(owner.name, held, rng, self._kept)
+            self.store = ByteStore(owner.name, contents, rng, self._snapshot_durable)
         else:
-            self.store = RecordStore(held, rng, self._kept)
+            self.store = RecordStore(contents, rng, self._snapshot_durable)
         self._syncing: list[Write] = []
         self._queued: list[Write] = []
         self._saving: tuple[SnapshotMeta, Iterator[bytes]] | None = None
@@ -106,11 +106,11 @@ class SimDisk(Disk):
         self._incarnation = 0
         self._failed = False
         self._stalled_until = 0.0
-        self._waiting: list[End] = []  # operations that would have completed if not for a stall
+        self._waiting: list[Completion] = []  # operations that would have completed if not for a stall
 
     def restored(self) -> Restored:
         """Return what a server would restore if it started now. Raises StorageError if the contents are unusable."""
-        return self.store.look()
+        return self.store.peek()
 
     def start(self) -> Restored:
         """Open the disk for a starting server. Raises StorageError if the contents are unusable, or PowerCut."""
@@ -136,16 +136,16 @@ class SimDisk(Disk):
 
     def save_snapshot(self, meta: SnapshotMeta, state: Iterator[bytes]) -> None:
         self._saving = (meta, state)
-        self._later(self.model.save_min_s, self.model.save_max_s, self._end_save)
+        self._schedule(self.model.save_min_s, self.model.save_max_s, self._end_save)
 
     def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None:
-        self._later(self.model.sync_min_s, self.model.sync_max_s, lambda: self._end_read(wanted, max_bytes))
+        self._schedule(self.model.sync_min_s, self.model.sync_max_s, lambda: self._end_read(wanted, max_bytes))
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
         return self.store.load(meta)
 
     def compact(self, index: int) -> None:
-        self._does(lambda: self.store.compact(index, self._last_seq))
+        self._attempt(lambda: self.store.compact(index, self._last_seq))
 
     # Faults
 
@@ -157,29 +157,29 @@ class SimDisk(Disk):
             self._timeline.at(end, self._end_stall, None)
 
     def release(self) -> None:
-        """End the stall, and immediately complete the operations that it delayed."""
+        """Completion the stall, and immediately complete the operations that it delayed."""
         self._stalled_until = 0.0
         waiting, self._waiting = self._waiting, []
         for complete in waiting:
-            self._timeline.at(self._timeline.now, self._end, (self._incarnation, complete))
+            self._timeline.at(self._timeline.now, self._complete, (self._incarnation, complete))
 
     # Crashes and shutdown. Each method returns the sequence number of the last surviving write, or 0 if no write since
     # startup survived.
 
     def crash(self) -> int:
         """Simulate a machine crash."""
-        return self._forget(self.store.crash)
+        return self._shut_down(self.store.crash)
 
     def kill(self) -> int:
         """Simulate the process exiting after a disk failure, while the machine stays up."""
-        return self._forget(self.store.kill)
+        return self._shut_down(self.store.kill)
 
     def flush(self) -> int:
         """Simulate a graceful shutdown, in which all writes survive."""
-        return self._forget(self.store.flush)
+        return self._shut_down(self.store.flush)
 
-    def _forget(self, shut_down: Callable[[UnderWay], int]) -> int:
-        last_seq = shut_down(UnderWay(self._syncing, self._queued, self._saving))
+    def _shut_down(self, shut_down: Callable[[InFlightWork], int]) -> int:
+        last_seq = shut_down(InFlightWork(self._syncing, self._queued, self._saving))
         self._syncing = []
         self._queued = []
         self._saving = None
@@ -193,10 +193,10 @@ class SimDisk(Disk):
 
     def _start_sync(self) -> None:
         self._syncing, self._queued = self._queued, []
-        self._later(self.model.sync_min_s, self.model.sync_max_s, self._end_sync)
+        self._schedule(self.model.sync_min_s, self.model.sync_max_s, self._end_sync)
 
     def _end_sync(self) -> None:
-        if not self._does(lambda: self.store.append(self._syncing)):
+        if not self._attempt(lambda: self.store.append(self._syncing)):
             return
         seq = self._syncing[-1].seq
         self._syncing = []
@@ -217,7 +217,7 @@ class SimDisk(Disk):
             except NoSpace:
                 saved = None
 
-        if self._does(save):
+        if self._attempt(save):
             self._saving = None
             self._owner.snapshot_saved(saved)
 
@@ -233,29 +233,29 @@ class SimDisk(Disk):
         if self._timeline.now >= self._stalled_until:
             self.release()
 
-    def _kept(self, meta: SnapshotMeta, state: bytes) -> None:
-        self._owner.snapshot_kept(meta, blake2b(state, digest_size=16).hexdigest())
+    def _snapshot_durable(self, meta: SnapshotMeta, state: bytes) -> None:
+        self._owner.snapshot_durable(meta, blake2b(state, digest_size=16).hexdigest())
 
     # Timing and failures
 
-    def _later(self, min_s: float, max_s: float, complete: End) -> None:
+    def _schedule(self, min_s: float, max_s: float, complete: Completion) -> None:
         duration_s = min_s + (max_s - min_s) * self.rng.random()
         if self.slowness != 1.0:
             duration_s *= self.slowness
-            self.felt["slow"] += 1
-        self._timeline.at(self._timeline.now + duration_s, self._end, (self._incarnation, complete))
+            self.effect_counts["slow"] += 1
+        self._timeline.at(self._timeline.now + duration_s, self._complete, (self._incarnation, complete))
 
-    def _end(self, job: tuple[int, End]) -> None:
+    def _complete(self, job: tuple[int, Completion]) -> None:
         incarnation, complete = job
         if incarnation != self._incarnation or self._failed:
             return
         if self._timeline.now < self._stalled_until:
             self._waiting.append(complete)
-            self.felt["stall"] += 1
+            self.effect_counts["stall"] += 1
         else:
             complete()
 
-    def _does(self, operation: Callable[[], None]) -> bool:
+    def _attempt(self, operation: Callable[[], None]) -> bool:
         """Run a store operation and return whether it succeeded.
 
         If it fails, the server is notified before any other event is handled.

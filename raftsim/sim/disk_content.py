@@ -10,11 +10,11 @@ from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import Write
 from raftsim.server.storage.errors import StorageError
 
-Kept = Callable[[SnapshotMeta, bytes], None]  # called with a snapshot and its state once they're durable
+OnDurable = Callable[[SnapshotMeta, bytes], None]  # called with a snapshot and its state once they're durable
 
 
 @dataclass(slots=True)
-class UnderWay:
+class InFlightWork:
     """The work that a disk hasn't finished when its server goes down.
 
     This consists of the writes in the current sync, the writes queued for the next sync, and any snapshot being saved.
@@ -32,7 +32,7 @@ class Store(Protocol):
     the sequence number of the last surviving write, or 0 if no write since startup survived.
     """
 
-    def look(self) -> Restored:
+    def peek(self) -> Restored:
         """Return what a server would restore if it started now, without modifying anything."""
 
     def start(self) -> Restored:
@@ -59,11 +59,11 @@ class Store(Protocol):
     def refuse(self, reason: str) -> StorageError:
         """Make every future startup fail with `reason`, and return the error that will be raised."""
 
-    def crash(self, under_way: UnderWay) -> int:
+    def crash(self, in_flight: InFlightWork) -> int:
         """Simulate a machine crash that interrupts the in-flight work."""
 
-    def kill(self, under_way: UnderWay) -> int:
+    def kill(self, in_flight: InFlightWork) -> int:
         """Simulate the process exiting after a disk failure, while the machine stays up."""
 
-    def flush(self, under_way: UnderWay) -> int:
+    def flush(self, in_flight: InFlightWork) -> int:
         """Simulate a graceful shutdown, in which all writes become durable."""

@@ -29,21 +29,21 @@ class DiskFaults:
     Its methods raise ValueError if the disk's form doesn't support the fault.
     """
 
-    def __init__(self, name: str, disk: SimDisk, tell: Callable[..., None]) -> None:
+    def __init__(self, name: str, disk: SimDisk, record_fault: Callable[..., None]) -> None:
         self._name = name
         self._disk = disk
-        self._tell = partial(tell, "disk", name)
+        self._record = partial(record_fault, "disk", name)
 
     def stall(self, for_s: float = inf) -> None:
         """Prevent disk operations from completing for `for_s` seconds, or until `mend` is called."""
-        self._tell("stall", str(for_s))
+        self._record("stall", str(for_s))
         self._disk.stall(for_s)
 
     def slow(self, factor: float) -> None:
         """Make operations that start from now on take `factor` times as long."""
         if factor <= 0:
             raise ValueError(f"the slowdown factor must be positive, got {factor}")
-        self._tell("slow", str(factor).removesuffix(".0"))
+        self._record("slow", str(factor).removesuffix(".0"))
         self._disk.slowness = factor
 
     def fail(self, operation: str, number: int = errno.EIO) -> None:
@@ -54,37 +54,37 @@ class DiskFaults:
         if operation not in MUTATING:
             raise ValueError(f"can't inject a failure into disk operation {operation!r}")
         self._files.failing[operation] = number
-        self._tell("fail", operation, errorcode[number])
+        self._record("fail", operation, errorcode[number])
 
     def read_only(self) -> None:
         """Reject all modifications, like a file system that was remounted read-only after an error."""
         self._files.failing |= dict.fromkeys(MUTATING, errno.EROFS)
-        self._tell("read-only")
+        self._record("read-only")
 
     def fill(self, room: int = 0) -> None:
         """Leave only `room` bytes free. The first write that doesn't fit fills that space and fails with ENOSPC."""
         self._files.fill(room)
-        self._tell("full", str(room))
+        self._record("full", str(room))
 
     def cut_power(self, after: int) -> None:
         """Cut the power in the middle of an operation, once `after` more bytes and operations have been processed."""
         self._files.power = after
-        self._tell("power cut", str(after))
+        self._record("power cut", str(after))
 
     def lie(self) -> None:
         """Make syncs report success without doing anything, so that power loss destroys supposedly durable data."""
         self._files.lying = True
-        self._tell("lying syncs")
+        self._record("lying syncs")
 
     def misdirect(self, by_bytes: int = SECTOR) -> None:
         """Make the next write land `by_bytes` past its intended offset and still report success."""
-        self._files.astray_bytes = by_bytes
-        self._tell("misdirected write", str(by_bytes))
+        self._files.misdirect_bytes = by_bytes
+        self._record("misdirected write", str(by_bytes))
 
     def rot(self, path: str, offset: int) -> None:
         """Flip a bit in the durable byte at `offset` in `path`, for example `n1/raft/wal/0000000001.wal`."""
         self._files.rot(path, offset)
-        self._tell("rot", path, str(offset))
+        self._record("rot", path, str(offset))
 
     def rot_log(self, offset: int) -> None:
         """Flip a bit at `offset` in the oldest log segment."""
@@ -103,11 +103,11 @@ class DiskFaults:
     def felt(self, fault: str) -> int:
         """Return how many times a fault has taken effect on this disk. `fault` is the name of the fault's method."""
         store = self._disk.store
-        return self._disk.felt[fault] + (store.files.felt[fault] if isinstance(store, ByteStore) else 0)
+        return self._disk.effect_counts[fault] + (store.files.felt[fault] if isinstance(store, ByteStore) else 0)
 
     def mend(self) -> None:
         """Clear all disk faults. Data that has been lost or corrupted isn't recovered."""
-        self._tell("mend")
+        self._record("mend")
         self._disk.slowness = 1.0
         self._disk.release()
         if isinstance(self._disk.store, ByteStore):

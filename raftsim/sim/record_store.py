@@ -11,11 +11,11 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage.errors import LogRefused, StorageError
-from raftsim.sim.disk_content import Kept, Store, UnderWay
+from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
 
-KEPT: Final = 2
+RETAINED_SNAPSHOTS: Final = 2
 # The chunk size for loading a snapshot. It's small and odd because a state machine must accept any chunk boundaries.
-PART_BYTES: Final = 97
+LOAD_CHUNK_BYTES: Final = 97
 
 
 class RecordStore(Store):
@@ -28,12 +28,12 @@ class RecordStore(Store):
     The disk initially holds `contents`.
     """
 
-    __slots__ = ("_bases", "_compacting", "_durable_seq", "_held", "_kept", "_refusal", "_rng", "_snapshots")
+    __slots__ = ("_bases", "_compacting", "_contents", "_durable_seq", "_on_durable", "_refusal", "_rng", "_snapshots")
 
-    def __init__(self, contents: Restored, rng: Random, on_durable: Kept) -> None:
-        self._held = contents
+    def __init__(self, contents: Restored, rng: Random, on_durable: OnDurable) -> None:
+        self._contents = contents
         self._rng = rng
-        self._kept = on_durable
+        self._on_durable = on_durable
         self._refusal: StorageError | None = None
         self._snapshots = SimSnapshots()
         # The log may continue after either of these snapshots, regardless of the entries it contains. They're the last
@@ -42,8 +42,8 @@ class RecordStore(Store):
         self._compacting = (0, 0)  # (seq, index): once write `seq` is durable, discard the log up to `index`
         self._durable_seq = 0
 
-    def look(self) -> Restored:
-        contents = self._held
+    def peek(self) -> Restored:
+        contents = self._contents
         return Restored(
             contents.hard,
             list(contents.entries),
@@ -56,14 +56,14 @@ class RecordStore(Store):
     def start(self) -> Restored:
         if self._refusal is not None:
             raise self._refusal
-        return self.look()
+        return self.peek()
 
     def refuse(self, reason: str) -> StorageError:
         self._refusal = LogRefused("the log", reason)
         return self._refusal
 
     def append(self, writes: Sequence[Write]) -> None:
-        contents = self._held
+        contents = self._contents
         for write in writes:
             assert write.seq > self._durable_seq, f"write {write.seq} arrived after write {self._durable_seq}"
             self._durable_seq = write.seq
@@ -74,13 +74,13 @@ class RecordStore(Store):
                 state = self._snapshots.receive(write.chunk)
                 if state is not None:
                     self._bases = (*self._bases[-1:], write.chunk.meta)
-                    self._tell_kept(write.chunk.meta, state)
+                    self._report_durable(write.chunk.meta, state)
         if self._compacting[1]:
             self._compact()
 
     def save(self, meta: SnapshotMeta, state: bytes) -> None:
         self._snapshots.keep(meta, state)
-        self._tell_kept(meta, state)
+        self._report_durable(meta, state)
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
         return self._snapshots.read(index, offset, max_bytes)
@@ -97,7 +97,7 @@ class RecordStore(Store):
 
     def replace_members(self, members: Config) -> None:
         """Replace the members in every stored configuration, like server/storage/quorum_recovery.py."""
-        contents = self._held
+        contents = self._contents
         contents.hard = replace(contents.hard, founder=True)
         contents.entries = [
             Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in contents.entries
@@ -108,43 +108,43 @@ class RecordStore(Store):
 
     # Crashes and shutdown
 
-    def crash(self, in_flight: UnderWay) -> int:
+    def crash(self, in_flight: InFlightWork) -> int:
         pending = [*in_flight.syncing, *in_flight.queued]
-        return self._end(pending[: self._rng.randint(0, len(pending))])
+        return self._shut_down(pending[: self._rng.randint(0, len(pending))])
 
-    def kill(self, in_flight: UnderWay) -> int:
+    def kill(self, in_flight: InFlightWork) -> int:
         return self.crash(in_flight)
 
-    def flush(self, in_flight: UnderWay) -> int:
-        return self._end([*in_flight.syncing, *in_flight.queued])
+    def flush(self, in_flight: InFlightWork) -> int:
+        return self._shut_down([*in_flight.syncing, *in_flight.queued])
 
-    def _end(self, surviving: list[Write]) -> int:
+    def _shut_down(self, surviving: list[Write]) -> int:
         self.append(surviving)
         last_seq = self._durable_seq
         self._durable_seq = 0
         self._compacting = (0, 0)
-        self._snapshots.forget_unfinished()
+        self._snapshots.discard_partial()
         snapshot = self._snapshots.newest
         if snapshot is not None:
             self._bases = (snapshot,)
-            if not self._holds(snapshot):
-                self._stand_on(snapshot)
-            if self._held.hard.term < snapshot.term:
+            if not self._log_contains(snapshot):
+                self._reset_log_to(snapshot)
+            if self._contents.hard.term < snapshot.term:
                 # The server's own snapshot became durable before the write that recorded this term.
-                self._held.hard = replace(self._held.hard, term=snapshot.term, vote=None)
+                self._contents.hard = replace(self._contents.hard, term=snapshot.term, vote=None)
         return last_seq
 
     # The log and snapshots
 
-    def _tell_kept(self, meta: SnapshotMeta, state: bytes) -> None:
-        self._held.snapshot = self._snapshots.newest
-        self._kept(meta, state)
+    def _report_durable(self, meta: SnapshotMeta, state: bytes) -> None:
+        self._contents.snapshot = self._snapshots.newest
+        self._on_durable(meta, state)
 
     def _append(self, first_index: int, entries: list[Entry]) -> None:
-        contents = self._held
+        contents = self._contents
         for base in self._bases:
-            if first_index == base.index + 1 and not self._holds(base):
-                self._stand_on(base)
+            if first_index == base.index + 1 and not self._log_contains(base):
+                self._reset_log_to(base)
         position = first_index - contents.base_index - 1
         assert 0 <= position <= len(contents.entries), f"gap in the log before index {first_index}"
         contents.entries[position:] = entries
@@ -154,22 +154,22 @@ class RecordStore(Store):
         if seq > self._durable_seq:
             return  # An in-flight write may still overwrite entries before the index.
         self._compacting = (0, 0)
-        contents = self._held
+        contents = self._contents
         term = self._term_at(index)
         if term is not None:
             del contents.entries[: index - contents.base_index]
             contents.base_index, contents.base_term = index, term
 
-    def _holds(self, snapshot: SnapshotMeta) -> bool:
+    def _log_contains(self, snapshot: SnapshotMeta) -> bool:
         return self._term_at(snapshot.index) == snapshot.term
 
-    def _stand_on(self, snapshot: SnapshotMeta) -> None:
-        contents = self._held
+    def _reset_log_to(self, snapshot: SnapshotMeta) -> None:
+        contents = self._contents
         contents.entries = []
         contents.base_index, contents.base_term = snapshot.index, snapshot.term
 
     def _term_at(self, index: int) -> int | None:
-        contents = self._held
+        contents = self._contents
         position = index - contents.base_index
         if position == 0:
             return contents.base_term
@@ -192,7 +192,7 @@ class SimSnapshots:
 
     def keep(self, meta: SnapshotMeta, state: bytes) -> None:
         others = [snapshot for snapshot in self._kept if snapshot[0].index != meta.index]
-        self._kept = sorted([*others, (meta, state)], key=lambda snapshot: snapshot[0].index)[-KEPT:]
+        self._kept = sorted([*others, (meta, state)], key=lambda snapshot: snapshot[0].index)[-RETAINED_SNAPSHOTS:]
 
     def replace_members(self, members: Config) -> None:
         """Replace the configuration in every stored snapshot."""
@@ -213,10 +213,10 @@ class SimSnapshots:
             return None
         state = bytes(self._received)
         self.keep(chunk.meta, state)
-        self.forget_unfinished()
+        self.discard_partial()
         return state
 
-    def forget_unfinished(self) -> None:
+    def discard_partial(self) -> None:
         self._receiving = None
         self._received.clear()
 
@@ -229,4 +229,4 @@ class SimSnapshots:
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         state = dict(self._kept)[meta]
-        return (state[offset : offset + PART_BYTES] for offset in range(0, len(state), PART_BYTES))
+        return (state[offset : offset + LOAD_CHUNK_BYTES] for offset in range(0, len(state), LOAD_CHUNK_BYTES))

@@ -25,19 +25,19 @@ class Reference:
 
     def __init__(self, new_machine: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
         self.index = 0  # the index of the last applied entry
-        self._make = new_machine
+        self._new_machine = new_machine
         self._machine = new_machine()
         self.samples = Samples(self._machine)
         self._report = report
         self._work: dict[int, Work] = {}  # keyed by log index, in order
-        self._answers: dict[int, Any] = {}
-        self._given: set[tuple[bytes, str]] = set()  # (command, result) pairs
-        self._asked: dict[tuple[str, int], bytes] = {}  # client commands, keyed by server and request number
+        self._results: dict[int, Any] = {}
+        self._known_results: set[tuple[bytes, str]] = set()  # (command, result) pairs
+        self._client_commands: dict[tuple[str, int], bytes] = {}  # client commands, keyed by server and request number
         self._ended = False
 
     def compared(self, name: str) -> Machine:
         """Create a state machine for server `name` whose results are checked against the reference."""
-        return ComparedMachine(self._make(), self, name)
+        return ComparedMachine(self._new_machine(), self, name)
 
     def end(self) -> None:
         """Stop comparing results. After recovery from quorum loss, an index may hold a different command."""
@@ -48,13 +48,13 @@ class Reference:
         if self._ended:
             return
         if index > self.index:
-            expected = self._answers[index] = plain_answer(self._machine.apply(index, data))
-            self._given.add((data, repr(expected)))
+            expected = self._results[index] = plain_answer(self._machine.apply(index, data))
+            self._known_results.add((data, repr(expected)))
             self._work[index] = data
             self.index = index
-        if index in self._answers:
-            actual = _for_client(data, plain_answer(result))
-            expected = _for_client(data, self._answers[index])
+        if index in self._results:
+            actual = _unwrap_result(data, plain_answer(result))
+            expected = _unwrap_result(data, self._results[index])
             self._compare(name, f"'{request_text(data)}' at index {index}", actual, expected, restored=restored)
 
     def replaced(self, index: int, state: list[bytes]) -> None:
@@ -76,22 +76,24 @@ class Reference:
         number, subject = event.subject
         if event.kind == REQUEST:
             if isinstance(subject, Command):
-                self._asked[event.node, number] = subject.data
+                self._client_commands[event.node, number] = subject.data
             return
-        data = self._asked.pop((event.node, number), None)
+        data = self._client_commands.pop((event.node, number), None)
         if data is None or subject.kind != OK or self._ended:
             return
         result = plain_answer(subject.value)
-        if inner(data) is not None and (data, repr(result)) not in self._given:
-            response = f"{_for_client(data, result)!r} to a client for '{request_text(data)}'"
-            self._end(event.node, f"{event.node} returned {response}, but that command never produced this result")
+        if inner(data) is not None and (data, repr(result)) not in self._known_results:
+            response = f"{_unwrap_result(data, result)!r} to a client for '{request_text(data)}'"
+            self._report_mismatch(
+                event.node, f"{event.node} returned {response}, but that command never produced this result"
+            )
 
     def _compare(self, name: str, request: str, result: Any, expected: Any, *, restored: bool) -> None:
         if result != expected:
             cause = self._cause(restored=restored)
-            self._end(name, f"{name} returned {result!r} instead of {expected!r} for {request}: {cause}")
+            self._report_mismatch(name, f"{name} returned {result!r} instead of {expected!r} for {request}: {cause}")
 
-    def _end(self, name: str, message: str) -> None:
+    def _report_mismatch(self, name: str, message: str) -> None:
         self._ended = True  # Any further mismatches would be caused by this one.
         self._report(name, message)
 
@@ -101,11 +103,11 @@ class Reference:
         Replays the commands on a fresh machine. If that machine also differs from the reference, snapshots aren't to
         blame.
         """
-        replay = self._make()
+        replay = self._new_machine()
         for index, work in self._work.items():
             if isinstance(work, list):
                 at_once(replay.replace(index, iter(work)))
-            elif plain_answer(replay.apply(index, work)) != self._answers[index]:
+            elif plain_answer(replay.apply(index, work)) != self._results[index]:
                 return "the same commands produce different results"
         return (
             "its snapshot is missing part of the state"
@@ -124,7 +126,7 @@ class ComparedMachine:
         self._name = name
         self._index = 0  # the index of the last applied command, or 0 if a snapshot has been restored since
         self._restored = False
-        self._unseen = False  # whether the restored state has yet to be queried
+        self._needs_query = False  # whether the restored state has yet to be queried
 
     def listen(self, listener: Listener) -> None:
         """See `EventSource`."""
@@ -141,8 +143,8 @@ class ComparedMachine:
         result = self._machine.apply(index, data)
         self._index = index
         self._reference.applied(self._name, index, data, result, restored=self._restored)
-        if self._unseen and index == self._reference.index:
-            self._unseen = False
+        if self._needs_query and index == self._reference.index:
+            self._needs_query = False
             for query in self._reference.samples.queries:
                 if query != ANY_MACHINE:
                     self.query(query)
@@ -161,7 +163,7 @@ class ComparedMachine:
         yield from self._machine.restore(state)
         self._index = 0
         self._restored = True
-        self._unseen = True
+        self._needs_query = True
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         chunks = list(state)
@@ -171,6 +173,6 @@ class ComparedMachine:
         self._restored = False
 
 
-def _for_client(data: bytes, result: Any) -> Any:
+def _unwrap_result(data: bytes, result: Any) -> Any:
     """Unwrap a result from its session envelope, if it has one."""
     return result.get("value") if inner(data) != data and isinstance(result, dict) else result

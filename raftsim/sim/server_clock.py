@@ -19,7 +19,7 @@ class SimClock(Clock):
     with stale entries, the clock leaves the existing entry in place and reschedules it if it fires too early.
     """
 
-    __slots__ = ("_armed", "_deadline", "_dial", "_due", "_timeline", "_turn", "_turn_due")
+    __slots__ = ("_armed", "_deadline", "_due", "_skew", "_timeline", "_turn", "_turn_due")
 
     def __init__(self, timeline: Timeline, turn: Callable[[], None]) -> None:
         self._timeline = timeline
@@ -28,12 +28,12 @@ class SimClock(Clock):
         self._due = self._take_turn  # Bind the method once instead of on every turn.
         self._deadline = inf
         self._armed = inf  # the true time of the queued entry
-        self._dial: ClockModel | None = None  # None for an accurate clock, which is the usual case
+        self._skew: ClockModel | None = None  # None for an accurate clock, which is the usual case
 
     def now(self) -> float:
-        if self._dial is None:
+        if self._skew is None:
             return self._timeline.now
-        return self._dial.shows(self._timeline.now)
+        return self._skew.shows(self._timeline.now)
 
     def wall_ns(self) -> int:
         return EPOCH_NS + round(self.now() * 1e9)
@@ -43,16 +43,16 @@ class SimClock(Clock):
 
         A pending timer fires when the adjusted clock reaches its deadline.
         """
-        self._dial = (self._dial or TRUE).turned(self._timeline.now, rate, jump_s)
+        self._skew = (self._skew or TRUE).turned(self._timeline.now, rate, jump_s)
         self._armed = inf
         self.wake_at(self._deadline)
 
     def wake_at(self, deadline: float) -> None:
         self._deadline = deadline
-        due = deadline if self._dial is None else self._dial.true_time(deadline)
+        due = deadline if self._skew is None else self._skew.true_time(deadline)
         if due < self._armed:
             self._armed = due
-            self._timeline.at(due, self._ring, due)
+            self._timeline.at(due, self._fire, due)
 
     def schedule_turn(self) -> None:
         if not self._turn_due:
@@ -63,17 +63,17 @@ class SimClock(Clock):
         """Cancel the timer because the server has gone down."""
         self._deadline = self._armed = inf
 
-    def _ring(self, armed: float) -> None:
+    def _fire(self, armed: float) -> None:
         if armed != self._armed:
             return  # An earlier deadline superseded this entry.
         self._armed = inf
-        due = self._deadline if self._dial is None else self._dial.true_time(self._deadline)
+        due = self._deadline if self._skew is None else self._skew.true_time(self._deadline)
         if due > self._timeline.now:
             self.wake_at(self._deadline)
             return
         # Correct for rounding error. Otherwise, the server would keep rescheduling its timer for the current instant.
         if self.now() < self._deadline:
-            self._dial = ClockModel(self._timeline.now, self._deadline, self._dial.rate if self._dial else 1.0)
+            self._skew = ClockModel(self._timeline.now, self._deadline, self._skew.rate if self._skew else 1.0)
         self._deadline = inf
         self.schedule_turn()
 

@@ -81,7 +81,7 @@ class Members:
         moved = self.infos[name] = replace(info, address=address)
         return moved
 
-    def speak(self, name: str, peer_protocol: int) -> PeerInfo:
+    def set_peer_protocol(self, name: str, peer_protocol: int) -> PeerInfo:
         """Set the peer protocol version that a server advertises from now on."""
         info = self.infos[name] = replace(self.infos[name], peer_protocol=peer_protocol)
         return info

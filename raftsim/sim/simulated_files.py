@@ -90,9 +90,9 @@ class SimFile:
     def pwrite(self, data: bytes, offset: int) -> None:
         files = self._files
         files.check("write", self._path)
-        offset += files.astray_bytes
-        files.felt["misdirect"] += int(files.astray_bytes > 0)
-        files.astray_bytes = 0
+        offset += files.misdirect_bytes
+        files.felt["misdirect"] += int(files.misdirect_bytes > 0)
+        files.misdirect_bytes = 0
         fits = data[: max(0, files.room(self._inode) - offset)]
         allowed = files.spend("write", self._path, len(fits))
         self._inode.write(fits[:allowed], offset)
@@ -202,7 +202,7 @@ class SimFiles(FileFaults):
     - `failing` and `failing_once` are described in `FileFaults`.
     - `capacity` is the size of the disk in bytes.
     - `lying` makes syncs report success without doing anything.
-    - `astray_bytes` is how far the next write lands from its intended offset.
+    - `misdirect_bytes` is how far the next write lands from its intended offset.
     - `power` is the number of bytes and operations remaining until power is lost.
     - `witness` is called with the name, path, and byte count of every operation.
     """
@@ -212,7 +212,7 @@ class SimFiles(FileFaults):
         self.capacity = capacity
         self.power: int | None = None
         self.lying = False
-        self.astray_bytes = 0
+        self.misdirect_bytes = 0
         self.witness: Callable[[str, str, int], None] | None = None
         self.syncs = 0
         self.open_files = 0
@@ -245,7 +245,7 @@ class SimFiles(FileFaults):
         self.failing.clear()
         self.failing_once.clear()
         self.lying = False
-        self.astray_bytes = 0
+        self.misdirect_bytes = 0
 
     # Machine and process crashes
 

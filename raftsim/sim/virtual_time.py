@@ -16,14 +16,14 @@ Entry = tuple[float, Callable[[Any], None], Any]  # (time, callback, argument)
 
 
 class Timeline:
-    __slots__ = ("_acts", "_args", "_times", "due", "events", "now")
+    __slots__ = ("_actions", "_args", "_times", "due", "events", "now")
 
     def __init__(self) -> None:
         self.now = 0.0
         self.events = 0  # the number of queue entries handled so far
         # The event queue. Times are negated because `bisect` requires ascending order.
         self._times: list[float] = []
-        self._acts: list[Callable[[Any], None]] = []
+        self._actions: list[Callable[[Any], None]] = []
         self._args: list[Any] = []
         self.due: list[Callable[[], None]] = []  # turns to run before the next entry, in the order requested
 
@@ -32,7 +32,7 @@ class Timeline:
         key = -time if time > self.now else -self.now
         position = bisect_left(self._times, key)
         self._times.insert(position, key)
-        self._acts.insert(position, action)
+        self._actions.insert(position, action)
         self._args.insert(position, arg)
 
     @property
@@ -42,13 +42,13 @@ class Timeline:
 
     def entries(self) -> Iterator[Entry]:
         """Yield the queued entries in the order they'll run."""
-        for key, action, arg in zip(reversed(self._times), reversed(self._acts), reversed(self._args), strict=True):
+        for key, action, arg in zip(reversed(self._times), reversed(self._actions), reversed(self._args), strict=True):
             yield -key, action, arg
 
     def cancel(self, entry: Entry) -> None:
         """Remove an entry from the queue."""
         position = -1 - list(self.entries()).index(entry)
-        del self._times[position], self._acts[position], self._args[position]
+        del self._times[position], self._actions[position], self._args[position]
 
     def take_turns(self) -> None:
         """Run all pending turns, including any that those turns request."""
@@ -62,7 +62,7 @@ class Timeline:
         Returns True as soon as `until()` is true. Returns False on reaching `end`, or as soon as `alarms` isn't empty.
         """
         times = self._times  # Local variables are faster, and this is the simulator's innermost loop.
-        actions = self._acts
+        actions = self._actions
         args = self._args
         due = self.due
         self.take_turns()

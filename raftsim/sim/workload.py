@@ -51,7 +51,7 @@ class Script:
         self._keys = mix.names()
         self._prefix = mix.prefix
         # Cumulative weights, in the same order as FUNCTIONS.
-        self._shares = list(accumulate((mix.gets, mix.puts, mix.cas, mix.deletes, mix.lists)))
+        self._weights = list(accumulate((mix.gets, mix.puts, mix.cas, mix.deletes, mix.lists)))
         self._rng = rng
         self._seen: dict[str, tuple[str | None, int]] = {}  # each key's last seen value and modify index
         self._count = 0
@@ -60,7 +60,9 @@ class Script:
         """Return a new operation that starts at `now`, along with its request."""
         key = self._rng.choice(self._keys)
         # This is equivalent to `Random.choices`, but skips its argument checks.
-        function = FUNCTIONS[bisect(self._shares, self._rng.random() * self._shares[-1], 0, len(FUNCTIONS) - 1)]
+        function = FUNCTIONS[
+            bisect(self._weights, self._rng.random() * self._cumulative_weights[-1], 0, len(FUNCTIONS) - 1)
+        ]
         if function == "cas" and key in self._seen:
             value, index = self._seen[key]
             new = self._value()

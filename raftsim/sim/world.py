@@ -103,14 +103,14 @@ class World(Simulation[Host]):
         self._pings = False
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
         self._contacts = Contacts(self.hosts, self.network, super().submit)
-        self._first = self.names
+        self._initial_names = self.names
         self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
-        self.reference = Reference(machine, self._differs) if compared else None
+        self.reference = Reference(machine, self._report_mismatch) if compared else None
         if self.reference is not None:
             self._listen(self.reference.observe, (REQUEST, OUTCOME))
         new_machine = (lambda _: machine()) if self.reference is None else self.reference.compared
-        self._build = ServerConfig(
+        self._server_config = ServerConfig(
             settings=settings,
             node_settings=node_settings,
             machine=new_machine,
@@ -193,7 +193,7 @@ class World(Simulation[Host]):
             f"{name} {deadline - self.now:.6f} {started:.6f}" for (name, deadline), started in self._timers.items()
         ]
         self._timers = {}
-        self._tell(kind, text, *timers)
+        self._record_fault(kind, text, *timers)
 
     def _note_timers(self, _: object) -> None:
         for name, host in self.hosts.items():
@@ -230,7 +230,7 @@ class World(Simulation[Host]):
         By default, it uses the same Raft protocol as the other servers. Raises ValueError if the name is taken.
         """
         self._members.add(name, raft_protocol)
-        self._tell("add", name)
+        self._record_fault("add", name)
         self.names += (name,)
         self._set_up(name, self._new_store(name))
         self.start(name)
@@ -239,7 +239,7 @@ class World(Simulation[Host]):
         """Erase a server's disk, killing the server first if it's up. It can then be restarted under the same name."""
         if self.hosts[name].node is not None:
             self.crash(name)
-        self._tell("wipe", name)
+        self._record_fault("wipe", name)
         self.hosts[name].wipe(self._new_store(name))
 
     def restart_with_stale_data(self, name: str, requests: Iterable[Request] = ()) -> None:
@@ -251,14 +251,14 @@ class World(Simulation[Host]):
         earlier = self._run_earlier_cluster(name, requests)
         if self.hosts[name].node is not None:
             self.crash(name)
-        self._tell("stale data", name)
+        self._record_fault("stale data", name)
         self.hosts[name].install_stale_disk(earlier.hosts[name].disk.restored(), earlier.cluster_id)
         self.start(name)
 
     def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
         """Set the peer protocol version that a stopped server will use from its next startup on."""
-        self.hosts[name].info = self._members.speak(name, peer_protocol)
-        self._tell("peer protocol", name, str(peer_protocol))
+        self.hosts[name].info = self._members.set_peer_protocol(name, peer_protocol)
+        self._record_fault("peer protocol", name, str(peer_protocol))
 
     def readdress(self, name: str, address: str = "", *, told: bool = True) -> str:
         """Restart a stopped server at a different address with its existing disk, and return the address.
@@ -269,7 +269,7 @@ class World(Simulation[Host]):
         Raises ValueError in Raft protocol 2, where the ID is the address.
         """
         info = self.hosts[name].info = self._members.move(name, address)
-        self._tell("readdress", name, info.address)
+        self._record_fault("readdress", name, info.address)
         self.network.moved(self.hosts[name])
         if told:
             others = {self.ids[other]: host.info.address for other, host in self.hosts.items() if other != name}
@@ -291,7 +291,7 @@ class World(Simulation[Host]):
         config = check(Config(voters, learners=learners, servers=servers))
         disk = self.hosts[name].disk
         disk.replace_members(config)
-        self._tell("recover", name, *members)
+        self._record_fault("recover", name, *members)
         if self.reference is not None:
             self.reference.end()
         if self.judges is not None:
@@ -303,17 +303,17 @@ class World(Simulation[Host]):
 
     def slow_apply(self, name: str, apply_s: float) -> None:
         """Make a server take `apply_s` seconds to apply each entry, even after restarts. Pass 0 to remove the delay."""
-        self._tell("slow apply", name, repr(apply_s))
+        self._record_fault("slow apply", name, repr(apply_s))
         self.hosts[name].slow_apply(apply_s)
 
     def disk(self, name: str) -> DiskFaults:
         """Return the fault injector for a server's disk. The server can be up or down."""
-        return DiskFaults(name, self.hosts[name].disk, self._tell)
+        return DiskFaults(name, self.hosts[name].disk, self._record_fault)
 
     # Internals
 
     def _set_up(self, name: str, contents: Restored) -> None:
-        self.place(Host(self._members.infos[name], name, contents, self._build))
+        self.place(Host(self._members.infos[name], name, contents, self._server_config))
 
     def _run_earlier_cluster(self, member: str, requests: Iterable[Request]) -> World:
         """Bootstrap another cluster with the same initial servers, add `member` if necessary, and stop `member`."""
@@ -321,27 +321,27 @@ class World(Simulation[Host]):
         identities = {self.name_of(server.id): Identity(server.id, server.address) for server in self._genesis.servers}
         identities.setdefault(member, Identity(info.id, info.address))
         earlier = World(
-            self._first,
+            self._initial_names,
             seed=Random(f"{self.seed}/earlier cluster/{self.now}").getrandbits(64),
-            raft_protocol=self.hosts[self._first[0]].info.raft_protocol,
+            raft_protocol=self.hosts[self._initial_names[0]].info.raft_protocol,
             node_settings=NodeSettings(snapshot_threshold_entries=NEVER_SNAPSHOT),  # only the log is copied
             machine=self._machine,
             judges=False,
             identities=identities,
         )
-        if member not in self._first:
+        if member not in self._initial_names:
             earlier.add(member, info.raft_protocol)
-            earlier.ask(self._first[0], Join(info.id, info.address))
+            earlier.ask(self._initial_names[0], Join(info.id, info.address))
         for request in requests:
-            earlier.ask(self._first[0], request)
+            earlier.ask(self._initial_names[0], request)
         earlier.run(EARLIER_CLUSTER_S)
         earlier.stop(member)
         return earlier
 
     def _new_store(self, name: str) -> Restored:
-        store = bootstrapped(self._genesis) if name in self._first else Restored()
+        store = bootstrapped(self._genesis) if name in self._initial_names else Restored()
         store.incarnation = self._members.new_incarnation()
         return store
 
-    def _differs(self, name: str, message: str) -> None:
+    def _report_mismatch(self, name: str, message: str) -> None:
         self.violations.append(Violation(EQUAL_ANSWERS, self.now, name, message))

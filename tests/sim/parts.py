@@ -40,7 +40,7 @@ class DiskRecorder:
     def snapshot_saved(self, meta: SnapshotMeta) -> None:
         self.saved.append(meta)
 
-    def snapshot_kept(self, meta: SnapshotMeta, digest: str) -> None:
+    def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
         self.kept.append((meta, digest))
 
     def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None:

@@ -300,14 +300,14 @@ def test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader(form: Fo
 def copied(store: Store) -> object:
     """The content of a disk whose server is down."""
     if isinstance(store, RecordStore):
-        return store.look()
+        return store.peek()
     assert isinstance(store, ByteStore)
     return deepcopy(store.files._directories)
 
 
 def put_back(store: Store, older: object) -> None:
     if isinstance(store, RecordStore):
-        store._held = older
+        store._contents = older
     for path, directory in older.items() if isinstance(older, dict) else ():
         store.files.directory(path).lose_power(lambda _, directory=directory: directory.inodes)
 
