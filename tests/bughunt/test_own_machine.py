@@ -10,7 +10,7 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.scenario.language.yaml_output import read
 
-LACKS = r"n\d answers 'sell' at index \d+ with \d+, not with \d+: its snapshot lacks a part of the state"
+LACKS = r"n\d returned \d+ instead of \d+ for 'sell' at index \d+: its snapshot is missing part of the state"
 SCENARIO = """\
 name: tickets
 machine: {machine}

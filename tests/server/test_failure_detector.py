@@ -294,7 +294,7 @@ def test_a_server_at_the_address_of_a_member_does_not_replace_it() -> None:
     world.run(SPREAD_S)
     assert leading(world).config.voters == voters
     world.restart(follower)
-    assert world.hosts[follower].halted.endswith("another server runs there")
+    assert world.hosts[follower].halted.endswith("another server is using that address")
     world.readdress(follower)
     assert world.run_until(lambda: converged(world), SPREAD_S)
     assert leading(world).config.voters == voters
@@ -314,5 +314,5 @@ def test_a_server_whose_id_is_its_address_cannot_move() -> None:
     world = World(3, seed=0)
     world.run(SPREAD_S)
     world.crash("n1")
-    with pytest.raises(ValueError, match="is another server"):
+    with pytest.raises(ValueError, match="the address is its ID"):
         world.readdress("n1")

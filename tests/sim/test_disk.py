@@ -63,9 +63,9 @@ def test_a_flush_keeps_everything(form: Form) -> None:
 
 def test_times_are_not_negative_nor_reversed() -> None:
     for wrong in ((0.2, 0.1), (-0.1, 0.1)):
-        with pytest.raises(ValueError, match=r"must be 0 <= min <= max, got"):
+        with pytest.raises(ValueError, match=r"must satisfy 0 <= min <= max, got"):
             DiskModel(*wrong)
-        with pytest.raises(ValueError, match=r"must be 0 <= min <= max, got"):
+        with pytest.raises(ValueError, match=r"must satisfy 0 <= min <= max, got"):
             DiskModel(0, 0, *wrong)
 
 
@@ -122,7 +122,7 @@ def test_compacted_entries_are_not_restored() -> None:
     server.disk.compact(2)
     restored = server.disk.restored()
     assert (restored.base_index, restored.base_term, terms(restored)) == (2, 1, [2, 2])
-    with pytest.raises(AssertionError, match="is needed behind the snapshot at 3"):
+    with pytest.raises(AssertionError, match="past the snapshot at 3"):
         server.disk.compact(4)
 
 
@@ -169,7 +169,7 @@ def test_a_chunk_must_follow_but_a_first_one_begins_anew() -> None:
     assert server.disk.restored().snapshot == meta(6, 3)
     assert server.loaded(meta(6, 3)) == b"other"
     server.submit(Write(5, None, chunk=Chunk(meta(5, 3), 6, b"three", last=True)))
-    with pytest.raises(AssertionError, match="a chunk that does not follow"):
+    with pytest.raises(AssertionError, match="out-of-order chunk"):
         server.play()
 
 
@@ -181,7 +181,7 @@ def test_a_crash_loses_a_partly_received_snapshot() -> None:
     server.play()
     server.disk.crash()
     server.submit(Write(1, None, chunk=second.chunk))
-    with pytest.raises(AssertionError, match="a chunk that does not follow"):
+    with pytest.raises(AssertionError, match="out-of-order chunk"):
         server.play()
 
 

@@ -360,19 +360,19 @@ def test_an_older_snapshot_replaces_a_rotten_one() -> None:
 def test_records_have_no_bytes_to_break() -> None:
     disk = Bench(RECORDS).world.disk("n1")
     for fault in (disk.lie, disk.fill, disk.read_only, disk.misdirect, lambda: disk.fail("sync")):
-        with pytest.raises(ValueError, match="needs a disk that keeps bytes"):
+        with pytest.raises(ValueError, match="requires a disk that stores bytes"):
             fault()
 
 
 def test_invalid_faults_are_refused() -> None:
     disk = Bench().world.disk("n1")
-    with pytest.raises(ValueError, match="a factor must be positive, got 0"):
+    with pytest.raises(ValueError, match="slowdown factor must be positive, got 0"):
         disk.slow(0)
-    with pytest.raises(ValueError, match="not an operation of a disk: read"):
+    with pytest.raises(ValueError, match="can't inject a failure into disk operation 'read'"):
         disk.fail("read")
-    with pytest.raises(ValueError, match=r"no durable byte at 9999 in n1/raft/wal/0000000001\.wal"):
+    with pytest.raises(ValueError, match=r"no durable byte at offset 9999 in n1/raft/wal/0000000001\.wal"):
         disk.rot("n1/raft/wal/0000000001.wal", 9999)
-    with pytest.raises(ValueError, match="no durable byte at 0 in n1/raft/nothing"):
+    with pytest.raises(ValueError, match="no durable byte at offset 0 in n1/raft/nothing"):
         disk.rot("n1/raft/nothing", 0)
 
 

@@ -40,9 +40,12 @@ def after_a_crash(machine: Callable[[], Machine]) -> str:
 @pytest.mark.parametrize(
     ("machine", "told"),
     [
-        (Forgetful, r"n\d answers 'sell' at index \d+ with \d+, not with \d+: its snapshot lacks a part of the state"),
-        (ForgetsSold, r"n\d answers \('sold',\) after index \d+ with \d+, not with \d+: its snapshot lacks a part .*"),
-        (Moody, r"n\d answers 'sell' .*: equal commands give different answers"),
+        (
+            Forgetful,
+            r"n\d returned \d+ instead of \d+ for 'sell' at index \d+: its snapshot is missing part of the state",
+        ),
+        (ForgetsSold, r"n\d returned \d+ instead of \d+ for \('sold',\) after index \d+: its snapshot is missing .*"),
+        (Moody, r"n\d returned .* for 'sell' .*: the same commands produce different results"),
         (Tickets, ""),
     ],
 )
@@ -59,7 +62,8 @@ def test_one_machine_that_is_not_as_the_others() -> None:
             made.append(self)
             self.last = 1000 * (len(made) == 2)
 
-    assert "with 1001, not with 1: its state depends on more than the commands" in after_a_crash(Odd)
+    expected = r"returned 1001 instead of 1 for .*: its state depends on something other than the commands"
+    assert re.search(expected, after_a_crash(Odd))
 
 
 def test_a_state_that_an_operator_restores() -> None:
@@ -78,4 +82,4 @@ def test_the_answer_to_another_command() -> None:
     for number, answer in enumerate([1, 2]):
         reference.observe(Event(0.0, "n1", REQUEST, (number, Command(b"sell"))))
         reference.observe(Event(0.0, "n1", OUTCOME, (number, Outcome(OK, answer))))
-    assert told == ["n1 answers a client's 'sell' with 2, which is the answer to no such command"]
+    assert told == ["n1 returned 2 to a client for 'sell', but that command never produced this result"]

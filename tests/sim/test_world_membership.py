@@ -29,7 +29,7 @@ def test_a_new_server_has_an_empty_disk_and_is_in_no_configuration() -> None:
     assert len(set(world.ids.values())) == 4
     assert world.name_of(world.ids["n4"]) == "n4"
     assert members(world) == ["n1", "n2", "n3"]
-    with pytest.raises(ValueError, match="there is a server n4 already"):
+    with pytest.raises(ValueError, match="server n4 already exists"):
         world.add("n4")
 
 
@@ -176,7 +176,7 @@ def test_recovery_is_refused_while_a_server_is_up() -> None:
     one = survived(world)
     other = next(name for name in world.names if name != one)
     world.restart(other)
-    with pytest.raises(ValueError, match=f"{other} must be stopped first, or there would be two clusters"):
+    with pytest.raises(ValueError, match=f"{other} must be stopped first, or the cluster would split in two"):
         world.write_peers_json(one, {one: True})
 
 
@@ -194,5 +194,5 @@ def test_a_server_that_returns_with_the_old_members_is_a_violation() -> None:
 def test_the_members_of_a_disk_of_bytes_are_not_replaced() -> None:
     world = World(1, seed=1, disk=DiskModel(form=BYTES))
     world.stop("n1")
-    with pytest.raises(ValueError, match="on disks of records only"):
+    with pytest.raises(ValueError, match="requires a disk that stores records"):
         world.write_peers_json("n1", {"n1": True})

@@ -53,7 +53,7 @@ def test_a_counter_that_is_missing_from_the_snapshot_is_found(machine: str | Cal
     with pytest.raises(InvariantBroken) as broken:
         rule()
     assert re.search(
-        r"answers 'sell' at index \d+ with \d+, not with \d+: its snapshot lacks a part", str(broken.value)
+        r"returned \d+ instead of \d+ for 'sell' at index \d+: its snapshot is missing part", str(broken.value)
     )
 
 

@@ -233,7 +233,7 @@ def test_wiping_an_empty_disk_has_no_effect() -> None:
     ("steps", "reason"),
     [
         (HEARTBEATS + "  - until: {held: h}\n  - drop: h\n  - drop: h\n", "drop h: this hold has already ended"),
-        ("  - disk: {node: n1, rot: 99999999}\n", "no durable byte at 99999999 in n1/raft/wal/0000000001.wal"),
+        ("  - disk: {node: n1, rot: 99999999}\n", "no durable byte at offset 99999999 in n1/raft/wal/0000000001.wal"),
         ("  - clock: {node: follower:3, jump: 1s}\n", "doesn't match any server"),
     ],
 )

@@ -109,7 +109,7 @@ def test_peers_json_restores_a_survivor_with_its_data() -> None:
     assert report.verdict == PASS, report.reason
     too_early = ends("  - crash: n2\n  - peers_json: {node: n2, voters: [n2]}\n")
     assert too_early.verdict == INVALID
-    assert "must be stopped first, or there would be two clusters" in too_early.reason
+    assert "must be stopped first, or the cluster would split in two" in too_early.reason
 
 
 LOSS = """\
