@@ -1,4 +1,4 @@
-"""A timeline, and a disk on it, without a world."""
+"""Provide a standalone timeline and disk for tests that don't need a `World`."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ SLOW_SYNCS = DiskModel(0.1, 0.1, 0.01, 0.01)
 
 
 def play(timeline: Timeline) -> None:
-    """Handle all events of the timeline, to the end."""
+    """Run the timeline until no events remain."""
     timeline.take_turns()
     while (time := timeline.next_time) is not None:
         timeline.advance(time, None, ())
 
 
 class DiskRecorder:
-    """A server that only records the calls of its disk."""
+    """A fake server that records its disk's callbacks."""
 
     name = "n1"
 
@@ -72,7 +72,7 @@ class DiskRecorder:
 
 
 def log_of(server: DiskRecorder, *terms: int) -> None:
-    """Make entries with these terms durable, from index 1 on, in one write."""
+    """Durably write entries with these terms in a single write, starting at index 1."""
     server.submit(Write(1, HardState(max(terms), None), 1, [Entry(term, NOOP) for term in terms]))
     server.play()
 
@@ -82,7 +82,7 @@ def meta(index: int, term: int) -> SnapshotMeta:
 
 
 def chunks(seq: int, of_meta: SnapshotMeta, *parts: bytes) -> list[Write]:
-    """Writes that bring a snapshot in `parts`, numbered from `seq` on."""
+    """Return writes that deliver a snapshot in `parts`, with sequence numbers starting at `seq`."""
     writes, offset = [], 0
     for number, part in enumerate(parts):
         last = number == len(parts) - 1

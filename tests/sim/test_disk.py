@@ -1,4 +1,4 @@
-"""The writes of the simulated disk, after a sync and after a crash."""
+"""Test what the simulated disk contains after syncs and crashes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.sim.parts import SLOW_SYNCS, DiskRecorder, chunks, log_of, meta, term
 
 
 def entry_write(seq: int) -> Write:
-    """The write `seq` puts an entry at index `seq`."""
+    """Return write number `seq`, which puts an entry at index `seq`."""
     return Write(seq, HardState(seq, None), seq, [Entry(seq, NOOP)])
 
 
@@ -43,7 +43,7 @@ def test_a_crash_keeps_synced_writes_and_a_prefix_of_the_others() -> None:
         server.submit(*(entry_write(seq) for seq in (2, 3, 4)))
         last = server.disk.crash()
         server.play()
-        assert server.seqs == [1]  # the sync that was running must not end in the next life
+        assert server.seqs == [1]  # The interrupted sync must not complete after the restart.
         assert len(server.disk.restored().entries) == last
         kept.add(last)
         server.submit(Write(1, None, last + 1, [Entry(9, NOOP)]))
@@ -69,7 +69,7 @@ def test_times_are_not_negative_nor_reversed() -> None:
             DiskModel(0, 0, *wrong)
 
 
-# The snapshots of the simulated disk, and the state of log and snapshot after a crash.
+# Snapshots, and how they're reconciled with the log after a crash
 
 
 def test_a_saved_snapshot_has_the_state_and_is_reported_when_durable() -> None:

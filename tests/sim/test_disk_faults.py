@@ -1,4 +1,5 @@
-"""Every disk fault, and the reaction of a server: no acknowledged write is lost, and it says why it stops."""
+"""Test how a server reacts to each disk fault. It must not lose acknowledged writes, and it must report why it halts.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +28,7 @@ UNTIL_RESTARTED = r" \(the log takes no more writes until the server is restarte
 
 @dataclass
 class Bench:
-    """Three servers with some log entries; `events` are those of failures."""
+    """A three-server cluster with some log entries. `events` collects the failure-related events."""
 
     form: Form = BYTES
     strict: bool = True
@@ -54,7 +55,7 @@ class Bench:
             self.events.append(event)
 
     def put(self, count: int) -> None:
-        """Write values by way of the leader."""
+        """Write values through the leader."""
         for number in range(count):
             assert self.world.ask(elected(self.world), put(f"k{number}", "x" * 20)).kind == OK
 
@@ -67,7 +68,7 @@ class Bench:
         return lambda: self.world.hosts[name].node is None
 
     def crash(self, name: str) -> None:
-        """A power cut after which only synced data survive."""
+        """Cut the power so that only synced data survives."""
         self.store(name).fate = "worst"
         self.world.crash(name)
 
@@ -76,7 +77,7 @@ class Bench:
         return {violation.invariant for violation in self.world.violations}
 
 
-FIRST, SECOND = "0000000001.wal", "0000000002.wal.tmp"  # written in advance: only a new file needs room
+FIRST, SECOND = "0000000001.wal", "0000000002.wal.tmp"  # Segments are preallocated, so only a new file needs space.
 FAILURES: list[tuple[str, Callable[[DiskFaults], None], str, str]] = [
     ("error on write", lambda disk: disk.fail("write"), FIRST, "Input/output error"),
     ("error on sync", lambda disk: disk.fail("sync"), FIRST, "Input/output error"),
@@ -106,16 +107,16 @@ def test_a_server_whose_disk_fails_stops_and_says_why(
     assert [(event.node, event.kind) for event in bench.events] == [("", FAULT), (name, HALT), (name, CRASH)]
     assert asked.outcome is not None
     assert asked.outcome.kind == ("unknown" if who == "leader" else OK)
-    bench.put(3)  # the others go on
+    bench.put(3)  # The other servers continue.
     world.restart(name)
-    if world.hosts[name].node is None:  # its recovery had to write, too, and failed: so it does not start
+    if world.hosts[name].node is None:  # Recovery also needs to write, so startup failed.
         assert reason in world.hosts[name].halted
     settle(world)
     assert world.hosts[name].halted == ""
 
 
 def test_a_restart_finds_the_writes_before_a_failed_sync() -> None:
-    """The page cache has the data, and the disk does not, though the pages look clean: they are written again (B40)."""
+    """After a failed sync, pages look clean but exist only in the page cache, so they must be rewritten (B40)."""
     bench = Bench()
     world, name = bench.world, bench.follower
     world.disk(name).fail("sync")
@@ -141,12 +142,12 @@ def test_a_snapshot_that_can_not_be_saved_stops_the_server(operation: str) -> No
     settle(world)
 
 
-# time
+# Stalls and slowdowns
 
 
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
 def test_a_leader_whose_disk_stalls_gives_up_leadership(form: Form) -> None:
-    """The process goes on, and another leader commits meanwhile (B17; planted in tests/bugs)."""
+    """The process keeps running while another leader commits entries (B17)."""
     settle(disk_of_the_leader_stalls(form))
 
 
@@ -189,7 +190,7 @@ def test_a_crash_cancels_stalled_operations(form: Form) -> None:
 
 
 def test_a_snapshot_without_space_is_given_up() -> None:
-    """It stopped the server, and all servers with equal disks at the same entry. The log still had room."""
+    """Halting would stop every server with the same disk size at the same entry, even though the log has space."""
     bench = Bench(threshold=16)
     world = bench.world
     for name in world.names:
@@ -205,11 +206,11 @@ def test_a_snapshot_without_space_is_given_up() -> None:
     settle(world)
 
 
-# damage
+# Corruption
 
 
 def damaged(bench: Bench, name: str, reason: str) -> None:
-    """Restart a server with a damaged disk: it refuses to start, and says why; the others go on, and can replace it."""
+    """Check that a server with a corrupt disk reports why it can't start, and that the others can remove it."""
     world = bench.world
     world.restart(name)
     assert world.hosts[name].node is None
@@ -242,7 +243,7 @@ def test_a_rotten_vote_is_refused() -> None:
 
 
 def test_a_misdirected_write_is_refused() -> None:
-    """The last write of a log, if misdirected, looks like a torn one: only the other servers' copies help there."""
+    """A misdirected final write looks like a torn write. In that case, only the other servers' copies can help."""
     bench = Bench()
     world, name = bench.world, bench.follower
     world.disk(name).misdirect(1024)
@@ -253,7 +254,7 @@ def test_a_misdirected_write_is_refused() -> None:
 
 
 def test_lying_syncs_are_found_out_by_a_power_cut() -> None:
-    """No server can know; its promises are lost, and the invariants report this."""
+    """A server can't detect lying syncs. It loses acknowledged writes, which an invariant reports."""
     bench = Bench(strict=False)
     world, name = bench.world, bench.follower
     world.disk(name).lie()
@@ -267,7 +268,7 @@ def test_lying_syncs_are_found_out_by_a_power_cut() -> None:
 
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
 def test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader(form: Form) -> None:
-    """It has forgotten entries that it acknowledged, and could elect a leader without them."""
+    """The server has lost entries that it acknowledged, so it could help elect a leader that lacks them."""
     bench = Bench(form, strict=False)
     world, name = bench.world, bench.follower
     disk = world.hosts[name].disk
@@ -298,7 +299,7 @@ def test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader(form: Fo
 
 
 def copied(store: Store) -> object:
-    """The content of a disk whose server is down."""
+    """Return a copy of a stopped server's disk contents."""
     if isinstance(store, RecordStore):
         return store.peek()
     assert isinstance(store, ByteStore)
@@ -339,7 +340,7 @@ def test_a_rotten_snapshot_stops_the_leader_that_reads_it() -> None:
 
 
 def test_an_older_snapshot_replaces_a_rotten_one() -> None:
-    """No write is lost, but the disk holds less than it was given: one invariant reports this."""
+    """No write is lost, but an invariant reports that the disk holds less than was written to it."""
     bench = Bench(threshold=20, strict=False)
     world, name = bench.world, bench.follower
     bench.put(40)
@@ -354,7 +355,7 @@ def test_an_older_snapshot_replaces_a_rotten_one() -> None:
     assert bench.violated == {"restored as written"}
 
 
-# invalid faults
+# Invalid faults
 
 
 def test_records_have_no_bytes_to_break() -> None:
@@ -377,7 +378,7 @@ def test_invalid_faults_are_refused() -> None:
 
 
 def test_a_read_needs_no_disk() -> None:
-    """A leader whose disk is full answers reads until it has to write."""
+    """A leader with a full disk serves reads until it needs to write."""
     bench = Bench()
     bench.world.disk(bench.leader).fill()
     assert bench.world.ask(bench.leader, get("k1")).kind == OK

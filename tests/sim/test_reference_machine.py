@@ -1,4 +1,4 @@
-"""Tests of the comparison of an own machine with a reference that never restarts."""
+"""Test the comparison of a custom state machine against a reference that never restarts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ EARLY = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
 
 
 def after_a_crash(machine: Callable[[], Machine]) -> str:
-    """The first violation of a cluster whose leader restarts while clients work; empty if there is none."""
+    """Restart the leader under client load, and return the first violation, or "" if there's none."""
     world = World(3, seed=1, machine=lambda: Sessions(machine()), compared=True, strict=False, node_settings=EARLY)
     assert world.reference is not None
     clients = Clients(world, Load(2), seed=1, samples=world.reference.samples)

@@ -1,4 +1,4 @@
-"""Changes of the membership, transfers, snapshots and recovery by peers.json, from end to end."""
+"""Test membership changes, leadership transfers, snapshots, and peers.json recovery end to end."""
 
 from __future__ import annotations
 
@@ -138,11 +138,11 @@ def test_a_whole_cluster_starts_from_its_snapshots() -> None:
     settle(world)
 
 
-# Recovery by peers.json after the loss of a quorum: a survivor gets a new list of members.
+# Recovery from quorum loss, in which peers.json gives a survivor a new member list
 
 
 def survived(world: World) -> str:
-    """Make ten writes, then lose a majority. Returns the remaining server, stopped."""
+    """Write ten values and wipe a majority of the servers. Stop the survivor and return its name."""
     assert world.run_until(lambda: world.leader() is not None, 5)
     leader = world.leader() or ""
     for number in range(10):
