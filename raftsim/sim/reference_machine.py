@@ -1,4 +1,4 @@
-"""Check a custom state machine by comparing every server's results with those of a reference machine.
+"""Check a custom state machine by comparing every server's results against a reference machine.
 
 The reference applies every command and never restarts, so it never needs a snapshot. If a server returns a different
 result, then either a snapshot lost part of its state, or `apply` depends on something other than the commands.

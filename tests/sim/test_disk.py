@@ -188,7 +188,7 @@ def test_a_crash_loses_a_partly_received_snapshot() -> None:
 @pytest.mark.parametrize(
     ("log", "base", "suffix"),
     [((1, 1, 2, 2), 0, [1, 1, 2, 2]), ((1, 1, 1, 1), 3, []), ((1, 1), 3, [])],
-    ids=["it holds the last entry", "it holds another", "it ends before"],
+    ids=["log contains the last entry", "log has a conflicting entry", "log is too short"],
 )
 def test_a_restart_keeps_the_log_only_if_it_leads_up_to_the_snapshot(
     log: tuple[int, ...], base: int, suffix: list[int]

@@ -1,5 +1,4 @@
-"""Test how a server reacts to each disk fault. It must not lose acknowledged writes, and it must report why it halts.
-"""
+"""Test how a server reacts to each disk fault. It must not lose acknowledged writes, and it must report why it halts."""
 
 from __future__ import annotations
 
@@ -84,7 +83,7 @@ FAILURES: list[tuple[str, Callable[[DiskFaults], None], str, str]] = [
     ("quota", lambda disk: disk.fail("write", errno.EDQUOT), FIRST, "Disk quota exceeded"),
     ("read-only", lambda disk: disk.read_only(), FIRST, "Read-only file system"),
     ("no space", lambda disk: disk.fill(), SECOND, "No space left on device"),
-    ("a part written", lambda disk: disk.fill(30), SECOND, "No space left on device"),
+    ("partial write", lambda disk: disk.fill(30), SECOND, "No space left on device"),
 ]
 
 
