@@ -43,8 +43,8 @@ class DiskRecorder:
     def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
         self.kept.append((meta, digest))
 
-    def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None:
-        del wanted
+    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None:
+        del request
         self.chunks.append((data, last))
 
     def disk_failed(self, reason: str) -> None:

@@ -54,11 +54,11 @@ def test_two_voters_are_replaced_at_once() -> None:
         world.add(name)
         assert change(world, **{name: LEARNER}).kind == OK
     world.run(2)
-    one, other = (name for name in ("n1", "n2", "n3") if name != leader)
-    assert change(world, **{one: REMOVE, other: LEARNER, "n4": VOTER, "n5": VOTER}).kind == OK
+    removed, other = (name for name in ("n1", "n2", "n3") if name != leader)
+    assert change(world, **{removed: REMOVE, other: LEARNER, "n4": VOTER, "n5": VOTER}).kind == OK
     assert world.run_until(lambda: converged(world), 5)
     assert voters(world) == {leader, "n4", "n5"}
-    assert members(world) == [name for name in ("n1", "n2", "n3", "n4", "n5") if name != one]
+    assert members(world) == [name for name in ("n1", "n2", "n3", "n4", "n5") if name != removed]
     settle(world)
 
 
@@ -104,19 +104,19 @@ def test_a_server_that_was_away_too_long_gets_a_snapshot() -> None:
 
     world = World(3, seed=5, node_settings=SMALL, observers=[watch])
     leader = elected(world)
-    away = next(name for name in world.names if name != leader)
-    world.crash(away)
+    lagging = next(name for name in world.names if name != leader)
+    world.crash(lagging)
     for number in range(40):
         assert world.ask(leader, put(f"key{number % 7}", str(number))).kind == OK
     assert restored == []
-    world.restart(away)
+    world.restart(lagging)
     assert world.run_until(lambda: converged(world), 5)
-    assert restored == [away]
+    assert restored == [lagging]
     assert all(len(found) == 1 for found in digests.values())
-    status = world.status(away)
+    status = world.status(lagging)
     assert status is not None
     assert status["snapshot_index"] >= 5
-    assert index_of(world.ask(away, get("key4"))) > 30
+    assert index_of(world.ask(lagging, get("key4"))) > 30
 
 
 def test_a_whole_cluster_starts_from_its_snapshots() -> None:
@@ -148,36 +148,36 @@ def survived(world: World) -> str:
     for number in range(10):
         assert world.ask(leader, put(f"k{number}", "v")).kind == OK
     world.run(1)
-    one, *lost = (name for name in world.names if name != leader)
+    survivor, *lost = (name for name in world.names if name != leader)
     for name in (leader, *lost):
         world.wipe(name)
-    world.stop(one)
-    return one
+    world.stop(survivor)
+    return survivor
 
 
 @pytest.mark.parametrize("threshold", [3, 1000])
 def test_a_survivor_keeps_its_data(threshold: int) -> None:
     world = World(3, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=1))
-    one = survived(world)
-    world.write_peers_json(one, {one: True})
-    world.restart(one)
-    assert world.run_until(lambda: world.leader() == one, 5)
-    found = [world.ask(one, get(f"k{number}")).value["variable"] for number in range(10)]
+    survivor = survived(world)
+    world.write_peers_json(survivor, {survivor: True})
+    world.restart(survivor)
+    assert world.run_until(lambda: world.leader() == survivor, 5)
+    found = [world.ask(survivor, get(f"k{number}")).value["variable"] for number in range(10)]
     assert all(found)
     world.add("new")
     world.run(1)
-    status = world.status(one)
+    status = world.status(survivor)
     assert status is not None
-    assert [server["id"] for server in status["configuration"]["servers"]] == [world.ids[one]]
+    assert [server["id"] for server in status["configuration"]["servers"]] == [world.ids[survivor]]
 
 
 def test_recovery_is_refused_while_a_server_is_up() -> None:
     world = World(3, seed=1)
-    one = survived(world)
-    other = next(name for name in world.names if name != one)
+    survivor = survived(world)
+    other = next(name for name in world.names if name != survivor)
     world.restart(other)
     with pytest.raises(ValueError, match=f"{other} must be stopped first, or the cluster would split in two"):
-        world.write_peers_json(one, {one: True})
+        world.write_peers_json(survivor, {survivor: True})
 
 
 def test_a_server_that_returns_with_the_old_members_is_a_violation() -> None:
