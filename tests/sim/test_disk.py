@@ -26,7 +26,7 @@ def test_writes_that_arrive_during_a_sync_share_the_next_one() -> None:
     assert server.disk.restored() == Restored(HardState(3, None), [Entry(seq, NOOP) for seq in (1, 2, 3)])
 
 
-def test_a_write_cuts_the_log_before_it_appends() -> None:
+def test_a_write_truncates_the_log_before_appending() -> None:
     server = DiskRecorder()
     server.submit(*(entry_write(seq) for seq in (1, 2, 3)), Write(4, None, 2, [Entry(9, NOOP)]))
     server.play()
@@ -61,7 +61,7 @@ def test_a_flush_keeps_everything(form: Form) -> None:
     assert len(server.disk.restored().entries) == 3
 
 
-def test_times_are_not_negative_nor_reversed() -> None:
+def test_negative_or_reversed_latencies_are_rejected() -> None:
     for wrong in ((0.2, 0.1), (-0.1, 0.1)):
         with pytest.raises(ValueError, match=r"must satisfy 0 <= min <= max, got"):
             DiskModel(*wrong)
@@ -102,7 +102,7 @@ def test_a_crash_loses_a_snapshot_that_is_being_saved() -> None:
     assert server.disk.restored().snapshot is None
 
 
-def test_the_two_newest_are_kept_and_can_be_read_in_parts() -> None:
+def test_the_two_newest_snapshots_are_kept_and_can_be_read_in_chunks() -> None:
     server = DiskRecorder()
     log_of(server, 1, 1, 1, 1)
     for index in (1, 2, 4):
@@ -150,7 +150,7 @@ def test_a_received_snapshot_counts_once_its_last_chunk_is_durable() -> None:
     assert server.loaded(meta(5, 3)) == b"onetwo"
 
 
-def test_received_and_saved_alike_have_one_digest() -> None:
+def test_received_and_saved_snapshots_have_the_same_digest() -> None:
     one, other = DiskRecorder(), DiskRecorder()
     for server in (one, other):
         log_of(server, 1, 1, 1)
@@ -160,7 +160,7 @@ def test_received_and_saved_alike_have_one_digest() -> None:
     assert one.kept == other.kept
 
 
-def test_a_chunk_must_follow_but_a_first_one_begins_anew() -> None:
+def test_chunks_must_arrive_in_order_but_a_first_chunk_starts_over() -> None:
     server = DiskRecorder()
     log_of(server, 1)
     first, second, _ = chunks(2, meta(5, 3), b"one", b"two", b"three")
@@ -204,7 +204,7 @@ def test_a_restart_keeps_the_log_only_if_it_leads_up_to_the_snapshot(
     assert restored.hard == HardState(2, None)
 
 
-def test_a_write_behind_a_received_snapshot_continues_it() -> None:
+def test_the_log_continues_after_a_received_snapshot() -> None:
     server = DiskRecorder()
     log_of(server, 1, 1, 1, 1)
     server.submit(*chunks(2, meta(3, 2), b"state"), Write(3, None, 4, [Entry(2, NOOP)]))

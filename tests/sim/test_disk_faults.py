@@ -131,7 +131,7 @@ def test_a_restart_finds_the_writes_before_a_failed_sync() -> None:
 
 
 @pytest.mark.parametrize("operation", ["create", "rename"])
-def test_a_snapshot_that_can_not_be_saved_stops_the_server(operation: str) -> None:
+def test_failing_to_save_a_snapshot_stops_the_server(operation: str) -> None:
     bench = Bench(threshold=20)
     world, name = bench.world, bench.follower
     world.disk(name).fail(operation)
@@ -151,7 +151,7 @@ def test_a_leader_whose_disk_stalls_gives_up_leadership(form: Form) -> None:
 
 
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
-def test_a_stall_ends_by_itself(form: Form) -> None:
+def test_a_stall_expires(form: Form) -> None:
     bench = Bench(form)
     world = bench.world
     for name in world.names:
@@ -165,7 +165,7 @@ def test_a_stall_ends_by_itself(form: Form) -> None:
 
 
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
-def test_a_slow_disk_of_a_follower_costs_nothing(form: Form) -> None:
+def test_a_slow_follower_disk_does_not_delay_writes(form: Form) -> None:
     bench = Bench(form)
     world = bench.world
     world.disk(bench.follower).slow(1000)
@@ -188,7 +188,7 @@ def test_a_crash_cancels_stalled_operations(form: Form) -> None:
     settle(world)
 
 
-def test_a_snapshot_without_space_is_given_up() -> None:
+def test_a_snapshot_is_abandoned_when_the_disk_is_full() -> None:
     """Halting would stop every server with the same disk size at the same entry, even though the log has space."""
     bench = Bench(threshold=16)
     world = bench.world
@@ -221,7 +221,7 @@ def damaged(bench: Bench, name: str, reason: str) -> None:
     assert bench.violated == set()
 
 
-def test_a_rotten_byte_in_the_log_is_refused() -> None:
+def test_a_corrupt_log_byte_prevents_startup() -> None:
     bench = Bench()
     world, name = bench.world, bench.follower
     world.crash(name)
@@ -229,7 +229,7 @@ def test_a_rotten_byte_in_the_log_is_refused() -> None:
     damaged(bench, name, f"{path}: corrupt at offset ")
 
 
-def test_a_rotten_vote_is_refused() -> None:
+def test_a_corrupt_vote_prevents_startup() -> None:
     bench = Bench()
     world, name = bench.world, bench.follower
     world.crash(name)
@@ -241,7 +241,7 @@ def test_a_rotten_vote_is_refused() -> None:
     damaged(bench, name, f"{path}: corrupt at offset ")
 
 
-def test_a_misdirected_write_is_refused() -> None:
+def test_a_misdirected_write_prevents_startup() -> None:
     """A misdirected final write looks like a torn write. In that case, only the other servers' copies can help."""
     bench = Bench()
     world, name = bench.world, bench.follower
@@ -252,7 +252,7 @@ def test_a_misdirected_write_is_refused() -> None:
     damaged(bench, name, "wal: corrupt at offset ")
 
 
-def test_lying_syncs_are_found_out_by_a_power_cut() -> None:
+def test_power_loss_exposes_lying_syncs() -> None:
     """A server can't detect lying syncs. It loses acknowledged writes, which an invariant reports."""
     bench = Bench(strict=False)
     world, name = bench.world, bench.follower
@@ -312,7 +312,7 @@ def put_back(store: Store, older: object) -> None:
         store.files.directory(path).lose_power(lambda _, directory=directory: directory.inodes)
 
 
-def test_lying_syncs_do_no_harm_without_a_power_cut() -> None:
+def test_lying_syncs_are_harmless_without_power_loss() -> None:
     bench = Bench()
     world, name = bench.world, bench.follower
     world.disk(name).lie()
@@ -325,7 +325,7 @@ def test_lying_syncs_do_no_harm_without_a_power_cut() -> None:
     settle(world)
 
 
-def test_a_rotten_snapshot_stops_the_leader_that_reads_it() -> None:
+def test_a_leader_halts_on_reading_a_corrupt_snapshot() -> None:
     bench = Bench(threshold=20)
     world, name, other = bench.world, bench.leader, bench.follower
     world.isolate(other)
@@ -338,7 +338,7 @@ def test_a_rotten_snapshot_stops_the_leader_that_reads_it() -> None:
     assert world.hosts[name].halted.startswith(f"{path}: corrupt at offset ")
 
 
-def test_an_older_snapshot_replaces_a_rotten_one() -> None:
+def test_an_older_snapshot_replaces_a_corrupt_one() -> None:
     """No write is lost, but an invariant reports that the disk holds less than was written to it."""
     bench = Bench(threshold=20, strict=False)
     world, name = bench.world, bench.follower
@@ -357,14 +357,14 @@ def test_an_older_snapshot_replaces_a_rotten_one() -> None:
 # Invalid faults
 
 
-def test_records_have_no_bytes_to_break() -> None:
+def test_byte_level_faults_require_a_byte_store() -> None:
     disk = Bench(RECORDS).world.disk("n1")
     for fault in (disk.lie, disk.fill, disk.read_only, disk.misdirect, lambda: disk.fail("sync")):
         with pytest.raises(ValueError, match="requires a disk that stores bytes"):
             fault()
 
 
-def test_invalid_faults_are_refused() -> None:
+def test_invalid_faults_are_rejected() -> None:
     disk = Bench().world.disk("n1")
     with pytest.raises(ValueError, match="slowdown factor must be positive, got 0"):
         disk.slow(0)
@@ -376,7 +376,7 @@ def test_invalid_faults_are_refused() -> None:
         disk.rot("n1/raft/nothing", 0)
 
 
-def test_a_read_needs_no_disk() -> None:
+def test_reads_do_not_use_the_disk() -> None:
     """A leader with a full disk serves reads until it needs to write."""
     bench = Bench()
     bench.world.disk(bench.leader).fill()

@@ -38,7 +38,7 @@ def after_a_crash(machine: Callable[[], Machine]) -> str:
 
 
 @pytest.mark.parametrize(
-    ("machine", "told"),
+    ("machine", "reported"),
     [
         (
             Forgetful,
@@ -49,24 +49,24 @@ def after_a_crash(machine: Callable[[], Machine]) -> str:
         (Tickets, ""),
     ],
 )
-def test_one_sentence_tells_what_is_wrong(machine: Callable[[], Machine], told: str) -> None:
-    assert re.fullmatch(told, after_a_crash(machine))
+def test_the_violation_explains_the_cause(machine: Callable[[], Machine], reported: str) -> None:
+    assert re.fullmatch(reported, after_a_crash(machine))
 
 
-def test_one_machine_that_is_not_as_the_others() -> None:
-    made = []
+def test_a_machine_with_a_different_initial_state() -> None:
+    instances = []
 
     class Odd(Tickets):
         def __init__(self) -> None:
             super().__init__()
-            made.append(self)
-            self.last = 1000 * (len(made) == 2)
+            instances.append(self)
+            self.last = 1000 * (len(instances) == 2)
 
     expected = r"returned 1001 instead of 1 for .*: its state depends on something other than the commands"
     assert re.search(expected, after_a_crash(Odd))
 
 
-def test_a_state_that_an_operator_restores() -> None:
+def test_an_operator_restore() -> None:
     world = World(3, seed=1, machine=Tickets, compared=True, node_settings=EARLY)
     for _ in range(3):
         world.ask("n1", Command(b"sell"))
@@ -75,11 +75,11 @@ def test_a_state_that_an_operator_restores() -> None:
     assert [world.ask("n2", Command(b"sell")).value, world.ask("n3", Query(("sold",))).value] == [71, 51]
 
 
-def test_the_answer_to_another_command() -> None:
-    told: list[str] = []
-    reference = Reference(Tickets, lambda _, sentence: told.append(sentence))
+def test_a_client_receives_the_wrong_result() -> None:
+    reported: list[str] = []
+    reference = Reference(Tickets, lambda _, sentence: reported.append(sentence))
     reference.applied("n1", 3, b"sell", 1, restored=False)
     for number, answer in enumerate([1, 2]):
         reference.observe(Event(0.0, "n1", REQUEST, (number, Command(b"sell"))))
         reference.observe(Event(0.0, "n1", OUTCOME, (number, Outcome(OK, answer))))
-    assert told == ["n1 returned 2 to a client for 'sell', but that command never produced this result"]
+    assert reported == ["n1 returned 2 to a client for 'sell', but that command never produced this result"]

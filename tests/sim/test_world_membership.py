@@ -47,7 +47,7 @@ def test_a_new_server_becomes_a_non_voter_and_then_a_voter() -> None:
     settle(world)
 
 
-def test_two_voters_are_replaced_at_once() -> None:
+def test_two_voters_are_replaced_in_one_change() -> None:
     world = World(3, seed=3)
     leader = elected(world)
     for name in ("n4", "n5"):
@@ -78,7 +78,7 @@ def test_an_uncommitted_change_is_rolled_back(seed: int) -> None:
 
 
 @pytest.mark.parametrize("named", [True, False])
-def test_leadership_is_handed_over(named: bool) -> None:
+def test_leadership_is_transferred(named: bool) -> None:
     world = World(5, seed=4)
     old = elected(world)
     target = next(name for name in world.names if name != old)
@@ -91,7 +91,7 @@ def test_leadership_is_handed_over(named: bool) -> None:
     settle(world)
 
 
-def test_a_server_that_was_away_too_long_gets_a_snapshot() -> None:
+def test_a_server_that_falls_too_far_behind_gets_a_snapshot() -> None:
     restored: list[str] = []
     digests: dict[int, set[str]] = {}
 
@@ -171,7 +171,7 @@ def test_a_survivor_keeps_its_data(threshold: int) -> None:
     assert [server["id"] for server in status["configuration"]["servers"]] == [world.ids[survivor]]
 
 
-def test_recovery_is_refused_while_a_server_is_up() -> None:
+def test_recovery_is_rejected_while_a_server_is_up() -> None:
     world = World(3, seed=1)
     survivor = survived(world)
     other = next(name for name in world.names if name != survivor)
@@ -191,7 +191,7 @@ def test_a_server_that_returns_with_the_old_members_is_a_violation() -> None:
     assert [violation.invariant for violation in world.violations][:1] == ["log matching"]
 
 
-def test_the_members_of_a_disk_of_bytes_are_not_replaced() -> None:
+def test_peers_json_recovery_requires_a_record_store() -> None:
     world = World(1, seed=1, disk=DiskModel(form=BYTES))
     world.stop("n1")
     with pytest.raises(ValueError, match="requires a disk that stores records"):
