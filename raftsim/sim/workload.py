@@ -60,9 +60,7 @@ class Script:
         """Return a new operation that starts at `now`, along with its request."""
         key = self._rng.choice(self._keys)
         # This is equivalent to `Random.choices`, but skips its argument checks.
-        function = FUNCTIONS[
-            bisect(self._weights, self._rng.random() * self._cumulative_weights[-1], 0, len(FUNCTIONS) - 1)
-        ]
+        function = FUNCTIONS[bisect(self._weights, self._rng.random() * self._weights[-1], 0, len(FUNCTIONS) - 1)]
         if function == "cas" and key in self._seen:
             value, index = self._seen[key]
             new = self._value()

@@ -1,4 +1,4 @@
-"""Test how a server reacts to each disk fault. It must not lose acknowledged writes, and it must report why it halts."""
+"""Test how a server reacts to each disk fault. It must keep acknowledged writes and report why it halts."""
 
 from __future__ import annotations
 
