@@ -1,1 +1,1 @@
-"""Parses command lines: Go-style options, options that several commands share, and shell completion."""
+"""Command-line parsing: Go-style options, options shared by several commands, and shell completion."""

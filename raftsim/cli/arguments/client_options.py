@@ -14,9 +14,10 @@ from raftsim.cli.arguments.go_style_options import F, option
 
 
 def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F], F]]:
-    """Decorators that add the options. `writes` adds -allow-real-nomad.
+    """Return the decorators that add Nomad's general options to a command.
 
-    `namespace`: whether -namespace has an effect. None: the command has an option of this name itself.
+    `namespace` specifies whether -namespace has any effect. Pass None if the command defines its own -namespace option.
+    If `writes` is true, -allow-real-nomad is also added.
     """
 
     def text(name: str, value: str, variable: str, help: str, default: str = "") -> Callable[[F], F]:
@@ -38,7 +39,7 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
     if namespace:
         about = 'The namespace of the variables, by default "default".'
         options.append(text("namespace", "<namespace>", "NOMAD_NAMESPACE", about))
-    elif namespace is False:  # every command of Nomad has this option, also those that have no use for it
+    elif namespace is False:  # Every Nomad command accepts this option, even if it doesn't use it.
         options.append(option("namespace", value="<namespace>", help="", hidden=True, expose_value=False))
     options.append(text("token", "<secret id>", "NOMAD_TOKEN", "The token to authenticate with."))
     options += [
@@ -73,10 +74,11 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
 def with_client(
     problem: str = "Error", *, namespace: bool | None = False, writes: bool = False, several: bool = False
 ) -> Callable[[F], F]:
-    """Give a command Nomad's general options, and call it with the `Client` they describe as first argument.
+    """Add Nomad's general options to a command, and pass it the resulting `Client` as its first argument.
 
-    An ApiError of the command is `reported` with the prefix `problem`. `several`: the address may be a list with
-    commas, and the argument is a list. The other parameters are those of `general_options`.
+    If the command raises ApiError, the error is reported with `problem` as its prefix. If `several` is true, the
+    address can be a comma-separated list, and the command receives a list of clients. See `general_options` for the
+    other parameters.
     """
 
     def decorate(function: F) -> F:
@@ -109,5 +111,5 @@ def with_client(
 
 
 def _without_line_end(value: Any) -> Any:
-    """A text without the line ends of a file from which a variable was read."""
+    """Strip newlines from a string, since an environment variable's value may have been read from a file."""
     return value.strip("\r\n") if isinstance(value, str) else value

@@ -1,4 +1,4 @@
-"""Tells `products/find_cluster.py` which general options the user set, for `why` and `twin`."""
+"""Passes the general options that the user set to `products/find_cluster.py`, for `why` and `twin`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from raftsim.products.servers import Servers
 
 
 def chosen_cluster(clients: Sequence[Client]) -> Servers:
-    """Find the cluster that the current command should read. Raises Failure."""
+    """Return the cluster that the current command should query, or raise Failure."""
     return find_cluster(clients, given_options(), notify=_print_notice)
 
 

@@ -15,7 +15,10 @@ from raftsim.base.text_files import decode_text
 
 
 def read_text(path: str, most_bytes: int) -> str:
-    """The text of the file, or of standard input if `path` is `-`, without a byte-order mark. Raises Failure."""
+    """Return a file's text without any byte-order mark.
+
+    Reads standard input if `path` is `-`. Raises Failure if the file is unreadable, too large, or not UTF-8.
+    """
     try:
         if path == "-":
             data = sys.stdin.buffer.read(most_bytes + 1)
@@ -34,7 +37,10 @@ def read_text(path: str, most_bytes: int) -> str:
 
 
 def check_writable(option: str, file: str) -> None:
-    """Fail with wrong usage if the file of `-option` cannot be written. Call it before the work starts."""
+    """Fail with a usage error if the file passed to `-option` can't be written.
+
+    Call this before starting the work that produces the file.
+    """
     path = Path(file)
     if not path.parent.is_dir():
         reason = f"there is no folder {path.parent}"
@@ -48,7 +54,7 @@ def check_writable(option: str, file: str) -> None:
 
 
 def check_report_file(file: str) -> None:
-    """Fail with wrong usage if `file` is no .html file, or if it or its .json file cannot be written."""
+    """Fail with a usage error unless `file` is an .html file and both it and its .json file can be written."""
     path = Path(file)
     if path.suffix not in (".html", ".htm"):
         click.get_current_context().fail(f"-report: its name must end in .html, got {file!r}")
@@ -57,7 +63,7 @@ def check_report_file(file: str) -> None:
 
 
 def write_new(path: str | Path, text: str, code: int = BAD_INPUT) -> None:
-    """Create a file. Raises Failure with this exit code if there is one."""
+    """Write a new file, or raise Failure with the exit code `code` if the file already exists."""
     try:
         with Path(path).open("x", encoding="utf-8") as file:
             file.write(text)
@@ -68,7 +74,10 @@ def write_new(path: str | Path, text: str, code: int = BAD_INPUT) -> None:
 
 
 def refuse_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | None]) -> None:
-    """Raises Failure if one of `outputs`, by the name of its option, is one of the files `inputs`."""
+    """Raise Failure if an output file would overwrite one of the `inputs`.
+
+    `outputs` maps each option's name to its file.
+    """
     read = [file for file in inputs if os.path.exists(file)]
     for option, file in outputs.items():
         if file and os.path.exists(file) and any(os.path.samefile(file, other) for other in read):
@@ -76,7 +85,7 @@ def refuse_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | No
 
 
 def bad_traces() -> AbstractContextManager[None]:
-    """Turn BadTrace into the failure of the command."""
+    """Return a context manager that converts BadTrace to Failure."""
     from raftsim.trace.file import BadTrace
 
     return failing(BadTrace, code=BAD_INPUT)

@@ -1,11 +1,12 @@
-"""Go-style command lines on click: `-json`, `--json`, `-peer-id=x`, `-peer-id x`, `-stale`, `-stale=false`.
+"""Go-style options on top of click: `-json`, `--json`, `-peer-id=x`, `-peer-id x`, `-stale`, and `-stale=false`.
 
-An option is declared once, by its bare name, with `option`; commands are `GoCommand`s, groups are `GoGroup`s. Before
-click sees an argument, `_Go.parse_args` rewrites it: every option becomes `--name=value`, then comes `--`, then the
-rest. Click converts the types, reads environment variables and defaults, and calls the command.
+Declare each option once with `option`, using its name without dashes. Commands are instances of `GoCommand`, and groups
+are instances of `GoGroup`. `_Go.parse_args` rewrites the command line before click sees it. Every option becomes
+`--name=value`, followed by `--` and the positional arguments. Click then converts types, applies environment variables
+and defaults, and calls the command.
 
-A command returns its exit code, or None for 0. It reports a failure with `Failure`, and wrong usage with
-`click.get_current_context().fail(message)`.
+A command returns its exit code, or None for 0. It raises `Failure` to report an error, and calls
+`click.get_current_context().fail(message)` to report a usage error.
 """
 
 from __future__ import annotations
@@ -26,17 +27,18 @@ _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")
 _NUMBERS = ("no", "one", "two", "three", "four")
 _OFTEN_FROM_VARIABLES = ("region", "namespace", "token", "config")
-_PATHS = ("dir", "file", "path")  # placeholders of values that are paths
+_PATHS = ("dir", "file", "path")  # placeholders that mark an option's value as a path
 
 
 class UnknownCommand(click.UsageError):
-    """The word after a group is none of its commands."""
+    """Raised when a group has no subcommand with the requested name."""
 
 
 class Lazy(NamedTuple):
-    """A command that is imported when it is called: `target` is "module:attribute", `summary` its line in the help.
+    """A command that isn't imported until it's called.
 
-    `first`: a newcomer needs it. A group without arguments lists only these commands if it has any.
+    `target` has the form "module:attribute", and `summary` is the command's line in the help. `first` marks the
+    commands that new users need. If a group has any of those, it lists only them when it's run without arguments.
     """
 
     target: str
@@ -45,14 +47,17 @@ class Lazy(NamedTuple):
 
 
 class GoOption(click.Option):
-    """An option; boolean when it has no `metavar`. `general` puts its help under General Options."""
+    """A Go-style option, which is boolean if it has no `metavar`.
+
+    If `general` is true, the help lists it under General Options.
+    """
 
     def __init__(self, *args: Any, general: bool, **attributes: Any) -> None:
         super().__init__(*args, **attributes)
         self.general = general
         self.boolean = self.metavar is None
         if isinstance(self.type, click.IntRange | click.FloatRange):
-            self.type.name = self.type.name.removesuffix(" range")  # click says "not a valid integer range"
+            self.type.name = self.type.name.removesuffix(" range")  # Otherwise, click says "not a valid integer range".
 
     @property
     def names(self) -> list[str]:
@@ -60,13 +65,16 @@ class GoOption(click.Option):
 
     @property
     def ignores_empty(self) -> bool:
-        """Whether an empty value means the default, as in Nomad. Never for -name, which says what to change."""
+        """Whether an empty value selects the default, as it does in Nomad.
+
+        This never applies to -name, because that option specifies what to change.
+        """
         has_default = isinstance(self.default, str) and self.default != "" and self.name != "name"
         return has_default or isinstance(self.type, click.Choice) or self.names[0] in _OFTEN_FROM_VARIABLES
 
     @property
     def forms(self) -> str:
-        """The option as the help shows it."""
+        """The option's spellings, as shown in the help."""
         return ", ".join(f"-{name}" if self.boolean else f"-{name}={self.metavar}" for name in self.names)
 
     def get_error_hint(self, ctx: click.Context | None) -> str:  # noqa: ARG002
@@ -76,11 +84,12 @@ class GoOption(click.Option):
 def option(
     *names: str, help: str, value: str = "", dest: str = "", general: bool = False, **attributes: Any
 ) -> Callable[[F], F]:
-    """Declare an option by its names without dashes. Messages use the first one.
+    """Declare an option, given its names without dashes.
 
-    `value` is the placeholder of its value in the help; without it the option is boolean. `dest` is the name of the
-    function's parameter, by default the first name with underscores. `attributes` go to `click.Option`. A `default` is
-    added to a help that names none.
+    Error messages use the first name. `value` is the placeholder shown in the help, and an option without one is
+    boolean. `dest` names the function's parameter, and defaults to the first name with underscores instead of dashes.
+    `attributes` are passed to `click.Option`. If there's a `default` and the help text doesn't mention one, it's
+    appended to the text.
     """
     if value and attributes.get("default") not in (None, "") and "default" not in help.lower():
         help += f" Default: {attributes['default']}."
@@ -91,7 +100,7 @@ def option(
 
 
 def number_option(name: str, least: int, most: int | None = None, *, value: str = "N", **rest: Any) -> Callable[[F], F]:
-    """Declare an option whose value is a whole number within these bounds."""
+    """Declare an option whose value is an integer within the given bounds."""
     return option(name, value=value, type=click.IntRange(least, most), **rest)
 
 
@@ -101,15 +110,15 @@ jobs_option = number_option(
 
 
 class _Go(click.Command):
-    """Base of commands and groups: reads their arguments and prints their help.
+    """Base class for commands and groups, which parses their arguments and formats their help.
 
-    `examples` are pairs of a sentence and a command line. `usage_code` is the exit code of wrong usage.
+    Each of the `examples` is a description and a command line. `usage_code` is the exit code for usage errors.
     """
 
     def __init__(
         self, *args: Any, examples: Sequence[tuple[str, str]] = (), usage_code: int = 1, **attributes: Any
     ) -> None:
-        super().__init__(*args, **{**attributes, "add_help_option": False})  # -help is read in _split
+        super().__init__(*args, **{**attributes, "add_help_option": False})  # _split handles -help.
         self.examples = examples
         self.usage_code = usage_code
 
@@ -134,7 +143,10 @@ class _Go(click.Command):
         return join(sections)
 
     def _split(self, ctx: click.Context, args: Sequence[str]) -> tuple[list[str], list[str]]:
-        """The options in one form each, and the other arguments. `-help` shows the help and exits."""
+        """Split `args` into normalized options and positional arguments.
+
+        If `-help` is present, print the help and exit instead.
+        """
         declared = {name: entry for entry in self.params if isinstance(entry, GoOption) for name in entry.names}
         options: list[str] = []
         rest: list[str] = []
@@ -174,7 +186,7 @@ class _Go(click.Command):
         return options, rest + queue
 
     def _accept(self, ctx: click.Context, rest: list[str]) -> None:
-        """Check the arguments without the options. Raises UsageError."""
+        """Validate the positional arguments, and raise UsageError if they're invalid."""
         raise NotImplementedError
 
     def _usage(self, ctx: click.Context) -> str:
@@ -185,9 +197,10 @@ class _Go(click.Command):
 
 
 class GoCommand(_Go):
-    """One command. Options may stand before, between and after its arguments.
+    """A command whose options can appear before, between, or after its arguments.
 
-    `ignores_arguments`: it has no arguments, and succeeds with some, as Nomad's command does.
+    If `ignores_arguments` is true, the command takes no arguments but still succeeds when given some, like its Nomad
+    counterpart.
     """
 
     def __init__(self, *args: Any, ignores_arguments: bool = False, **attributes: Any) -> None:
@@ -222,14 +235,17 @@ class GoCommand(_Go):
 def command(
     name: str, *examples: tuple[str, str], cls: type[GoCommand] = GoCommand, **attributes: Any
 ) -> Callable[[Callable[..., Any]], GoCommand]:
-    """Declare a function as a command with these examples. The other attributes are those of its class."""
+    """Declare a function as a command with the given examples.
+
+    Any other attributes are passed to `cls`.
+    """
     return click.command(name, cls=cls, examples=examples, **attributes)
 
 
 class GoGroup(_Go, click.Group):
-    """A group of commands, added with its decorators or given as `lazy`: name -> Lazy.
+    """A group of commands, which are either added with its decorators or passed by name in `lazy`.
 
-    `sections` holds more lazy commands, by the heading under which the help lists them.
+    `sections` contains additional lazy commands, grouped by their heading in the help.
     """
 
     command_class = GoCommand
@@ -251,7 +267,7 @@ class GoGroup(_Go, click.Group):
     def command(  # type: ignore[override]
         self, name: str, *examples: tuple[str, str], **attributes: Any
     ) -> Callable[[Callable[..., Any]], click.Command]:
-        """Declare a function as a command of this group, as `command` does."""
+        """Declare a function as a command in this group, like the module-level `command`."""
         return super().command(name, examples=examples, **attributes)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -321,7 +337,7 @@ def _bool(ctx: click.Context, name: str, word: str) -> str:
 
 
 def closest(word: str, words: Sequence[str]) -> str:
-    """The most similar of `words`, or "" if none is similar."""
+    """Return the closest match in `words`, or "" if nothing is similar."""
     from difflib import get_close_matches
 
     return next(iter(get_close_matches(word, words, n=1)), "")

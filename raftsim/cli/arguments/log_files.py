@@ -1,4 +1,4 @@
-"""Reads logs of real servers for `explain` and `ui`, and tells them from traces and scenarios."""
+"""Reads server logs for `explain` and `ui`, and distinguishes them from traces and scenarios."""
 
 from __future__ import annotations
 
@@ -16,11 +16,14 @@ if TYPE_CHECKING:
     from raftsim.ops.logs.events import Logs
 
 _START_BYTES: Final = 1 << 16
-_BAR: Final = 20  # characters
+_BAR: Final = 20  # width of the progress bar, in characters
 
 
 def _start(path: str) -> bytes:
-    """The first bytes of a regular file. Nothing of a pipe, which can be read only once."""
+    """Return the first bytes of a regular file.
+
+    Returns nothing for a pipe, because a pipe can only be read once.
+    """
     from raftsim.trace.file import unpacked
 
     try:
@@ -28,12 +31,15 @@ def _start(path: str) -> bytes:
             with unpacked(path) as file:
                 return file.read(_START_BYTES)
     except (OSError, EOFError, zlib.error):
-        pass  # the reader of traces names the cause
+        pass  # The trace reader reports the cause.
     return b""
 
 
 def are_logs(paths: Sequence[str]) -> bool:
-    """Whether the first file is for the reader of logs: a pipe, or a text that does not begin like a trace."""
+    """Return whether the first file should be read as a log.
+
+    That's the case for a pipe, and for text that doesn't start like a trace.
+    """
     if paths[0] == "-" or (os.path.exists(paths[0]) and not os.path.isfile(paths[0]) and not os.path.isdir(paths[0])):
         return True
     start = next(filter(None, map(_start, paths)), b"").lstrip()
@@ -45,7 +51,7 @@ def are_logs(paths: Sequence[str]) -> bool:
 
 
 def refuse_log(path: str) -> None:
-    """Raises Failure that names the right command, if `path` is a file with lines of a server."""
+    """Raise a Failure that suggests the right command if `path` is a server log."""
     if not os.path.isfile(path) or path.endswith((".yaml", ".yml")):
         return
     from raftsim.ops.logs.classify_lines import first_time, known_lines
@@ -56,12 +62,15 @@ def refuse_log(path: str) -> None:
 
 
 def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs, list[Answer]]:
-    """Raises Failure for files that cannot be read or are no logs."""
+    """Read and analyze server logs.
+
+    Raises Failure if the files can't be read or aren't logs.
+    """
     from raftsim.ops.logs.answers import answers
     from raftsim.ops.logs.events import Unreadable, anonymize, read_logs
 
     def show(path: str, done: int) -> None:
-        # The size of a pipe or of compressed content is not known.
+        # We don't know the size of a pipe, or the uncompressed size of a compressed file.
         size = os.path.getsize(path) if os.path.isfile(path) else 0
         bar = f"[{'#' * (_BAR * done // size):{_BAR}}] " if size >= done else ""
         progress.show(f"{bar}{done / 1e6:,.0f} MB of log {paths.index(path) + 1} of {len(paths)}")

@@ -1,6 +1,6 @@
-"""The options of `nomad agent` that `raftsim agent` accepts for compatibility, with their configuration keys.
+"""The `nomad agent` options that `raftsim agent` accepts for compatibility, and their configuration keys.
 
-Each option is treated like its key. Nearly all of them have no effect, which the agent reports in a warning.
+Each option behaves like the corresponding key. Almost none of them have any effect, and the agent warns about that.
 """
 
 from __future__ import annotations
@@ -14,7 +14,10 @@ from raftsim.cli.arguments.go_style_options import F, GoCommand, option
 
 
 def _of_block(block: str, *keys: str, prefix: bool = True) -> dict[str, str]:
-    """The options that are named after these keys of a block, such as -vault-ca-file. Without `prefix`: -ca-file."""
+    """Map option names, such as -vault-ca-file, to the given keys in a configuration block.
+
+    If `prefix` is false, the option names omit the block's name, as in -ca-file.
+    """
     return {(f"{block}_{key}" if prefix else key).replace("_", "-"): f"{block}.{key}" for key in keys}
 
 
@@ -45,7 +48,7 @@ NOMAD_KEYS: Final = {name.replace("-", "_"): key for name, key in (_FLAGS | _WIT
 
 
 def nomad_options(function: F) -> F:
-    """Declare these options. The help does not list them."""
+    """Add Nomad's agent options to a command, without listing them in the help."""
     for name in _FLAGS:
         function = option(name, help="", hidden=True, default=None)(function)
     for name in _WITH_VALUE:
@@ -54,7 +57,7 @@ def nomad_options(function: F) -> F:
 
 
 class AgentCommand(GoCommand):
-    """With -nomad, the options that have another meaning in Nomad have that one: `-join ADDR`."""
+    """The agent command. With -nomad, options such as `-join ADDR` mean what they do in Nomad."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         return super().parse_args(ctx, _renamed(args) if {"-nomad", "--nomad"} & {*args} else args)

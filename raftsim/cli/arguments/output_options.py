@@ -14,7 +14,10 @@ TEMPLATE_HELP = "Output the same through a template, in the language of Go's tex
 
 
 def form_of(template: str | None, *, as_json: bool) -> Form | None:
-    """The format that `-t` and `-json` select, None without either. Raises Failure for both at once."""
+    """Return the format selected by `-t` or `-json`, or None if neither is set.
+
+    Raises Failure if both are set or the template is empty.
+    """
     if template is None:
         return Form() if as_json else None
     if as_json:
@@ -25,7 +28,10 @@ def form_of(template: str | None, *, as_json: bool) -> Form | None:
 
 
 def document_options(about: str) -> Callable[[F], F]:
-    """Add `-json`, whose help is `about`, and `-t`. The command gets one parameter `form`, None without either."""
+    """Add the `-json` and `-t` options to a command, using `json_help` as the help for `-json`.
+
+    The command receives a single `form` parameter, which is None if neither option is set.
+    """
 
     def decide(ctx: click.Context, _: click.Parameter, template: str | None) -> Form | None:
         return form_of(template, as_json=ctx.params.pop("as_json"))

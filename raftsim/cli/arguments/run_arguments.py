@@ -15,7 +15,7 @@ from raftsim.cli.arguments.scenario_arguments import check_machine, check_mutant
 from raftsim.scenario.run_options import RunOptions
 
 MAX_SPEED: Final = 1000.0
-_CLASHES: Final = (  # (option, option that excludes it, message)
+_CLASHES: Final = (  # (option, conflicting option, error message)
     ("mutant", "live", "-mutant is of virtual time: no real server gets a bug planted"),
     ("trace", "live", "-trace is of virtual time: with -live nobody sees every event"),
     ("speed", "live", "-speed is of virtual time: real servers have their own"),
@@ -27,7 +27,7 @@ _CLASHES: Final = (  # (option, option that excludes it, message)
 
 
 def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
-    """Check the options, which are `given` by name. Fails with wrong usage."""
+    """Validate the options in `flags` and return them as RunOptions, or fail with a usage error."""
     fail = click.get_current_context().fail
     check_mutant(given["mutant"])
     check_machine(given["machine"])
@@ -74,7 +74,7 @@ def _replay_flags(given: Mapping[str, Any]) -> str:
 
 
 def speed_of(given: Mapping[str, Any]) -> float:
-    """The value of -speed: seconds of virtual time in a real second, inf for no limit."""
+    """Return the value of -speed in virtual seconds per real second, or inf if there's no limit."""
     text = given["speed"]
     if text is None:
         return 1.0 if given["watch"] and not given["live"] else inf

@@ -29,7 +29,10 @@ machine_option = option(
 
 
 def program_of(on: str) -> str:
-    """The path of the program that -on names, "" for raftsim itself. Raises Failure."""
+    """Return the path of the program specified by -on, or "" for raftsim itself.
+
+    Raises Failure if the program can't be found.
+    """
     if on in ("", "raftsim"):
         return ""
     from raftsim.local_cluster.errors import ClusterError
@@ -49,7 +52,7 @@ on_option = option(
 
 
 def check_machine(name: str) -> None:
-    """Fail with wrong usage unless the value of -machine is empty or has the form of a machine's name."""
+    """Fail with a usage error unless the value of -machine is empty or a well-formed state machine name."""
     from raftsim.agent.import_state_machine import is_machine_name
 
     if name and not is_machine_name(name):
@@ -57,9 +60,10 @@ def check_machine(name: str) -> None:
 
 
 def own_machine(name: str) -> dict[str, str]:
-    """The settings with which all servers of a local cluster run this state machine. Raises Failure.
+    """Return the settings that make every server in a local cluster run this state machine.
 
-    The machine is imported once, so that a mistake is reported at once. The servers find it from any folder.
+    The state machine is imported here so that any error is raised immediately, as a Failure. Its path is made absolute
+    so that the servers can find it from any directory.
     """
     if not name:
         return {}
@@ -74,7 +78,7 @@ def own_machine(name: str) -> dict[str, str]:
 
 
 def check_clients_of(machine: str) -> None:
-    """Import an own state machine, if one is named. Raises Failure if clients cannot use it."""
+    """Import the custom state machine, if there is one, and raise Failure if clients can't use it."""
     from raftsim.agent import ConfigError
     from raftsim.agent.import_state_machine import NamedMachine
 
@@ -84,7 +88,7 @@ def check_clients_of(machine: str) -> None:
 
 
 def check_mutant(id: str) -> None:
-    """Fail with wrong usage unless the id is empty or in the catalogue."""
+    """Fail with a usage error unless the ID is empty or belongs to a known mutant."""
     if not id:
         return
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
@@ -96,7 +100,7 @@ def check_mutant(id: str) -> None:
 
 
 def seconds_of(option: str, text: str, most_s: float = inf) -> float:
-    """The seconds of an option whose value is a duration. Fails with wrong usage."""
+    """Parse a duration option into seconds, or fail with a usage error."""
     from raftsim.agent.config_values import parse_duration
 
     try:

@@ -19,19 +19,19 @@ SWARM: Final = "swarm"
 
 
 def typed(environ: Mapping[str, str]) -> str:
-    """The line up to the cursor."""
+    """Return the command line up to the cursor."""
     line = environ["COMP_LINE"]
     point = environ.get("COMP_POINT", "")
     return line[: int(point)] if point.isdigit() else line
 
 
 def candidates(root: GoGroup, line: str) -> list[str]:
-    """The candidates for the last word of `line`."""
+    """Return the completions for the last word of `line`."""
     words = _words(line)
     with root.make_context("raftsim", ["-"], resilient_parsing=True) as ctx:
         command: click.Command = root
         arguments: list[str] = []
-        waiting: GoOption | None = None  # the option whose value comes next
+        waiting: GoOption | None = None  # the option that's expecting a value
         for word in words[1:-1]:
             if waiting:
                 ctx.params[str(waiting.name)] = word
@@ -91,7 +91,10 @@ def _declared(command: click.Command) -> dict[str, GoOption]:
 
 
 def _words(line: str) -> list[str]:
-    """The words of `line`, the last of which is being typed. An open quote ends with the line."""
+    """Split `line` into words, ending with the word that's being typed.
+
+    An unclosed quote extends to the end of the line.
+    """
     for closing in ("", '"', "'"):
         try:
             words = shlex.split(line + closing)
@@ -102,38 +105,41 @@ def _words(line: str) -> list[str]:
 
 
 def scenarios(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """The names of scenarios; a shell completes files by itself."""
+    """Complete scenario names. The shell takes care of filenames."""
     from raftsim.scenario.library import groups, names
 
     return starting_with(incomplete, [*names(), *(name for group in groups().values() for name in group)])
 
 
 def scenarios_or_all(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """The arguments of `raftsim run`."""
+    """Complete the arguments of `raftsim run`."""
     return [*scenarios(ctx, param, incomplete), *starting_with(incomplete, [ALL])]
 
 
 def subjects(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """The subjects of `raftsim sweep`."""
+    """Complete the argument of `raftsim sweep`."""
     return [*scenarios(ctx, param, incomplete), *starting_with(incomplete, [SWARM])]
 
 
 def mutants(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """The ids of the planted bugs."""
+    """Complete mutant IDs."""
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     return starting_with(incomplete, CATALOGUE)
 
 
 def clusters(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """The names of the local clusters."""
+    """Complete the names of local clusters."""
     from raftsim.local_cluster.state_folder import cluster_names
 
     return starting_with(incomplete, cluster_names())
 
 
 def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
-    """The nodes of the cluster of -name, by default of the only cluster, and `leader` and `follower`."""
+    """Complete server names, plus `leader` and `follower`.
+
+    The servers come from the cluster specified by -name, or from the only cluster if -name isn't set.
+    """
     from raftsim.local_cluster.cluster import SELECTORS
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError
@@ -147,5 +153,5 @@ def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
 
 
 def starting_with(incomplete: str, words: Iterable[str]) -> list[str]:
-    """The candidates for a word that is being typed, sorted."""
+    """Return the words that start with `incomplete`, in sorted order."""
     return sorted(word for word in words if word.startswith(incomplete))

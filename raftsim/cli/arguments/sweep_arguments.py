@@ -16,14 +16,14 @@ from raftsim.scenario.run_options import MAX_SEED
 if TYPE_CHECKING:
     from raftsim.bughunt.sweep.subjects import Story, Swarm
 
-MAX_SEEDS: Final = 1_000_000  # in one sweep
+MAX_SEEDS: Final = 1_000_000  # per sweep
 MAX_STORM_S: Final = 3600.0
 
 SWARM: Final = "swarm"
 
 
 def subject_of(name: str, storm: str | None, mutant: str, machine: str) -> Swarm | Story:
-    """The swarm or the scenario of these arguments."""
+    """Return the swarm or scenario that the arguments specify."""
     from raftsim.bughunt.swarm.swarm_run import STORM_S
     from raftsim.bughunt.sweep.subjects import Story, Swarm
 
@@ -37,7 +37,7 @@ def subject_of(name: str, storm: str | None, mutant: str, machine: str) -> Swarm
 
 
 def seeds_of(text: str) -> range:
-    """The value of -seeds."""
+    """Parse the value of -seeds."""
     match = re.fullmatch(r"(\d{1,19})(?:\.\.(\d{1,19}))?", text)
     fail = click.get_current_context().fail
     if match is None:

@@ -1,4 +1,4 @@
-"""The options and `key=value` arguments of `raftsim var`. A value may come from a file (@file) or stdin (-)."""
+"""Options and `key=value` arguments for `raftsim var`. A value can come from a file (@file) or stdin (-)."""
 
 from __future__ import annotations
 
@@ -17,12 +17,15 @@ from raftsim.cli.printing.tables import is_terminal
 from raftsim.cli.printing.variable_output import JSON
 from raftsim.http.go_values import quote
 
-MAX_VALUE_BYTES = 64 << 10  # the limit of a whole variable
+MAX_VALUE_BYTES = 64 << 10  # the size limit for an entire variable
 _TEMPLATE = "go-template"
 
 
 def parse_items(pairs: Sequence[str], *, removes: bool = False) -> dict[str, str]:
-    """The items that `pairs` describe, in their order. `removes`: values may be empty. Raises Failure."""
+    """Parse `key=value` pairs into items, preserving their order.
+
+    Empty values are only allowed if `removes` is true. Raises Failure if a pair is invalid.
+    """
     items: dict[str, str] = {}
     for pair in pairs:
         try:
@@ -62,9 +65,10 @@ def _read_text(data: bytes) -> str:
 
 
 def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
-    """-out, -template, -json and -t as one parameter `out`: a Form, or the word of -out.
+    """Add -out, -template, -json, and -t to a command, combined into a single `out` parameter.
 
-    The default is `on_terminal` on a terminal, else JSON.
+    `out` is either a Form or the value of -out. It defaults to `on_terminal` if stdout is a terminal, and to JSON
+    otherwise.
     """
     choices = (on_terminal, *others, JSON, _TEMPLATE)
 

@@ -14,15 +14,15 @@ from raftsim.cli.printing.variable_output import HCL, JSON
 from raftsim.http.go_values import quote
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
-MAX_SPEC_BYTES = 1 << 20  # the items of a variable have 64 KiB, and escapes may make them six times as long
+MAX_SPEC_BYTES = 1 << 20  # A variable's items are limited to 64 KiB, but escaping can make them six times longer.
 
-_DEPTH = 4  # of blocks within each other: more than any specification has
+_DEPTH = 4  # maximum block nesting, which is deeper than any valid specification
 _KEYS = ("namespace", "path", "items", "create_index", "modify_index", "create_time", "modify_time")
 
 
 @dataclass(frozen=True, slots=True)
 class Spec:
-    """`modify_index` is 0 if the file has none."""
+    """A variable specification. `modify_index` is 0 if the file doesn't set it."""
 
     namespace: str
     path: str
@@ -31,14 +31,18 @@ class Spec:
 
 
 def is_spec(argument: str) -> bool:
-    """Whether an argument is a file with a specification, or standard input. No path and no pair looks like this."""
+    """Return whether an argument refers to a specification file or to standard input.
+
+    Neither a variable path nor a `key=value` pair can be mistaken for one.
+    """
     return argument == "-" or argument.startswith("@")
 
 
 def read_spec(argument: str, form: str | None) -> Spec:
-    """The specification in the file `@name`, or on standard input. Raises Failure.
+    """Read the specification from the file `@name` or from standard input, or raise Failure.
 
-    `form`: JSON or HCL; None: the ending of the file's name tells it, or else the first character of the text.
+    `form` is JSON or HCL. If it's None, the format is inferred from the file extension, or failing that, from the first
+    character of the text.
     """
     file = argument.removeprefix("@")
     text = read_text(file, MAX_SPEC_BYTES)
@@ -53,7 +57,10 @@ def read_spec(argument: str, form: str | None) -> Spec:
 
 
 def _json_fields(text: str) -> dict[str, Any]:
-    """The fields of a JSON object, with the names that HCL has. Letter case and other keys do not matter, as in Go."""
+    """Return the fields of a JSON object under their HCL names.
+
+    As in Go, keys are case-insensitive and unknown keys are ignored.
+    """
     document = json.loads(text)
     if not isinstance(document, dict):
         raise ValueError("not a JSON object")
@@ -87,7 +94,10 @@ def _spec(fields: Mapping[str, Any]) -> Spec:
 
 
 def _items(pairs: Iterable[tuple[str, Any]]) -> Iterable[tuple[str, str]]:
-    """The values as texts: HCL may have numbers and booleans, which Nomad writes as `9` and `1`."""
+    """Yield the items with their values converted to strings.
+
+    HCL allows numbers and booleans, which Nomad stores as strings such as `9` and `1`.
+    """
     for key, value in pairs:
         if isinstance(value, bool):
             yield key, str(int(value))

@@ -1,4 +1,4 @@
-"""The web page that `raftsim demo` serves beside its servers, real or simulated."""
+"""Serves the web UI for `raftsim demo`, whether its servers are live or simulated."""
 
 from __future__ import annotations
 
@@ -17,32 +17,35 @@ if TYPE_CHECKING:
 def serve_page(
     feed: Feed, runner: StepRunner | None = None, clock: Clock | None = None, past: TimeTravel | None = None
 ) -> Iterator[str]:
-    """Serve the page and yield its address.
+    """Serve the web UI and yield its URL.
 
-    The page shows the events of `feed`. Its buttons run steps through `runner`, stop time through `clock`, and go
-    back through `past`.
+    The UI shows the events from `feed`. Its buttons use `runner` to run steps, `clock` to pause time, and `past` to
+    rewind.
     """
     from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.cli.page.background_commands import BackgroundCommands
     from raftsim.web.page_server import PageServer
 
-    search = BackgroundCommands() if runner else None  # they search the steps that users took through the runner
+    # Searches operate on the steps that users ran through the runner.
+    search = BackgroundCommands() if runner else None
     server = PageServer(0, feed=feed, runner=runner, tour=play, clock=clock, past=past, search=search)
     with ExitStack() as stack:
-        with DeferredSignals():  # a signal while a thread starts can leave a lock of Python closed
+        # A signal that arrives while a thread is starting can leave one of Python's locks held.
+        with DeferredSignals():
             stack.enter_context(server)
         yield server.url
 
 
 def protocol_line(raft_protocol: int) -> str:
-    """The raft protocol of a demo's servers, and how to get the other one."""
+    """Return a line that describes the demo's Raft protocol and how to select the other version."""
     if raft_protocol == 2:
         return "==> Raft protocol 2: the ID of a server is its address. Protocol 3, as in Nomad: -raft-protocol=3"
     return "==> Raft protocol 3, as in Nomad: the ID of a server is a UUID. Protocol 2: -raft-protocol=2"
 
 
 def print_stopping() -> None:
-    """Tell the user that the demo stops after Ctrl-C."""
+    """Tell the user that the demo is stopping after Ctrl-C."""
     print("==> Stopping...", flush=True)
-    # CPython notes a KeyboardInterrupt inside exec(), which dataclasses call, and would end by SIGINT at its exit.
-    eval("0")  # clears that note
+    # If KeyboardInterrupt is raised inside exec(), which dataclasses use, CPython sets a flag that makes it kill itself
+    # with SIGINT on exit.
+    eval("0")  # Clear that flag.

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 @cache
 def play(name: str) -> bytes | None:
-    """The trace of a run, None if there is no such one. Raises OSError if the trace cannot be written."""
+    """Return the trace of the named run, or None if there's no such run.
+
+    Raises OSError if the trace can't be written.
+    """
     from raftsim.base.data_files import shipped
     from raftsim.scenario.language.load import load
     from raftsim.scenario.library import FOLDER
@@ -31,7 +34,7 @@ def play(name: str) -> bytes | None:
     scenario, mutant = scenario_and_mutant(name)
     file = f"{scenario}.yaml"
     path = TOUR / file if (TOUR / file).exists() else shipped(FOLDER) / file
-    loaded = replace(load(str(path)), file=file)  # a site shows no path of this machine
+    loaded = replace(load(str(path)), file=file)  # Don't leak local paths into a published site.
     player = _playing_on(mutant) if mutant else play_simulated
     with TemporaryDirectory(prefix="raftsim-tour-") as directory:
         trace = Path(directory) / "run.jsonl"
@@ -40,10 +43,13 @@ def play(name: str) -> bytes | None:
 
 
 def _playing_on(mutant: str) -> Play:
-    """Plays a run with a planted bug beyond its violation, to show the consequences. The report has the violation."""
+    """Return a function that runs a scenario with a mutant, continuing past the violation to show its effects.
+
+    The returned report still contains the violation.
+    """
     from raftsim.bughunt.mutants.run_with_mutant import Planted, player_in
 
-    copy = Planted(mutant)  # never closed, so no other run gets this copy
+    copy = Planted(mutant)  # Never closed, so that no other run reuses this copy.
 
     def play_twice(scenario: Scenario, seed: int, *others: Any, **named: Any) -> Report:
         report = player_in(copy)(scenario, seed, lambda _: None)

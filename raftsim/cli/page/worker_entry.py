@@ -11,18 +11,24 @@ from typing import Any
 from raftsim.web.search_commands import RUN, search_command
 from raftsim.web.static_site.live_cluster import LiveCluster, Send, send_result
 
-__all__ = ["LiveCluster", "OwnRaft", "Searches"]  # worker.mjs creates one of these
+__all__ = ["LiveCluster", "OwnRaft", "Searches"]  # worker.mjs instantiates one of these.
 
 
 class Searches:
-    """Runs the commands that a server of the page runs in processes. To stop a command, the page ends the worker."""
+    """Runs the commands that the web UI's server would run in child processes.
+
+    To stop a command, the web UI terminates the worker.
+    """
 
     def ask(self, _path: str, body: str, send: Send) -> None:
         send_result(lambda: _search(json.loads(body)), send)
 
 
 class OwnRaft:
-    """Tests the Raft that the user writes on the page. `tell` gets a few words about the progress, often."""
+    """Tests a Raft implementation that the user writes in the web UI.
+
+    `on_progress` is called frequently with a short progress message.
+    """
 
     def __init__(self, tell: Send) -> None:
         from raftsim.grader.browser_editor import judge_text
@@ -35,7 +41,10 @@ class OwnRaft:
 
 
 def _search(wish: dict[str, Any]) -> str:
-    """The output of the command for this wish, for `run` the trace. Raises Refused."""
+    """Run the command for a request and return its output, or the trace in the case of `run`.
+
+    Raises Refused if the command fails.
+    """
     from raftsim.cli.main import main
 
     with TemporaryDirectory() as folder, redirect_stdout(StringIO()) as output, redirect_stderr(StringIO()) as errors:

@@ -9,7 +9,7 @@ from raftsim.base import system
 
 
 def export_line(environment: Mapping[str, str]) -> str:
-    """The line that sets these variables in a shell, on Windows in PowerShell."""
+    """Return a shell command that sets these environment variables. On Windows, it uses PowerShell syntax."""
     if system.IS_WINDOWS:
         return "; ".join(f"$env:{name}='" + value.replace("'", "''") + "'" for name, value in environment.items())
     return " ".join(["export", *(f"{name}={shlex.quote(value)}" for name, value in environment.items())])

@@ -1,7 +1,7 @@
 """Formats a request as a curl command line.
 
-Secrets from the environment appear as references to their variables. A token or login that was given as an option is
-printed, as in Nomad, because the command wouldn't work without it.
+Secrets that come from the environment are shown as references to their variables. As in Nomad, a token or login that
+was passed as an option is printed in full, because the command wouldn't work without it.
 """
 
 from __future__ import annotations
@@ -21,7 +21,10 @@ _LOGIN_OF_ADDRESS: Final = r"""$(printf %s "$NOMAD_ADDR" | sed 's|.*//\(.*\)@.*|
 
 
 def curl_command(client: Client, method: str, target: str, headers: Mapping[str, str], *, with_body: bool) -> str:
-    """The command for a request with this path and query. `with_body`: curl sends its standard input."""
+    """Return the curl command for a request to `target`, which is a path and query string.
+
+    If `with_body` is true, curl sends its standard input as the request body.
+    """
     parts = ["curl", "--head" if method == "HEAD" else f"-X {shlex.quote(method)}"]
     if TOKEN not in headers and TOKEN in client.headers:
         parts.append(f"-H {_token(client.headers[TOKEN])}")
@@ -46,7 +49,7 @@ def _token(secret: str) -> str:
     value = os.environ.get("NOMAD_TOKEN", "")
     if value == secret:
         return f'"{TOKEN}: ${{NOMAD_TOKEN}}"'
-    if value.strip("\r\n") == secret:  # curl would send the line end of the variable
+    if value.strip("\r\n") == secret:  # Otherwise, curl would send the variable's trailing newline.
         return f'"{TOKEN}: $(printf %s "$NOMAD_TOKEN" | tr -d \'\\r\\n\')"'
     return shlex.quote(f"{TOKEN}: {secret}")
 
@@ -63,14 +66,15 @@ def _tls(tls: TlsOptions) -> Iterator[str]:
     if tls.ca_cert:
         files["capath"] = ""
     elif tls.ca_path and len(inside := list(Path(tls.ca_path).iterdir())) == 1:
-        files |= {"cacert": str(inside[0]), "capath": ""}  # curl finds the files of a directory only by their hashes
+        # Curl only finds certificates in a directory if they're named by hash.
+        files |= {"cacert": str(inside[0]), "capath": ""}
     yield from (f"--{name} {shlex.quote(path)}" for name, path in files.items() if path)
     if tls.tls_skip_verify:
         yield "--insecure"
 
 
 def _named(base: str, name: str) -> tuple[str, str]:
-    """The URL with the name that the certificate must have, and the option that connects to the real host."""
+    """Return a URL whose host is the name on the certificate, and the option that connects to the actual host."""
     parts = urlsplit(base)
     host = parts.netloc.removesuffix(f":{parts.port}")
     port = parts.port or 443

@@ -1,4 +1,4 @@
-"""Formats JSON values like Go's `fmt` package: its verbs, and `%v` for lists and objects."""
+"""Formats JSON values like Go's `fmt` package does, including `%v` for lists and objects."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from typing import Any, Final
 
 from raftsim.http.go_values import quote
 
-_PLAIN_FLOATS: Final = 1e21  # from here on a whole number has an exponent
+_PLAIN_FLOATS: Final = 1e21  # Whole numbers this large or larger are printed with an exponent.
 _VERB: Final = re.compile(r"%(?P<flags>[-+# 0]*)(?P<width>\d{0,4})(?P<precision>\.\d{0,4})?(?P<verb>.|$)", re.DOTALL)
 
 
 def text(value: Any) -> str:
-    """`value` as `%v` prints it: `[a b]`, `map[k:v]` sorted by key, `<nil>`."""
+    """Format `value` like `%v`, as in `[a b]`, `map[k:v]` (sorted by key), or `<nil>`."""
     if value is None:
         return "<nil>"
     if isinstance(value, bool):
@@ -28,7 +28,7 @@ def text(value: Any) -> str:
 
 
 def sprint(values: Sequence[Any]) -> str:
-    """The values as `print` joins them, with a space between two values that are no strings."""
+    """Join the values like Go's `print`, which adds a space between two values if neither is a string."""
     printed = ""
     for at, value in enumerate(values):
         apart = at and not isinstance(value, str) and not isinstance(values[at - 1], str)
@@ -37,7 +37,10 @@ def sprint(values: Sequence[Any]) -> str:
 
 
 def sprintf(form: str, values: Sequence[Any]) -> str:
-    """`form` with its verbs %v %s %q %d %x %X %f %e %g %t %% filled in. Values that do not fit are marked as by Go."""
+    """Format the values like Go's `printf`, using the verbs %v %s %q %d %x %X %f %e %g %t and %%.
+
+    Missing, extra, and mismatched values are flagged in the output, as they are in Go.
+    """
     left = list(values)
 
     def fill(field: re.Match[str]) -> str:
@@ -63,7 +66,7 @@ def _verb(verb: str, value: Any, field: re.Match[str]) -> str:
 
 
 def _printed(verb: str, value: Any, precision: str | None) -> str | None:
-    """`value` as the verb prints it; None if the verb does not take such a value."""
+    """Format `value` with the verb, or return None if the verb doesn't accept that type."""
     if verb == "v":
         return text(value)
     if verb == "s" and isinstance(value, str | list | dict):
@@ -89,6 +92,6 @@ def _padded(printed: str, field: re.Match[str]) -> str:
 
 
 def kind(value: Any) -> str:
-    """Go's name for the type of `value`."""
+    """Return Go's name for the type of `value`."""
     names = {bool: "bool", int: "int", float: "float64", str: "string", type(None): "nil"}
     return names.get(type(value), "[]interface {}" if isinstance(value, list) else "map[string]interface {}")

@@ -1,14 +1,14 @@
-"""Distinguishes the structs of Nomad's Go client from its maps, which are both objects in JSON.
+"""Distinguishes structs from maps in Nomad's Go client, since both are objects in JSON.
 
-A template may only refer to fields that a struct has, while a map may lack any key.
+A template can only refer to fields that a struct has, but it can look up any key in a map.
 """
 
 from __future__ import annotations
 
 from typing import Any, Final
 
-_MAPS: Final = ("Items", "Labels", "Tags", "config", "stats")  # fields whose objects are maps, with all below them
-_OMITTED: Final = (  # fields that a server leaves out when they are empty
+_MAPS: Final = ("Items", "Labels", "Tags", "config", "stats")  # These fields, and everything nested in them, are maps.
+_OMITTED: Final = (  # fields that the server omits when they're empty
     "ExpirationTTL",
     "ExpirationTime",
     "JobACL",
@@ -20,16 +20,19 @@ _OMITTED: Final = (  # fields that a server leaves out when they are empty
 
 
 class Struct(dict[str, Any]):
-    """An object with fixed fields."""
+    """An object with a fixed set of fields."""
 
     def field(self, name: str) -> Any:
-        """The value of a field. Go's name for the JSON key `member` is `Member`. Raises KeyError."""
+        """Return the value of a field, or raise KeyError.
+
+        Go capitalizes field names, so `Member` also matches the JSON key `member`.
+        """
         key = name if name in self else name[:1].lower() + name[1:]
         return self.get(key) if name in _OMITTED else self[key]
 
 
 def with_structs(document: Any) -> Any:
-    """`document` with a Struct for each object that is no map."""
+    """Return `document` with every object that isn't a map converted to a Struct."""
     if isinstance(document, list):
         return [with_structs(entry) for entry in document]
     if not isinstance(document, dict):

@@ -1,7 +1,7 @@
-"""Fills templates in the language of Go's text/template: text, pipelines, `if`, `with`, `range`, variables.
+"""Renders Go text/template templates, with support for text, pipelines, `if`, `with`, `range`, and variables.
 
-The parser makes a function of each value and each action. It takes the dot: what `.` means at this place of the
-template. There are no templates within templates.
+The parser compiles each value and action to a function. That function takes "dot," the value of `.` at that point in
+the template. Nested templates aren't supported.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from raftsim.cli.printing.go_fmt import kind, text
 from raftsim.cli.printing.go_structs import Struct
 from raftsim.cli.printing.go_template_functions import FUNCTIONS, Misuse
 
-MAX_DEPTH: Final = 50  # of actions, and of parentheses, within each other
-_MISSING: Final = "<no value>"  # printed for a missing key or field, and for an empty field
+MAX_DEPTH: Final = 50  # nesting limit for actions and for parentheses
+_MISSING: Final = "<no value>"  # printed for a missing key, or a missing or empty field
 _BRANCHES: Final = ("if", "with", "range")
 _CONSTANTS: Final = {"true": True, "false": False, "nil": None}
-_DECIDES: Final = {"and": False, "or": True}  # the truth at which the function stops
+_DECIDES: Final = {"and": False, "or": True}  # the truth value that short-circuits each function
 
 _COMMENT: Final = r"(?:\s*\{\{-\s+|\{\{\s*)/\*(?:.*?\*/(?:\s-\}\}\s*|\}\})|(?P<open>))"
 _OPEN: Final = re.compile(rf"(?P<comment>{_COMMENT})|\s*\{{\{{-(?=\s)|\{{\{{", re.DOTALL)
@@ -46,14 +46,14 @@ Action = Callable[[Any], None]
 
 
 class TemplateError(Exception):
-    """The template is malformed, or does not fit the answer. The message has the line."""
+    """Raised when a template is malformed or doesn't match the data. The message includes the line number."""
 
     def __init__(self, line: int, message: str) -> None:
         super().__init__(f"template line {line}: {message}")
 
 
 def render(template: str, document: Any) -> str:
-    """`template`, in the language of Go's text/template, filled with `document`. Raises TemplateError."""
+    """Render a Go template with `document` as its data, or raise TemplateError."""
     parser = _Parser(template, document)
     fill, end = parser.actions()
     if end:
@@ -63,16 +63,19 @@ def render(template: str, document: Any) -> str:
 
 
 class _Token(NamedTuple):
-    """`spaced`: white space or `{{` comes before it. A field after a space is an operand of its own."""
+    """A template token.
 
-    kind: str  # the name of a group of _TOKEN, or "text", "open", "end"
+    `spaced` is true if the token follows whitespace or `{{`. A field that follows a space is a separate operand.
+    """
+
+    kind: str  # a group name from _TOKEN, or "text", "open", or "end"
     text: str
     line: int
     spaced: bool = True
 
 
 def _scan(template: str) -> Iterator[_Token]:
-    """Text, and the tokens of actions between `{{` and `}}`."""
+    """Yield the literal text, and the tokens of each action between `{{` and `}}`."""
     at = 0
     while begin := _OPEN.search(template, at):
         yield _Token("text", template[at : begin.start()], 0)
@@ -106,11 +109,11 @@ class _Variable:
 
 
 class _Left(Exception):
-    """`break` or `continue`: ends the innermost range, or begins its next round."""
+    """Raised by `break` or `continue` to leave the innermost range or start its next iteration."""
 
 
 def _nothing(_dot: Any) -> None:
-    """The part after `else` of a branch without one."""
+    """Do nothing. This is the `else` clause of a branch that doesn't have one."""
 
 
 class _Parser:
@@ -124,7 +127,10 @@ class _Parser:
         self._parentheses = 0
 
     def actions(self) -> tuple[Action, str]:
-        """All up to the end of the template or the enclosing branch, and the word there: `end`, `else` or ""."""
+        """Parse up to the end of the template or the enclosing branch.
+
+        Returns the combined action and the keyword that ended it, which is "end", "else", or "".
+        """
         actions: list[Action] = []
         end = ""
         while not end and (token := self._take()).kind != "end":
@@ -176,7 +182,7 @@ class _Parser:
         return leave
 
     def _branch(self, word: str) -> Action:
-        """`if`, `with` or `range`: one part for a value that is not empty, and one after `else`."""
+        """Parse `if`, `with`, or `range`, which has a body for non-empty values and an optional `else` clause."""
         if len(self._scopes) > MAX_DEPTH:
             self.fail(f"more than {MAX_DEPTH} actions within each other")
         self._scopes.append({})
@@ -193,7 +199,7 @@ class _Parser:
 
         def decide(dot: Any) -> None:
             given = value(dot)
-            if given:  # as in Go: not for false, 0, nil and empty strings, lists and objects
+            if given:  # As in Go, false, 0, nil, and empty strings, lists, and objects are all false.
                 body(given if word == "with" else dot)
             else:
                 otherwise(dot)
@@ -216,7 +222,7 @@ class _Parser:
         return repeat if word == "range" else decide
 
     def _otherwise(self, word: str, end: str) -> Action:
-        """The part after `else`, up to the `end` of the branch, which is that of an `else if` too."""
+        """Parse the `else` clause through the branch's `end`, which also closes any `else if`."""
         otherwise: Action = _nothing
         if end == "else":
             if (other := self._next.text) in _BRANCHES:
@@ -232,7 +238,10 @@ class _Parser:
         return otherwise
 
     def _pipe(self, *, pair: bool = False) -> tuple[Value, list[_Variable]]:
-        """A pipeline up to its closing token, and the variables that take its value. `pair`: there may be two."""
+        """Parse a pipeline up to its closing token, and return its value and the variables that it assigns.
+
+        If `pair` is true, the pipeline can assign two variables.
+        """
         names: list[str] = []
         assigns = False
         if self._next.kind == "set" and (pair or "," not in self._next.text):
@@ -256,7 +265,7 @@ class _Parser:
         return assign, variables
 
     def _command(self, piped: Value | None) -> Value:
-        """One value, or a function with its arguments. The last argument is what is piped to it."""
+        """Parse a single value, or a function call. A piped value becomes the function's last argument."""
         first, after = self._tokens[self._at : self._at + 2]
         if first.kind == "name" and first.text not in _CONSTANTS and (after.spaced or after.kind != "field"):
             self._take()
@@ -287,7 +296,8 @@ class _Parser:
             values = []
             for argument in arguments:
                 values.append(argument(dot))
-                if bool(values[-1]) == _DECIDES.get(name.text):  # None for all but `and`, `or`
+                # The lookup returns None for everything except `and` and `or`.
+                if bool(values[-1]) == _DECIDES.get(name.text):
                     return values[-1]
             try:
                 return function(*values, *last)
@@ -297,7 +307,7 @@ class _Parser:
         return call
 
     def _operand(self) -> Value:
-        """A value and the fields after it, as in `.Leader.Name` or `(index .Servers 1).Name`."""
+        """Parse a value and any fields that follow it, as in `.Leader.Name` or `(index .Servers 1).Name`."""
         token = self._take()
         value = self._first(token)
         names = [token.text[1:]] if token.kind == "field" else []
@@ -373,7 +383,7 @@ class _Parser:
         return self._tokens[self._at]
 
     def _ends(self) -> bool:
-        """Whether a command ends here."""
+        """Return whether the next token ends the current command."""
         return self._next.kind == "close" or self._next.text in {"|", ")"}
 
     def _take(self) -> _Token:

@@ -11,7 +11,7 @@ from raftsim.cli.printing.go_fmt import kind, sprint, sprintf, text
 
 
 class Misuse(Exception):
-    """The function does not accept these arguments."""
+    """Raised when a template function gets invalid arguments."""
 
 
 def _same_kind(left: Any, right: Any) -> bool:
@@ -75,7 +75,10 @@ def _printf(form: Any, *values: Any) -> str:
 
 
 def _last(first: Any, *others: Any) -> Any:
-    """The value of `and`, `or` if no argument before the last decides it. The template stops at one that does."""
+    """Return the last argument, which is the result of `and` or `or` unless an earlier one short-circuits it.
+
+    The template evaluator handles the short-circuiting.
+    """
     return others[-1] if others else first
 
 

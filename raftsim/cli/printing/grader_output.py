@@ -14,7 +14,7 @@ from raftsim.trace.sentences import printable
 
 
 def show(judgement: Judgement, shown: Shown | None, *, as_json: bool) -> None:
-    """Print the result."""
+    """Print the result, as either text or JSON."""
     if as_json:
         print(json.dumps(judgement.document(*shown or (None,))))
     else:
@@ -22,7 +22,7 @@ def show(judgement: Judgement, shown: Shown | None, *, as_json: bool) -> None:
 
 
 def junit(judgement: Judgement) -> str:
-    """One test case for each seed."""
+    """Return a JUnit report with one test case per seed."""
     name = judgement.subject.name
     results = judgement.results
     kinds = {PASS: "", FAILED: FAILURE, VACUOUS: ERROR}
@@ -72,9 +72,9 @@ def _failure_lines(judgement: Judgement, shown: Shown) -> list[str]:
 
 
 def _unchecked(judgement: Judgement, *, failed: bool) -> list[str]:
-    """The rules that were not checked, each with the facts that it needs beside those of the lines above.
+    """List the unchecked invariants, each with what it requires in addition to the requirements listed above it.
 
-    A run that `failed` ended early, so rules that only had no case yet are left out.
+    A run that `failed` ended early, so this omits invariants that simply hadn't been exercised yet.
     """
     groups = [group for group in judgement.unchecked if group.lacks or not failed]
     lines = []

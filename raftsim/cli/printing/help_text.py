@@ -12,12 +12,12 @@ _WIDTH = 80
 
 
 def join(sections: Iterable[str]) -> str:
-    """The sections that are not empty, with blank lines between them."""
+    """Join the non-empty sections with blank lines."""
     return "\n\n".join(section for section in sections if section)
 
 
 def prose(text: str) -> str:
-    """Paragraphs of a docstring filled to the width; one that is indented keeps its lines."""
+    """Wrap the paragraphs of a docstring. Indented paragraphs keep their line breaks."""
     from textwrap import indent
 
     paragraphs = inspect.cleandoc(text).split("\n\n")
@@ -25,12 +25,12 @@ def prose(text: str) -> str:
 
 
 def summary(text: str) -> str:
-    """The first sentence as one line, for the list of a group's commands."""
+    """Return the first sentence as a single line, for use in a group's command list."""
     return " ".join(text.partition("\n\n")[0].split()).partition(". ")[0].removesuffix(".")
 
 
 def commands(headings: Mapping[str, Mapping[str, str]]) -> str:
-    """Under each heading its commands, if it has any, with their summaries in one column."""
+    """List the commands under each non-empty heading, with their summaries aligned in one column."""
     width = max((len(name) for lines in headings.values() for name in lines), default=0) + 4
     return join(
         "\n".join([heading, *(_fill(text, 4 + width, f"    {name:{width}}") for name, text in lines.items())])
@@ -40,14 +40,14 @@ def commands(headings: Mapping[str, Mapping[str, str]]) -> str:
 
 
 def option_lines(title: str, entries: Sequence[tuple[str, str]]) -> str:
-    """The forms of each option, such as `-peer-id=<id>`, above its help."""
+    """List each option's spellings, such as `-peer-id=<id>`, above its help text."""
     if not entries:
         return ""
     return join([f"{title}:", *(f"  {forms}\n{_fill(text, 4)}" for forms, text in entries)])
 
 
 def examples(entries: Sequence[tuple[str, str]]) -> str:
-    """Each example as a sentence and its command line."""
+    """Format each example as a description followed by its command line."""
     if not entries:
         return ""
     return join(["Examples:", *(f"  {text}:\n\n      $ {line}" for text, line in entries)])

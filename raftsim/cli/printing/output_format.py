@@ -12,12 +12,12 @@ from raftsim.cli.printing.tables import format_list, show_json
 
 @dataclass(frozen=True, slots=True)
 class Form:
-    """The output format for a script: `template` filled with the answer, or JSON if `template` is empty."""
+    """An output format for scripts: a Go template, or JSON if `template` is empty."""
 
     template: str = ""
 
     def show(self, document: Any) -> None:
-        """Print `document`. Raises Failure for a template that is malformed or does not fit the document."""
+        """Print `document`, or raise Failure if the template is malformed or doesn't match it."""
         if not self.template:
             show_json(document)
             return
@@ -29,7 +29,7 @@ class Form:
 
 
 def show_answer(document: Any, form: Form | None, text: str) -> None:
-    """Print the document in `form`, or without one the text for people."""
+    """Print `document` in the format `form`, or print the human-readable `text` if `form` is None."""
     if form:
         form.show(document)
     else:
@@ -43,9 +43,10 @@ def show_list(
     titles: Sequence[str],
     cells: Callable[[dict[str, Any]], Iterable[object]] | None = None,
 ) -> None:
-    """Print the entries in `form`, or as a table. `none`: the text for an empty one.
+    """Print the entries in the format `form`, or as a table if `form` is None.
 
-    `cells` returns the row of an entry; by default it has the fields with the names in `titles`.
+    `empty_text` is printed instead of an empty table. `cells` returns the row for an entry. By default, the row
+    consists of the fields named in `titles`.
     """
     rows = []
     for entry in entries:

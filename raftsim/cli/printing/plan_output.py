@@ -17,7 +17,10 @@ from raftsim.ops.plan.verdict_text import NO_PAUSE_S, rounded, span, step_positi
 
 
 def text(assessment: Assessment, suggestion: Suggestion | None, *, detailed: bool) -> str:
-    """The answers and the table. `detailed`: with the table of the suggested order, or why there is none."""
+    """Return the verdict and the table of steps.
+
+    If `detailed` is true, also include the table for the suggested order, or the reason that there isn't one.
+    """
     answer = verdict(assessment)
     if suggestion is not None and suggestion.order is not None and not suggestion.added:
         answer += f" Safe order: {in_order(suggestion.order)}."
@@ -32,7 +35,10 @@ def text(assessment: Assessment, suggestion: Suggestion | None, *, detailed: boo
 
 
 def _itself(assessment: Assessment) -> str:
-    """The answer without further failures, if the plan works then; otherwise the verdict tells why it does not."""
+    """Describe the downtime if nothing else fails.
+
+    Returns "" if the plan doesn't work even then, in which case the verdict explains why.
+    """
     if (pause := assessment.longest_pause) is None:
         return ""
     downtime = "do not pause" if pause.most_s < NO_PAUSE_S else f"pause for {span(pause)}"
@@ -40,7 +46,7 @@ def _itself(assessment: Assessment) -> str:
 
 
 def _lost_zone(assessment: Assessment) -> str:
-    """Whether the cluster survives the failure of a whole zone; "" if no zone has two servers."""
+    """Describe whether the cluster survives the loss of a whole zone, or return "" if no zone has two servers."""
     number = assessment.first_lost_zone
     if number is None:
         return "The failure of a whole zone is survived, too." if assessment.has_lost_zones else ""
@@ -51,14 +57,17 @@ def _lost_zone(assessment: Assessment) -> str:
 
 
 def _assumed(assessment: Assessment) -> str:
-    """The condition of all answers: servers that the file has with `up: unknown`."""
+    """Return a caveat that the results assume every server marked `up: unknown` is up."""
     if not (names := assessment.plan.assumed_up):
         return ""
     return f"All this holds only if {' and '.join(names)} {'is' if len(names) == 1 else 'are'} up, which is not known."
 
 
 def _removals(assessment: Assessment) -> Iterator[str]:
-    """The voters that no step removes. Their time varies, and a cluster may have turned that off."""
+    """Yield a warning for each step that relies on autopilot to remove a voter.
+
+    The timing of that removal varies, and a cluster may have it disabled.
+    """
     for number, (before, row) in enumerate(pairwise(assessment.rows), 1):
         gone = sorted({*before.members.voters} - {*before.members.working, *row.members.voters, *row.servers})
         if gone and row.members.voters and row.verb not in ("remove", "change", "demote", "peers_json"):
@@ -76,7 +85,7 @@ def _suggested(suggestion: Suggestion) -> str:
 
 
 def table(assessment: Assessment) -> str:
-    """A line for each step: the voters, how many more may fail, and for how long writes pause."""
+    """Return a table with each step's voters, tolerated failures, and write downtime."""
     heading = ("", "Step", "Voters", "Up", "May fail", "Pause", "With a failure")
     return columnize([heading, *(_cells(number, row) for number, row in enumerate(assessment.rows))])
 
@@ -92,7 +101,7 @@ def _cells(number: int, row: Row) -> tuple[str, ...]:
 
 
 def runbook_text(assessment: Assessment, suggestion: Suggestion | None) -> str:
-    """The runbook of the plan or of its safe order, or the reason why there is none."""
+    """Return the runbook for the plan or its safe order, or the reason that there isn't one."""
     try:
         entries = _runbook(assessment, suggestion)
     except NoRunbook as none:
@@ -109,7 +118,7 @@ def runbook_text(assessment: Assessment, suggestion: Suggestion | None) -> str:
 
 
 def plain_runbook(assessment: Assessment, suggestion: Suggestion | None) -> list[dict[str, Any]] | None:
-    """The runbook for `-json`; None if there is none."""
+    """Return the runbook for `-json`, or None if there isn't one."""
     try:
         entries = _runbook(assessment, suggestion)
     except NoRunbook:
@@ -118,7 +127,7 @@ def plain_runbook(assessment: Assessment, suggestion: Suggestion | None) -> list
 
 
 def _runbook(assessment: Assessment, suggestion: Suggestion | None) -> list[Entry]:
-    """Raises NoRunbook."""
+    """Return the runbook entries, or raise NoRunbook."""
     if suggestion is not None and suggestion.order is not None:
         return runbook(suggestion.order.plan)
     if assessment.longest_pause is None:
@@ -127,13 +136,13 @@ def _runbook(assessment: Assessment, suggestion: Suggestion | None) -> list[Entr
 
 
 def in_order(assessment: Assessment) -> str:
-    """The steps as in `add n6, promote n6, then remove n2`."""
+    """Format the steps as a phrase, such as `add n6, promote n6, then remove n2`."""
     *steps, last = [row.step for row in assessment.rows[1:]]
     return ", then ".join(filter(None, (", ".join(steps), last)))
 
 
 def plain(assessment: Assessment, suggestion: Suggestion | None) -> dict[str, Any]:
-    """The result for `-json`."""
+    """Return the result for `-json`."""
     order = suggestion and suggestion.order
     pause = rounded(assessment.longest_pause)
     return {

@@ -14,7 +14,7 @@ _EVERY_S: Final = 0.1
 
 
 class Progress(AbstractContextManager["Progress"]):
-    """Writes to stderr, and only if that is a terminal."""
+    """A progress line on stderr, which is only shown if stderr is a terminal."""
 
     def __init__(self) -> None:
         self._shows = is_terminal(sys.stderr)
@@ -25,7 +25,7 @@ class Progress(AbstractContextManager["Progress"]):
             print(_ERASE, end="", file=sys.stderr, flush=True)
 
     def hint(self, text: str) -> None:
-        """Print a hint, which stays. See `show_hint`."""
+        """Print a hint that stays on the screen. See `show_hint`."""
         if self._shows:
             print(_ERASE, end="", file=sys.stderr)
         show_hint(text)

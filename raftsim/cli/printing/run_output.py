@@ -1,4 +1,4 @@
-"""The output of `raftsim run`: a heading, the verdict with its reason, and the command that repeats the run."""
+"""The output of `raftsim run`: a heading, the verdict and its reason, and the command that reproduces the run."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def line_text(line: Line) -> str:
 
 
 def verdict_lines(report: Report, replay: str) -> list[str]:
-    """The verdict with its reason, the statistics, and the command that repeats the run."""
+    """Return the verdict and its reason, the statistics, and the command that reproduces the run."""
     word = WORDS[report.verdict]
     first, *rest = _details(report)
     return [f"{word}  {first}", *(f"{' ' * len(word)}  {line}" for line in rest), f"Replay: {replay}"]
@@ -46,14 +46,15 @@ def _details(report: Report) -> list[str]:
 
 
 def ending(report: Report, replay: str) -> list[str]:
-    """The story of the run in one sentence, and the lines of the verdict."""
+    """Return a one-sentence summary of the run, followed by the verdict lines."""
     return [*filter(None, [report.story]), *verdict_lines(report, replay)]
 
 
 def brief_verdict_lines(report: Report, replay: str) -> list[str]:
-    """The same for one of many runs: verdict, name and reason in the first line, the rest indented below.
+    """Return a compact verdict for one run out of many.
 
-    A run that passed has no command to repeat it.
+    The first line has the verdict, name, and reason, and the rest is indented below it. Passing runs omit the replay
+    command.
     """
     first, *rest = _details(report)
     lines = [f"{WORDS[report.verdict]:7}  {report.name}: {first.strip()}"]
@@ -63,12 +64,12 @@ def brief_verdict_lines(report: Report, replay: str) -> list[str]:
 
 
 def summary(reports: Sequence[Report]) -> list[str]:
-    """A line for each run: verdict and file."""
+    """Return one line per run, with its verdict and file."""
     return [f"{WORDS[report.verdict]:8}{report.file}" for report in reports]
 
 
 def totals(reports: Sequence[Report], wall_s: float) -> str:
-    """The number of runs with each verdict, in one line."""
+    """Return a line that counts the runs with each verdict."""
     counts = {verdict: sum(report.verdict == verdict for report in reports) for verdict in WORST_FIRST}
     parts = [f"{number} {WORDS[verdict]}" for verdict, number in counts.items() if number]
     return f"{len(reports)} scenarios: {', '.join(parts)}, in {wall_s:.1f} s"

@@ -13,7 +13,7 @@ from raftsim.bughunt.sweep.sweep_job import SweepJob
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.tables import columnize
 
-SHOWN: Final = 20  # different failures; all of them are in the JSON
+SHOWN: Final = 20  # maximum distinct failures to print (the JSON output has them all)
 
 
 def summary_lines(job: SweepJob, wall_s: float) -> list[str]:

@@ -9,9 +9,10 @@ from typing import Any, TextIO
 
 
 def columnize(rows: Sequence[Sequence[str]], *, glue: str = "  ", empty: str = "") -> str:
-    """The rows as a table: cells trimmed, columns as wide as their widest cell, the last cell of a row unpadded.
+    """Format the rows as a table.
 
-    Control characters of a cell are shown as in `\\x1b` and `\\n`.
+    Cells are trimmed, each column is as wide as its widest cell, and the last cell in a row isn't padded. Control
+    characters are shown as escapes, such as `\\x1b` and `\\n`.
     """
     table = [[escaped(cell.strip(" ")) or empty for cell in row] for row in rows]
     columns = max((len(row) for row in table), default=0)
@@ -24,9 +25,9 @@ def columnize(rows: Sequence[Sequence[str]], *, glue: str = "  ", empty: str = "
 
 
 def escaped(text: str, *, keep: str = "") -> str:
-    r"""`text` with `\x1b` or `\n` in place of control characters, so that names of others cannot control the terminal.
+    r"""Replace control characters with escapes such as `\x1b` and `\n`, except for those in `keep`.
 
-    The characters in `keep` stay as they are.
+    This prevents names chosen by other users from sending commands to the terminal.
     """
     if text.isprintable():
         return text
@@ -36,17 +37,20 @@ def escaped(text: str, *, keep: str = "") -> str:
 
 
 def format_list(rows: Sequence[Sequence[str]]) -> str:
-    """A table in which an empty cell reads `<none>`."""
+    """Format a table, showing empty cells as `<none>`."""
     return columnize(rows, empty="<none>")
 
 
 def format_kv(rows: Sequence[tuple[str, str]]) -> str:
-    """A block of `key = value` lines."""
+    """Format a block of `key = value` lines."""
     return columnize(rows, glue=" = ", empty="<none>")
 
 
 def fields(document: Mapping[str, Any], *titles: str) -> list[tuple[str, str]]:
-    """Each title with the value of its field, as Go prints it. The field of `Create Index` is `CreateIndex`."""
+    """Pair each title with its field's value, formatted as Go would print it.
+
+    A field's name is its title without spaces, so `Create Index` refers to `CreateIndex`.
+    """
     values = ((title, document.get(title.replace(" ", ""))) for title in titles)
     return [(title, "" if value is None else go_text(value)) for title, value in values]
 
@@ -56,18 +60,18 @@ def go_text(value: object) -> str:
 
 
 def show_json(document: Any, indent: int = 4) -> None:
-    """Print a document as JSON. Nomad's commands indent most documents by four spaces."""
+    """Print a document as JSON. The default indent of four spaces matches most of Nomad's commands."""
     import json
 
     print(json.dumps(document, indent=indent, ensure_ascii=False))
 
 
 def show_hint(text: str) -> None:
-    """Print a hint if stderr is a terminal. NOMAD_CLI_SHOW_HINTS=0 turns hints off."""
+    """Print a hint if stderr is a terminal, unless hints are disabled with NOMAD_CLI_SHOW_HINTS=0."""
     if is_terminal(sys.stderr) and os.environ.get("NOMAD_CLI_SHOW_HINTS") not in {"0", "f", "false", "False", "FALSE"}:
         print(f"Hint: {text}", file=sys.stderr)
 
 
 def is_terminal(stream: TextIO | None) -> bool:
-    """Whether `stream` is a terminal. Python has None for a closed standard stream."""
+    """Return whether `stream` is a terminal. Python sets a closed standard stream to None."""
     return stream is not None and stream.isatty()

@@ -21,16 +21,16 @@ LEGEND: Final = (
     f"{CRASHED} is down  {ISOLATED} is cut off  {PAUSED} is frozen"
 )
 _ROLES: Final = {"leader": LEADS, "follower": FOLLOWS}
-_MARK_EVERY: Final = 14  # characters between two times on the axis
+_MARK_EVERY: Final = 14  # characters between labels on the time axis
 
 
 class TextTimeline:
-    """Collects the states of a run through `look` and draws them in `lines`."""
+    """Records the cluster's state during a run, and draws it as a timeline."""
 
     def __init__(self, scenario: Scenario) -> None:
         self._steps = steps(scenario)
         self._rows: dict[str, list[tuple[float, str]]] = {name: [] for name in scenario.cluster.names}
-        self._reached: dict[int, float] = {}  # line of a step -> when it was first seen to be taken
+        self._reached: dict[int, float] = {}  # step's line number -> time it was first seen running
         self._end_s = 0.0
 
     def look(self, now_s: float, line: int, view: View) -> None:
@@ -42,7 +42,7 @@ class TextTimeline:
                 row.append((now_s, letter))
 
     def lines(self, width: int) -> list[str]:
-        """The picture, `width` letters wide."""
+        """Return the lines of the timeline, each at most `width` characters wide."""
         texts = [text for _, text in self._steps]
         margin = min(max(map(len, [*texts, *self._rows])), width // 2) + 2
         space = width - margin
@@ -50,7 +50,7 @@ class TextTimeline:
         lines = [" " * margin + _axis(space, self._end_s)]
         for name, row in self._rows.items():
             ends = [start for start, _ in row[1:]] + [self._end_s]
-            # a run that fails before its first step never calls `look`, so the row may be empty
+            # The row can be empty, because a run that fails before its first step never calls `look`.
             spans = [(start, end, letter) for (start, letter), end in zip(row, ends, strict=False)]
             lines.append(f"{name:{margin}}" + "".join(_longest(spans, cell * cell_s, cell_s) for cell in range(space)))
         lines.append("")
@@ -61,7 +61,7 @@ class TextTimeline:
         return [line.rstrip() for line in lines]
 
     def _times(self) -> Iterable[tuple[float, float]]:
-        """The start and the end of each step. A step during which the run did not call `look` took no time."""
+        """Return each step's start and end time. A step took no time if `look` wasn't called while it ran."""
         begins = [self._end_s]
         for line, _ in reversed(self._steps):
             begins.append(self._reached.get(line, begins[-1]))
@@ -69,7 +69,7 @@ class TextTimeline:
 
 
 def steps(scenario: Scenario) -> list[tuple[int, str]]:
-    """The number and the text of each step's first line in the file."""
+    """Return the line number and text of each step's first line in the scenario file."""
     lines = scenario.text.splitlines()
     return [(step.line, lines[step.line - 1].partition(" #")[0].strip(" -")) for step in scenario.steps]
 
@@ -85,7 +85,7 @@ def _letter(name: str, view: View) -> str:
 
 
 def _longest(spans: Sequence[tuple[float, float, str]], start: float, length: float) -> str:
-    """The letter with the longest share of this time."""
+    """Return the symbol that covers the largest share of an interval."""
     shares: dict[str, float] = {}
     for begin, end, letter in spans:
         if begin < start + length and end > start:
@@ -94,7 +94,7 @@ def _longest(spans: Sequence[tuple[float, float, str]], start: float, length: fl
 
 
 def _axis(space: int, end_s: float) -> str:
-    """The time axis: each time stands above its column."""
+    """Return the time axis, with each label above its column."""
     marks = max(1, space // _MARK_EVERY)
     axis = ""
     for mark in range(marks):

@@ -1,4 +1,4 @@
-"""Explains why a server rejected a change to a variable: a lock, or a stale check index."""
+"""Explains why a server rejected a change to a variable: either it's locked, or the check index is stale."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ _CONFLICT = 409
 
 @contextmanager
 def explained_conflict(client: Client, path: str, check_index: int | None) -> Iterator[None]:
-    """Explain a response 409: the variable is locked, or has another modify index than `check_index`."""
+    """Convert a 409 response to a Failure that explains the conflict.
+
+    Either the variable is locked, or its modify index doesn't match `check_index`.
+    """
     try:
         yield
     except ApiError as error:
@@ -41,7 +44,7 @@ def explained_conflict(client: Client, path: str, check_index: int | None) -> It
 
 
 def _exists(client: Client, path: str) -> bool:
-    """Whether there is such a variable. A conflict with index 0 means that there is none, or that it is locked."""
+    """Return whether the variable exists. A conflict with index 0 means that it's either missing or locked."""
     try:
         client.read(f"/v1/var/{path}")
     except ApiError as error:

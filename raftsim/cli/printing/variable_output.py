@@ -14,13 +14,16 @@ from raftsim.cli.printing.tables import format_kv, show_json
 JSON = "json"
 HCL = "hcl"
 
-_PLAIN_KEY = re.compile(r"[^\W\d][\w.-]*")  # needs no quotes in HCL
+_PLAIN_KEY = re.compile(r"[^\W\d][\w.-]*")  # keys that don't need quotes in HCL
 NONE = "none"
 _FIELDS = ("Namespace", "Path", "CreateIndex", "ModifyIndex", "CreateTime", "ModifyTime", "Items", "Lock")
 
 
 def as_hcl(variable: Mapping[str, Any]) -> str:
-    """A variable as a specification that `read_spec` reads, laid out as by Nomad: the items end in one column."""
+    """Format a variable as a specification that `read_spec` can read.
+
+    As in Nomad, the item keys are right-aligned.
+    """
     indexes = [("create_index", "CreateIndex"), ("modify_index", "ModifyIndex")]
     times = [("create_time", "CreateTime"), ("modify_time", "ModifyTime")]
     head = [("namespace", _text(variable.get("Namespace", ""))), ("path", _text(variable.get("Path", "")))]
@@ -32,7 +35,7 @@ def as_hcl(variable: Mapping[str, Any]) -> str:
 
 
 def _text(value: object) -> str:
-    """In quotes. `${` would begin an expression in HCL."""
+    """Quote a value as an HCL string, escaping `${` so that it doesn't start an expression."""
     return json.dumps(str(value), ensure_ascii=False).replace("${", "\\u0024{")
 
 
@@ -41,7 +44,7 @@ def _key(text: str) -> str:
 
 
 def show_variable(variable: dict[str, Any], out: str | Form) -> None:
-    """Print a variable with its items."""
+    """Print a variable and its items."""
     if isinstance(out, Form) and out.template:
         out.show(variable)
     elif isinstance(out, Form) or out == JSON:
@@ -53,7 +56,7 @@ def show_variable(variable: dict[str, Any], out: str | Form) -> None:
 
 
 def _in_nomads_order(variable: dict[str, Any]) -> dict[str, Any]:
-    """The variable with its fields in the order of Nomad's commands, which is not that of the HTTP API."""
+    """Return the variable with its fields in the order used by Nomad's CLI, which differs from the HTTP API's."""
     ordered = {key: variable[key] for key in _FIELDS if key in variable}
     return {**ordered, **variable, "Items": dict(sorted(variable["Items"].items()))}
 
@@ -73,7 +76,7 @@ def _table(variable: dict[str, Any]) -> str:
 
 
 def local_time(entry: dict[str, Any], key: str = "ModifyTime") -> str:
-    """A time in nanoseconds as local time in RFC 3339; "" for any other value."""
+    """Format a nanosecond timestamp as local time in RFC 3339 format, or return "" if it's invalid."""
     try:
         seconds = int(entry.get(key, 0)) // 1_000_000_000
         return datetime.fromtimestamp(seconds).astimezone().isoformat().replace("+00:00", "Z")

@@ -1,4 +1,4 @@
-"""`raftsim run -watch`: slows virtual time down and draws the servers below the events."""
+"""`raftsim run -watch`: slows down virtual time and shows a status display below the events."""
 
 from __future__ import annotations
 
@@ -18,18 +18,22 @@ if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
     from raftsim.scenario.steps.run_context import Line
 
-_EVERY_S: Final = 0.1  # between two pictures
-_STEPS: Final = 7  # lines of the file that are shown
+_EVERY_S: Final = 0.1  # time between redraws
+_STEPS: Final = 7  # number of steps to show
 
 
 class WatchView(AbstractContextManager["WatchView"]):
-    """`speed`: seconds of virtual time in a real second, inf for no limit. `picture` needs a terminal."""
+    """Prints a run's events as they happen, optionally with a status display.
+
+    `speed` is in virtual seconds per real second, or inf for no limit. `picture` enables the status display, which
+    requires a terminal.
+    """
 
     def __init__(self, scenario: Scenario, speed: float, *, picture: bool) -> None:
         self._steps = steps(scenario)
         self._speed = speed
         self._picture = picture and is_terminal(sys.stdout)
-        self._began = -inf  # the real time of virtual time 0, at this speed
+        self._began = -inf  # the real time that corresponds to virtual time 0 at this speed
         self._next = 0.0
         self._drawn: list[str] = []
 
@@ -37,25 +41,26 @@ class WatchView(AbstractContextManager["WatchView"]):
         self._erase()
 
     def tell(self, line: Line) -> None:
-        """Print an event above the picture."""
+        """Print an event above the status display."""
         drawn = self._drawn
         self._erase()
         print(line_text(line), flush=not drawn)
         self._draw(drawn)
 
     def look(self, now_s: float, line: int, view: View) -> None:
-        """The runner calls this. Wait until real time reaches `now_s`, then draw the picture."""
+        """Wait for real time to catch up with `now_s`, then redraw the status display. Called by the runner."""
         if self._speed < inf:
             began = time.monotonic() - now_s / self._speed
             time.sleep(max(0.0, self._began - began))
-            self._began = max(self._began, began)  # no hurry after a delay: the user could not follow
+            # Don't catch up after a delay, because the user couldn't follow along.
+            self._began = max(self._began, began)
         if self._picture and time.monotonic() >= self._next:
             self._next = time.monotonic() + _EVERY_S
             self._erase()
             self._draw([f"{now_s:9.3f}s", *_servers(view), "", *self._around(line)])
 
     def _around(self, line: int) -> Iterator[str]:
-        """The steps near the one that is taken now."""
+        """Yield the current step and the steps around it."""
         at = max((place for place, (number, _) in enumerate(self._steps) if number <= line), default=0)
         first = max(0, min(at - _STEPS // 2, len(self._steps) - _STEPS))
         for place, (_, text) in enumerate(self._steps[first : first + _STEPS], first):
@@ -86,7 +91,7 @@ def _servers(view: View) -> list[str]:
 
 
 def _trouble(name: str, view: View) -> str:
-    """The faults of a server that the scenario has caused."""
+    """Describe the faults that the scenario has injected into a server."""
     groups = view.server_groups
     words = {"crashed": groups.crashed, "isolated": groups.isolated, "paused": groups.paused, "removed": groups.removed}
     return ", ".join(word for word, names in words.items() if name in names)
