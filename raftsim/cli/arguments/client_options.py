@@ -32,28 +32,55 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
 
     options = [
         text(
-            "address", "<addr>", "NOMAD_ADDR", f"The server to talk to, by default {DEFAULT_ADDRESS}.", DEFAULT_ADDRESS
+            "address",
+            "<addr>",
+            "NOMAD_ADDR",
+            f"The address of the server. Default: {DEFAULT_ADDRESS}.",
+            DEFAULT_ADDRESS,
         ),
-        text("region", "<region>", "NOMAD_REGION", "The region to send the request to, by default the server's own."),
+        text(
+            "region",
+            "<region>",
+            "NOMAD_REGION",
+            "The region to send the request to. Defaults to the server's own region.",
+        ),
     ]
     if namespace:
-        about = 'The namespace of the variables, by default "default".'
+        about = 'The namespace that contains the variables. Default: "default".'
         options.append(text("namespace", "<namespace>", "NOMAD_NAMESPACE", about))
     elif namespace is False:  # Every Nomad command accepts this option, even if it doesn't use it.
         options.append(option("namespace", value="<namespace>", help="", hidden=True, expose_value=False))
-    options.append(text("token", "<secret id>", "NOMAD_TOKEN", "The token to authenticate with."))
+    options.append(text("token", "<secret id>", "NOMAD_TOKEN", "The secret ID of the ACL token to authenticate with."))
     options += [
-        text("ca-cert", "<path>", "NOMAD_CACERT", "The CA in PEM form that has signed the server's certificate."),
-        text("ca-path", "<path>", "NOMAD_CAPATH", "A directory of such CAs; -ca-cert comes first."),
-        text("client-cert", "<path>", "NOMAD_CLIENT_CERT", "The certificate to show, with -client-key."),
-        text("client-key", "<path>", "NOMAD_CLIENT_KEY", "The key of -client-cert."),
-        text("tls-server-name", "<name>", "NOMAD_TLS_SERVER_NAME", "The server's name, by default that of -address."),
+        text("ca-cert", "<path>", "NOMAD_CACERT", "A PEM-encoded CA certificate for verifying the server."),
+        text(
+            "ca-path",
+            "<path>",
+            "NOMAD_CAPATH",
+            "A directory of PEM-encoded CA certificates. -ca-cert takes precedence.",
+        ),
+        text(
+            "client-cert",
+            "<path>",
+            "NOMAD_CLIENT_CERT",
+            "A client certificate for TLS authentication. Requires -client-key.",
+        ),
+        text("client-key", "<path>", "NOMAD_CLIENT_KEY", "The private key for -client-cert."),
+        text(
+            "tls-server-name",
+            "<name>",
+            "NOMAD_TLS_SERVER_NAME",
+            "The name to verify the server's certificate against. Defaults to the host in -address.",
+        ),
         option(
             "tls-skip-verify",
             "insecure",
             envvar="NOMAD_SKIP_VERIFY",
             general=True,
-            help="Trust any server. Overrides the NOMAD_SKIP_VERIFY environment variable if set.",
+            help=(
+                "Don't verify the server's TLS certificate. Overrides the NOMAD_SKIP_VERIFY environment variable if "
+                "set."
+            ),
         ),
     ]
     options += [
@@ -61,12 +88,12 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
             name,
             general=True,
             expose_value=False,
-            help="Accepted as by Nomad, without effect: the output has no colours.",
+            help="Accepted for compatibility with Nomad. Has no effect, because the output is never colored.",
         )
         for name in ("no-color", "force-color")
     ]
     if writes:
-        about = "Send the change even to a server that is not raftsim, which is refused otherwise."
+        about = "Send the change even if the server isn't raftsim. By default, only raftsim servers can be changed."
         options.append(option("allow-real-nomad", general=True, help=about))
     return options
 

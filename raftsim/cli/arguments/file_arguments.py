@@ -29,7 +29,7 @@ def read_text(path: str, most_bytes: int) -> str:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         raise Failure(f"Error opening file: {path}: {reason}") from error
     if len(data) > most_bytes:
-        raise Failure(f"Error reading file: {path}: larger than {most_bytes} bytes")
+        raise Failure(f"Error reading file: {path}: larger than the limit of {most_bytes} bytes")
     try:
         return decode_text(data)
     except UnicodeDecodeError as error:
@@ -43,21 +43,21 @@ def check_writable(option: str, file: str) -> None:
     """
     path = Path(file)
     if not path.parent.is_dir():
-        reason = f"there is no folder {path.parent}"
+        reason = f"the directory {path.parent} doesn't exist"
     elif path.is_dir():
-        reason = "it is a folder"
+        reason = "it's a directory"
     elif not os.access(path if path.exists() else path.parent, os.W_OK):
         reason = "permission denied"
     else:
         return
-    click.get_current_context().fail(f"-{option}: {file} cannot be written: {reason}")
+    click.get_current_context().fail(f"-{option}: can't write {file}: {reason}")
 
 
 def check_report_file(file: str) -> None:
     """Fail with a usage error unless `file` is an .html file and both it and its .json file can be written."""
     path = Path(file)
     if path.suffix not in (".html", ".htm"):
-        click.get_current_context().fail(f"-report: its name must end in .html, got {file!r}")
+        click.get_current_context().fail(f"-report: the filename must end in .html, got {file!r}")
     for written in (path, path.with_suffix(".json")):
         check_writable("report", str(written))
 
@@ -70,7 +70,7 @@ def write_new(path: str | Path, text: str, code: int = BAD_INPUT) -> None:
     except FileExistsError:
         raise Failure(f'File "{path}" already exists', code=code) from None
     except OSError as error:
-        raise Failure(f"{path} cannot be written: {error.strerror}", code=BAD_INPUT) from None
+        raise Failure(f"can't write {path}: {error.strerror}", code=BAD_INPUT) from None
 
 
 def refuse_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | None]) -> None:
@@ -81,7 +81,7 @@ def refuse_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | No
     read = [file for file in inputs if os.path.exists(file)]
     for option, file in outputs.items():
         if file and os.path.exists(file) and any(os.path.samefile(file, other) for other in read):
-            raise Failure(f"-{option}: {file} is a file that this command reads", code=BAD_INPUT)
+            raise Failure(f"-{option}: can't overwrite {file} because it's an input to this command", code=BAD_INPUT)
 
 
 def bad_traces() -> AbstractContextManager[None]:

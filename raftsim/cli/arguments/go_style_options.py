@@ -105,7 +105,7 @@ def number_option(name: str, least: int, most: int | None = None, *, value: str 
 
 
 jobs_option = number_option(
-    "j", 1, 1024, default=os.cpu_count() or 1, help="Processes to work in. Default: one for each core."
+    "j", 1, 1024, default=os.cpu_count() or 1, help="The number of worker processes. Default: one per core."
 )
 
 
@@ -308,7 +308,7 @@ class GoGroup(_Go, click.Group):
             f"Usage: {path} {self._usage(ctx)}",
             prose(self.help or ""),
             commands(self._listing(first=True)),
-            f"See all commands:       {path} help\nSee how to use one:     {path} help <command>",
+            f"Run '{path} help' to list all commands.\nRun '{path} help <command>' for help with a specific command.",
         )
         return join(sections)
 

@@ -58,7 +58,7 @@ def refuse_log(path: str) -> None:
 
     start = _start(path)
     if any(line.time for line in known_lines(start, 0)) or (first_time(start) and b"[INFO]" in start):
-        raise Failure(f"{path} is the log of a server. To understand it: raftsim explain {path}", code=BAD_INPUT)
+        raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)
 
 
 def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs, list[Answer]]:
@@ -73,7 +73,7 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs
         # We don't know the size of a pipe, or the uncompressed size of a compressed file.
         size = os.path.getsize(path) if os.path.isfile(path) else 0
         bar = f"[{'#' * (_BAR * done // size):{_BAR}}] " if size >= done else ""
-        progress.show(f"{bar}{done / 1e6:,.0f} MB of log {paths.index(path) + 1} of {len(paths)}")
+        progress.show(f"{bar}{done / 1e6:,.0f} MB read (log {paths.index(path) + 1} of {len(paths)})")
 
     with failing(Unreadable, code=BAD_INPUT), Progress() as progress:
         logs = read_logs(paths, show)

@@ -10,7 +10,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import F, option
 from raftsim.cli.printing.output_format import Form
 
-TEMPLATE_HELP = "Output the same through a template, in the language of Go's text/template."
+TEMPLATE_HELP = "Format the output with a Go template (text/template)."
 
 
 def form_of(template: str | None, *, as_json: bool) -> Form | None:
@@ -21,9 +21,9 @@ def form_of(template: str | None, *, as_json: bool) -> Form | None:
     if template is None:
         return Form() if as_json else None
     if as_json:
-        raise Failure("Error formatting the data: -json and -t cannot both be given")
+        raise Failure("Error formatting the data: -json and -t can't be used together")
     if not template:
-        raise Failure("Error formatting the data: the template of -t is empty")
+        raise Failure("Error formatting the data: the -t template is empty")
     return Form(template)
 
 

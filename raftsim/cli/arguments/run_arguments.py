@@ -16,13 +16,13 @@ from raftsim.scenario.run_options import RunOptions
 
 MAX_SPEED: Final = 1000.0
 _CLASHES: Final = (  # (option, conflicting option, error message)
-    ("mutant", "live", "-mutant is of virtual time: no real server gets a bug planted"),
-    ("trace", "live", "-trace is of virtual time: with -live nobody sees every event"),
-    ("speed", "live", "-speed is of virtual time: real servers have their own"),
-    ("trace", "many", "-trace takes one scenario at a time"),
-    ("trace", "until", "-trace keeps whole runs, which -until does not leave"),
-    ("as_json", "watch", "-json is for programs, which do not need -watch"),
-    ("as_json", "speed", "-json is for programs, which do not need -speed"),
+    ("mutant", "live", "-mutant can't be used with -live: bugs can only be injected in virtual time"),
+    ("trace", "live", "-trace can't be used with -live: a complete trace can only be recorded in virtual time"),
+    ("speed", "live", "-speed can't be used with -live: live servers always run in real time"),
+    ("trace", "many", "-trace can only record one scenario at a time"),
+    ("trace", "until", "-trace can't be used with -until: a trace must cover the whole run"),
+    ("as_json", "watch", "-json can't be used with -watch"),
+    ("as_json", "speed", "-json can't be used with -speed"),
 )
 
 
@@ -40,9 +40,9 @@ def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
     if given["junit"]:
         check_writable("junit", given["junit"])
     if given["on"] and not given["live"]:
-        fail("-on needs -live: virtual time has raftsim's own servers")
+        fail("-on requires -live: only raftsim's own servers can run in virtual time")
     if given["slack"] is not None and not given["live"]:
-        fail("-slack needs -live: virtual time is never slow")
+        fail("-slack requires -live: a slow machine doesn't affect virtual time")
     return RunOptions(
         seed=given["seed"],
         live=given["live"],
@@ -81,5 +81,7 @@ def speed_of(given: Mapping[str, Any]) -> float:
     match = re.fullmatch(r"(\d{1,4}(?:\.\d{1,4})?)x?", text)
     speed = float(match[1]) if match else 0.0
     if not 0 < speed <= MAX_SPEED:
-        click.get_current_context().fail(f"-speed: expected 1x, 0.5x, or up to {MAX_SPEED:g}x, got {text!r}")
+        click.get_current_context().fail(
+            f"-speed: expected a speed such as 1x or 0.5x, up to {MAX_SPEED:g}x, got {text!r}"
+        )
     return speed

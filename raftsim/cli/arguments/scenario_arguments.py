@@ -17,14 +17,14 @@ mutant_option = option(
     value="ID",
     default="",
     shell_complete=shell_completion.mutants,
-    help="Plant this bug first; 'raftsim mutants' lists them.",
+    help="Inject this known bug before the run. Run 'raftsim mutants' to list the IDs.",
 )
 do_option = partial(option, "do", value="STEPS", multiple=True, callback=lambda _context, _option, do: "; ".join(do))
 machine_option = option(
     "machine",
     value="NAME",
     default="",
-    help="Test your own state machine, such as tickets.py:Tickets, in place of Nomad's variables.",
+    help="Test a custom state machine, such as tickets.py:Tickets, instead of Nomad's variables.",
 )
 
 
@@ -47,7 +47,7 @@ on_option = option(
     value="PRODUCT",
     default="",
     callback=lambda _context, _option, on: program_of(on),
-    help=f"Start the real servers of {any_program()}: a program on the PATH, or its path.",
+    help=f"Run real {any_program()} servers. Specify the program's path, or its name if it's on the PATH.",
 )
 
 
@@ -95,8 +95,8 @@ def check_mutant(id: str) -> None:
 
     if id not in CATALOGUE:
         guess = closest(id, list(CATALOGUE))
-        end = f" (did you mean {guess}?)" if guess else "; 'raftsim mutants' lists them"
-        click.get_current_context().fail(f"-mutant: there is no mutant {id!r}{end}")
+        end = f" (did you mean {guess}?)" if guess else ". Run 'raftsim mutants' for a list."
+        click.get_current_context().fail(f"-mutant: unknown mutant {id!r}{end}")
 
 
 def seconds_of(option: str, text: str, most_s: float = inf) -> float:
@@ -108,7 +108,7 @@ def seconds_of(option: str, text: str, most_s: float = inf) -> float:
     except ValueError as error:
         click.get_current_context().fail(f"-{option}: {error}")
     if seconds <= 0:
-        click.get_current_context().fail(f"-{option}: must be more than 0s, got {text}")
+        click.get_current_context().fail(f"-{option}: must be greater than 0s, got {text}")
     if seconds > most_s:
         click.get_current_context().fail(f"-{option}: must be at most {most_s / 3600:g}h, got {text}")
     return seconds

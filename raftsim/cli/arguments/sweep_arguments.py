@@ -31,7 +31,7 @@ def subject_of(name: str, storm: str | None, mutant: str, machine: str) -> Swarm
         scenario_arguments.check_clients_of(machine)
         return Swarm(STORM_S if storm is None else seconds_of("storm", storm, MAX_STORM_S), mutant, machine)
     if storm is not None:
-        click.get_current_context().fail("-storm is of the swarm: a scenario says itself how long it takes")
+        click.get_current_context().fail("-storm only applies to the swarm: a scenario sets its own duration")
     (scenario,) = load_all([name], live=False, machine=machine)
     return Story(scenario.file, scenario.text, mutant)
 
@@ -45,9 +45,11 @@ def seeds_of(text: str) -> range:
     first = int(match[1])
     last = int(match[2] or match[1])
     if not first <= last <= MAX_SEED:
-        fail(f"-seeds: the last must not be less than the first, nor more than {MAX_SEED}, got {text}")
+        fail(f"-seeds: the last seed must be between the first seed and {MAX_SEED}, got {text}")
     if last - first >= MAX_SEEDS:
-        fail(f"-seeds: at most {MAX_SEEDS:,} in one sweep, got {last - first + 1:,}")
+        fail(f"-seeds: a sweep is limited to {MAX_SEEDS:,} seeds, got {last - first + 1:,}")
     if match[2] is None and 1 < first <= MAX_SEEDS:
-        print(f"==> Seed {first} alone; the first {first} seeds would be -seeds=0..{first - 1}", file=sys.stderr)
+        print(
+            f"==> Running only seed {first}. To run the first {first} seeds, use -seeds=0..{first - 1}", file=sys.stderr
+        )
     return range(first, last + 1)

@@ -33,7 +33,7 @@ def parse_items(pairs: Sequence[str], *, removes: bool = False) -> dict[str, str
             if not value and not removes:
                 raise ValueError("the value is empty")
             if key in items:
-                raise ValueError("the key is given twice")
+                raise ValueError("duplicate key")
         except (ValueError, OSError) as error:
             reason = error.strerror if isinstance(error, OSError) else str(error)
             raise Failure(f"Failed to parse K=V data: invalid key/value pair {quote(pair)}: {reason}") from error
@@ -61,7 +61,7 @@ def _read_text(data: bytes) -> str:
     try:
         return data.decode()
     except UnicodeDecodeError as error:
-        raise ValueError("the value is not UTF-8 text") from error
+        raise ValueError("the value isn't valid UTF-8") from error
 
 
 def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
@@ -76,15 +76,15 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
         template = ctx.params.pop("go_template")
         form = form_of(ctx.params.pop("template"), as_json=ctx.params.pop("as_json"))
         if out == _TEMPLATE and not template:
-            raise Failure("-out=go-template needs a template: add -template")
+            raise Failure("-out=go-template requires -template")
         if out != _TEMPLATE and template:
-            raise Failure("-template is only for -out=go-template")
+            raise Failure("-template can only be used with -out=go-template")
         if form is not None or template:
             return form or Form(template)
         return out or (on_terminal if is_terminal(sys.stdout) else JSON)
 
     def decorate(function: F) -> F:
-        about = f'The form of the output. Defaults to "{on_terminal}" on a terminal and to "json" elsewhere.'
+        about = f'The output format. Defaults to "{on_terminal}" if stdout is a terminal, and to "json" otherwise.'
         add = option("out", value="|".join(choices), type=click.Choice(choices), callback=decide, help=about)
         full = option(
             "template",
@@ -92,7 +92,7 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
             value="<template>",
             default="",
             is_eager=True,
-            help="The template for -out=go-template.",
+            help="The template to use with -out=go-template.",
         )
         as_json = option("json", dest="as_json", is_eager=True, help="Output JSON.")
         template = option("t", dest="template", value="<template>", is_eager=True, help=TEMPLATE_HELP)

@@ -72,7 +72,7 @@ def _hcl_fields(text: str) -> dict[str, Any]:
     try:
         block = parse_hcl(text, _DEPTH)
     except SyntaxProblem as problem:
-        raise ValueError(f"not HCL: {problem}") from None
+        raise ValueError(f"invalid HCL: {problem}") from None
     for (key, _), line in zip(block, block.lines, strict=True):
         if key not in _KEYS:
             raise ValueError(f"line {line}: invalid key {quote(key)}: use one of {', '.join(_KEYS)}")
@@ -87,9 +87,9 @@ def _spec(fields: Mapping[str, Any]) -> Spec:
     if not isinstance(items, dict | Block):
         raise ValueError("items must be a map of keys and values")
     if not (isinstance(namespace, str) and isinstance(path, str)):
-        raise ValueError("namespace and path must be texts")
+        raise ValueError("namespace and path must be strings")
     if type(index) is not int or index < 0:
-        raise ValueError("the modify index must be a whole number")
+        raise ValueError("the modify index must be a non-negative integer")
     return Spec(namespace, path, dict(_items(items.items() if isinstance(items, dict) else items)), index)
 
 
@@ -104,4 +104,4 @@ def _items(pairs: Iterable[tuple[str, Any]]) -> Iterable[tuple[str, str]]:
         elif isinstance(value, str | int | float):
             yield key, str(value)
         else:
-            raise ValueError(f"the value of {quote(key)} is no text")
+            raise ValueError(f"the value of {quote(key)} must be a string")

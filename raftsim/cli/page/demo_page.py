@@ -39,8 +39,8 @@ def serve_page(
 def protocol_line(raft_protocol: int) -> str:
     """Return a line that describes the demo's Raft protocol and how to select the other version."""
     if raft_protocol == 2:
-        return "==> Raft protocol 2: the ID of a server is its address. Protocol 3, as in Nomad: -raft-protocol=3"
-    return "==> Raft protocol 3, as in Nomad: the ID of a server is a UUID. Protocol 2: -raft-protocol=2"
+        return "==> Raft protocol 2: server IDs are addresses. For protocol 3, which Nomad uses, pass -raft-protocol=3"
+    return "==> Raft protocol 3, as in Nomad: server IDs are UUIDs. For protocol 2, pass -raft-protocol=2"
 
 
 def print_stopping() -> None:

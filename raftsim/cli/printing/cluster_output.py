@@ -19,12 +19,11 @@ LIST_PEERS = "raftsim operator raft list-peers"
 
 
 def show_next_steps(page: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
-
-    print(f"==> See it in the browser: {page}")
-    print("==> In another terminal:")
+    print(f"==> Web UI: {page}")
+    print("==> In another terminal, run:")
     print(f"      {export_line(environment)}")
     if acl:
-        print("      raftsim acl bootstrap   # then: export NOMAD_TOKEN=<its Secret ID>")
+        print("      raftsim acl bootstrap   # then: export NOMAD_TOKEN=<Secret ID>")
     for line in commands:
         print(f"      {line}")
-    print("==> Ctrl-C to stop.", flush=True)
+    print("==> Press Ctrl-C to stop.", flush=True)

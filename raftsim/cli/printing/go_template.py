@@ -82,7 +82,7 @@ def _scan(template: str) -> Iterator[_Token]:
         at = begin.end()
         line = template.count("\n", 0, at) + 1
         if begin["open"] is not None:
-            raise TemplateError(line, "a comment is not closed by */}}")
+            raise TemplateError(line, "unclosed comment: expected */}}")
         if begin["comment"]:
             continue
         yield _Token("open", "{{", line)
@@ -93,7 +93,7 @@ def _scan(template: str) -> Iterator[_Token]:
             if token is None and at < len(template):
                 raise TemplateError(line, f"unexpected {template[at]!r} in an action")
             if token is None:
-                raise TemplateError(line, "an action is not closed by }}")
+                raise TemplateError(line, "unclosed action: expected }}")
             group = str(token.lastgroup)
             if group != "space":
                 yield _Token(group, token[0], line, spaced)
@@ -184,7 +184,7 @@ class _Parser:
     def _branch(self, word: str) -> Action:
         """Parse `if`, `with`, or `range`, which has a body for non-empty values and an optional `else` clause."""
         if len(self._scopes) > MAX_DEPTH:
-            self.fail(f"more than {MAX_DEPTH} actions within each other")
+            self.fail(f"actions are nested more than {MAX_DEPTH} deep")
         self._scopes.append({})
         line = self._next.line
         value, variables = self._pipe(pair=word == "range")
@@ -233,7 +233,7 @@ class _Parser:
             self._close()
             otherwise, end = self.actions()
         if end != "end":
-            self.fail(f"{{{{{word}}}}} has no {{{{end}}}}")
+            self.fail(f"{{{{{word}}}}} has no matching {{{{end}}}}")
         self._close()
         return otherwise
 
@@ -274,9 +274,9 @@ class _Parser:
             self.fail("missing value")
         value = self._operand()
         if piped and first.kind not in {"field", "dot", "variable"}:
-            self.fail("the value of a pipeline can go to a function only")
+            self.fail("can't pipe a value into a non-function")
         if piped or not self._ends():
-            self.fail("can't give an argument to what is no function")
+            self.fail("can't give argument to non-function")
         return value
 
     def _call(self, name: _Token, piped: Value | None = None, *, alone: bool = False) -> Value:
@@ -337,7 +337,7 @@ class _Parser:
             self.fail(f"unexpected {token.text!r}")
         self._parentheses += 1
         if self._parentheses > MAX_DEPTH:
-            self.fail(f"more than {MAX_DEPTH} parentheses within each other")
+            self.fail(f"parentheses are nested more than {MAX_DEPTH} deep")
         inner, _ = self._pipe()
         self._parentheses -= 1
         if self._take().text != ")":
@@ -355,18 +355,20 @@ class _Parser:
             return int(token.text, 16 if "x" in token.text.lower() else 10)
         except (SyntaxError, ValueError):
             if token.kind == "string":
-                self.fail(f"bad string {token.text}")
+                self.fail(f"invalid string {token.text}")
             return float(token.text)
 
     def _field(self, value: Any, name: str, line: int) -> Any:
         if not isinstance(value, dict):
-            raise TemplateError(line, f"can't take the field {name} of {kind(value)}")
+            raise TemplateError(line, f"can't evaluate field {name} in type {kind(value)}")
         if not isinstance(value, Struct):
             return value.get(name)
         try:
             return value.field(name)
         except KeyError:
-            raise TemplateError(line, f"there is no field {name}, but {', '.join(value) or 'none'}") from None
+            raise TemplateError(
+                line, f"unknown field {name} (available fields: {', '.join(value) or 'none'})"
+            ) from None
 
     def _known(self, name: str) -> _Variable:
         known = next((scope[name] for scope in reversed(self._scopes) if name in scope), None)

@@ -70,7 +70,7 @@ def _slice(value: Any, *bounds: Any) -> Any:
 
 def _printf(form: Any, *values: Any) -> str:
     if not isinstance(form, str):
-        raise Misuse(f"printf wants a string first, not {text(form)}")
+        raise Misuse(f"the first argument must be a format string, got {text(form)}")
     return sprintf(form, values)
 
 

@@ -40,9 +40,9 @@ def _pass_line(judgement: Judgement) -> str:
     name = judgement.subject.name
     count = counted(len(judgement.results), "seed")
     if undecided := judgement.undecided:
-        first = f"{len(undecided):,} of {count} undecided; seed {undecided[0].seed}: {undecided[0].text}"
-        return f"UNKNOWN  {name}: no rule was found broken, but {first}"
-    return f"PASS  {name}: {count}, {len(judgement.judged)} rules"
+        first = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
+        return f"UNKNOWN  {name}: no violations found, but {first}"
+    return f"PASS  {name}: {count}, {counted(len(judgement.judged), 'invariant')} checked"
 
 
 def _failure_lines(judgement: Judgement, shown: Shown) -> list[str]:
@@ -52,23 +52,23 @@ def _failure_lines(judgement: Judgement, shown: Shown) -> list[str]:
     assert violation is not None
     lines = [
         f"FAIL  {subject.name}, seed {judgement.seed}: {violation.sentence}",
-        f"      The rule ({violation.invariant}): {SAYS[violation.invariant]}",
+        f"      Invariant ({violation.invariant}): {SAYS[violation.invariant]}",
         "",
     ]
     if run.steps:
-        lines.append("The shortest run found that breaks it:")
+        lines.append("Shortest failing run found:")
         lines += [f"{time:9.3f}s  {step}" for time, step in run.steps]
-        lines += [f"{violation.time:9.3f}s  the rule is broken", ""]
+        lines += [f"{violation.time:9.3f}s  invariant violated", ""]
     else:
-        lines += ["This needs no fault.", ""]
+        lines += ["This happens even without any faults.", ""]
     if run.place:
         lines += [f"In your code: {run.place}", f"    {run.code}", ""]
     traceback = run.ending.tracebacks[-1].expandtabs(4).splitlines() if run.ending.tracebacks else []
     if traceback:
         lines += [*traceback, ""]
     if run.printed:
-        lines += ["The last lines that your code printed:", *run.printed, ""]
-    return [*lines, f"Repeat it: {subject.replay(judgement.seed)}", f"See it:    {shown.page}"]
+        lines += ["Last lines printed by your code:", *run.printed, ""]
+    return [*lines, f"Replay: {subject.replay(judgement.seed)}", f"View:   {shown.page}"]
 
 
 def _unchecked(judgement: Judgement, *, failed: bool) -> list[str]:
@@ -86,8 +86,6 @@ def _unchecked(judgement: Judgement, *, failed: bool) -> list[str]:
         rules = [rule for group in groups for rule in group.rules if (group.lacks or ("",))[-1] == last]
         if rules:
             lines.append(f"    {', '.join(rules)}")
-            lines.append(
-                f"        needs {' and '.join(needs)}" if last else "        nothing could break it in these runs"
-            )
+            lines.append(f"        requires {' and '.join(needs)}" if last else "        not exercised by these runs")
             needs = []
     return ["", "Not checked:", *lines] if lines else []

@@ -18,7 +18,7 @@ def heading(scenario: Scenario, seed: int, *, live: bool) -> str:
     if scenario.on:
         world = scenario.cluster.product.name
     elif live:
-        world = "real processes"
+        world = "live servers"
     else:
         world = "virtual time"
     return "  ".join(filter(None, (scenario.name, title(scenario), f"(seed {seed}, {world})")))
@@ -72,4 +72,4 @@ def totals(reports: Sequence[Report], wall_s: float) -> str:
     """Return a line that counts the runs with each verdict."""
     counts = {verdict: sum(report.verdict == verdict for report in reports) for verdict in WORST_FIRST}
     parts = [f"{number} {WORDS[verdict]}" for verdict, number in counts.items() if number]
-    return f"{len(reports)} scenarios: {', '.join(parts)}, in {wall_s:.1f} s"
+    return f"{len(reports)} scenarios in {wall_s:.1f} s: {', '.join(parts)}"

@@ -20,7 +20,7 @@ def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
     """Return the lines that summarize a finished or interrupted sweep."""
     lines = [*_failure_lines(job), *_blocked_lines(job)]
     if job.alone is not None and job.alone.drawn:
-        lines += [f"Drawn: {json.dumps(job.alone.drawn)}", f"Digest: {job.alone.digest}", ""]
+        lines += [f"Random choices: {json.dumps(job.alone.drawn)}", f"Digest: {job.alone.digest}", ""]
     return [*lines, *_coverage_lines(job), *_total_lines(job, wall_s)]
 
 
@@ -39,7 +39,7 @@ def _failure_lines(job: SweepJob) -> list[str]:
             lines += [f"    Shrink: {shrink}"]
         lines += [""]
     if len(groups) > SHOWN:
-        lines += [f"and {len(groups) - SHOWN} more different ones (-json has them all)", ""]
+        lines += [f"... and {counted(len(groups) - SHOWN, 'more distinct failure')} (use -json to see them all)", ""]
     return lines
 
 
@@ -64,15 +64,13 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
         word = "BLOCKED"
     else:
         word = "PASS"
-    counts = (
-        f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} prove nothing"
-    )
+    counts = f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} vacuous"
     if blocked := tally.count(seed_result.BLOCKED):
         counts += f", {blocked:,} unavoidably blocked"
     lines = [f"{word}  {job.subject.name}: {counts}"]
-    lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} virtual s in {wall_s:.1f} s")
+    lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
     if job.rest:
-        lines.append(f"      {job.rest:,} not done; to go on, give the same command with -resume")
+        lines.append(f"      {counted(job.rest, 'seed')} remaining. To continue, rerun the command with -resume.")
     return lines
 
 
@@ -83,7 +81,7 @@ def _blocked_lines(job: SweepJob) -> list[str]:
     example = min(groups, key=lambda group: min(group.seeds))
     seed = min(example.seeds)
     return [
-        f"BLOCKED  {counted(job.tally.count(BLOCKED), 'seed')}: a membership change raced a failure (not a bug)",
+        f"BLOCKED  {counted(job.tally.count(BLOCKED), 'seed')}: a membership change raced with a failure (not a bug)",
         f"    seed {seed}, {example.text}",
         f"    Replay: {job.replay(seed)}",
         "",

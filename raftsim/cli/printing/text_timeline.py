@@ -17,8 +17,7 @@ CRASHED: Final = "x"
 ISOLATED: Final = "/"
 PAUSED: Final = "z"
 LEGEND: Final = (
-    f"{LEADS} leads  {FOLLOWS} follows  {STANDS} stands for election  "
-    f"{CRASHED} is down  {ISOLATED} is cut off  {PAUSED} is frozen"
+    f"{LEADS} leader  {FOLLOWS} follower  {STANDS} candidate  {CRASHED} down  {ISOLATED} isolated  {PAUSED} paused"
 )
 _ROLES: Final = {"leader": LEADS, "follower": FOLLOWS}
 _MARK_EVERY: Final = 14  # characters between labels on the time axis

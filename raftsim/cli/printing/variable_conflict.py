@@ -30,8 +30,8 @@ def explained_conflict(client: Client, path: str, check_index: int | None) -> It
         index = current.get("ModifyIndex", 0)
         if not index and (not check_index or _exists(client, path)):
             raise Failure(
-                f"{path} is locked, and only the client that holds its lock can change it.\n"
-                "Wait until that client releases the lock. This command waits for it, and runs yours meanwhile:\n"
+                f"{path} is locked, and only the lock holder can change it.\n"
+                "Wait for the lock to be released. To wait for the lock and run a command while holding it, use:\n"
                 f"    raftsim var lock {path} <command>"
             ) from error
         updated = f"\n    The server-side item was last updated on {local_time(current)}." if index else ""
@@ -39,7 +39,7 @@ def explained_conflict(client: Client, path: str, check_index: int | None) -> It
             "\nCheck-and-Set conflict\n\n"
             f"    Your provided check-index ({check_index or 0}) does not match the server-side index ({index})."
             f"{updated}\n"
-            f"    To go ahead all the same, add -check-index={index}.\n"
+            f"    To proceed anyway, use -check-index={index}.\n"
         ) from error
 
 
