@@ -20,7 +20,7 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
     If `writes` is true, -allow-real-nomad is also added.
     """
 
-    def text(name: str, value: str, variable: str, help: str, default: str = "") -> Callable[[F], F]:
+    def string_option(name: str, value: str, variable: str, help: str, default: str = "") -> Callable[[F], F]:
         return option(
             name,
             value=value,
@@ -31,14 +31,14 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
         )
 
     options = [
-        text(
+        string_option(
             "address",
             "<addr>",
             "NOMAD_ADDR",
             f"The address of the server. Default: {DEFAULT_ADDRESS}.",
             DEFAULT_ADDRESS,
         ),
-        text(
+        string_option(
             "region",
             "<region>",
             "NOMAD_REGION",
@@ -46,27 +46,29 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
         ),
     ]
     if namespace:
-        about = 'The namespace that contains the variables. Default: "default".'
-        options.append(text("namespace", "<namespace>", "NOMAD_NAMESPACE", about))
+        description = 'The namespace that contains the variables. Default: "default".'
+        options.append(string_option("namespace", "<namespace>", "NOMAD_NAMESPACE", description))
     elif namespace is False:  # Every Nomad command accepts this option, even if it doesn't use it.
         options.append(option("namespace", value="<namespace>", help="", hidden=True, expose_value=False))
-    options.append(text("token", "<secret id>", "NOMAD_TOKEN", "The secret ID of the ACL token to authenticate with."))
+    options.append(
+        string_option("token", "<secret id>", "NOMAD_TOKEN", "The secret ID of the ACL token to authenticate with.")
+    )
     options += [
-        text("ca-cert", "<path>", "NOMAD_CACERT", "A PEM-encoded CA certificate for verifying the server."),
-        text(
+        string_option("ca-cert", "<path>", "NOMAD_CACERT", "A PEM-encoded CA certificate for verifying the server."),
+        string_option(
             "ca-path",
             "<path>",
             "NOMAD_CAPATH",
             "A directory of PEM-encoded CA certificates. -ca-cert takes precedence.",
         ),
-        text(
+        string_option(
             "client-cert",
             "<path>",
             "NOMAD_CLIENT_CERT",
             "A client certificate for TLS authentication. Requires -client-key.",
         ),
-        text("client-key", "<path>", "NOMAD_CLIENT_KEY", "The private key for -client-cert."),
-        text(
+        string_option("client-key", "<path>", "NOMAD_CLIENT_KEY", "The private key for -client-cert."),
+        string_option(
             "tls-server-name",
             "<name>",
             "NOMAD_TLS_SERVER_NAME",
@@ -93,8 +95,10 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
         for name in ("no-color", "force-color")
     ]
     if writes:
-        about = "Send the change even if the server isn't raftsim. By default, only raftsim servers can be changed."
-        options.append(option("allow-real-nomad", general=True, help=about))
+        description = (
+            "Send the change even if the server isn't raftsim. By default, only raftsim servers can be changed."
+        )
+        options.append(option("allow-real-nomad", general=True, help=description))
     return options
 
 
@@ -111,9 +115,15 @@ def with_client(
     def decorate(function: F) -> F:
         @functools.wraps(function)
         def call(
-            *, address: str, region: str, token: str, namespace: str = "", allow_real_nomad: bool = False, **rest: Any
+            *,
+            address: str,
+            region: str,
+            token: str,
+            namespace: str = "",
+            allow_real_nomad: bool = False,
+            **options: Any,
         ) -> Any:
-            tls = TlsOptions(**{name: _without_line_end(rest.pop(name)) for name in TlsOptions._fields})
+            tls = TlsOptions(**{name: _without_line_end(options.pop(name)) for name in TlsOptions._fields})
             address = _without_line_end(address or os.environ.get("NOMAD_ADDR", "")) or DEFAULT_ADDRESS
             clients = [
                 Client(
@@ -127,11 +137,11 @@ def with_client(
                 for server in (address.split(",") if several else [address])
             ]
             with reported(problem):
-                return function(clients if several else clients[0], **rest)
+                return function(clients if several else clients[0], **options)
 
         command: Any = call
-        for add in reversed(general_options(namespace=namespace, writes=writes)):
-            command = add(command)
+        for add_option in reversed(general_options(namespace=namespace, writes=writes)):
+            command = add_option(command)
         return command  # type: ignore[no-any-return]
 
     return decorate

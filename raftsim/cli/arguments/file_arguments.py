@@ -14,22 +14,22 @@ from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.base.text_files import decode_text
 
 
-def read_text(path: str, most_bytes: int) -> str:
+def read_text(path: str, max_bytes: int) -> str:
     """Return a file's text without any byte-order mark.
 
     Reads standard input if `path` is `-`. Raises Failure if the file is unreadable, too large, or not UTF-8.
     """
     try:
         if path == "-":
-            data = sys.stdin.buffer.read(most_bytes + 1)
+            data = sys.stdin.buffer.read(max_bytes + 1)
         else:
             with Path(path).open("rb") as file:
-                data = file.read(most_bytes + 1)
+                data = file.read(max_bytes + 1)
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         raise Failure(f"Error opening file: {path}: {reason}") from error
-    if len(data) > most_bytes:
-        raise Failure(f"Error reading file: {path}: larger than the limit of {most_bytes} bytes")
+    if len(data) > max_bytes:
+        raise Failure(f"Error reading file: {path}: larger than the limit of {max_bytes} bytes")
     try:
         return decode_text(data)
     except UnicodeDecodeError as error:
@@ -58,8 +58,8 @@ def check_report_file(file: str) -> None:
     path = Path(file)
     if path.suffix not in (".html", ".htm"):
         click.get_current_context().fail(f"-report: the filename must end in .html, got {file!r}")
-    for written in (path, path.with_suffix(".json")):
-        check_writable("report", str(written))
+    for output in (path, path.with_suffix(".json")):
+        check_writable("report", str(output))
 
 
 def write_new(path: str | Path, text: str, code: int = BAD_INPUT) -> None:
@@ -78,9 +78,9 @@ def refuse_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | No
 
     `outputs` maps each option's name to its file.
     """
-    read = [file for file in inputs if os.path.exists(file)]
+    existing_inputs = [file for file in inputs if os.path.exists(file)]
     for option, file in outputs.items():
-        if file and os.path.exists(file) and any(os.path.samefile(file, other) for other in read):
+        if file and os.path.exists(file) and any(os.path.samefile(file, input_file) for input_file in existing_inputs):
             raise Failure(f"-{option}: can't overwrite {file} because it's an input to this command", code=BAD_INPUT)
 
 

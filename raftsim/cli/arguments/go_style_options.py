@@ -93,15 +93,17 @@ def option(
     """
     if value and attributes.get("default") not in (None, "") and "default" not in help.lower():
         help += f" Default: {attributes['default']}."
-    kind = {} if value else {"type": click.BOOL, "default": False}
+    boolean_attributes = {} if value else {"type": click.BOOL, "default": False}
     declarations = [*(f"--{name}" for name in names), *([dest] if dest else [])]
-    attributes = {"metavar": value or None, **kind, **attributes}
+    attributes = {"metavar": value or None, **boolean_attributes, **attributes}
     return click.option(*declarations, cls=GoOption, help=help, general=general, **attributes)
 
 
-def number_option(name: str, least: int, most: int | None = None, *, value: str = "N", **rest: Any) -> Callable[[F], F]:
+def number_option(
+    name: str, least: int, most: int | None = None, *, value: str = "N", **attributes: Any
+) -> Callable[[F], F]:
     """Declare an option whose value is an integer within the given bounds."""
-    return option(name, value=value, type=click.IntRange(least, most), **rest)
+    return option(name, value=value, type=click.IntRange(least, most), **attributes)
 
 
 jobs_option = number_option(
@@ -123,9 +125,9 @@ class _Go(click.Command):
         self.usage_code = usage_code
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        options, rest = self._split(ctx, args)
-        self._accept(ctx, rest)
-        return super().parse_args(ctx, [*options, "--", *rest])
+        options, positional = self._split(ctx, args)
+        self._accept(ctx, positional)
+        return super().parse_args(ctx, [*options, "--", *positional])
 
     def get_help(self, ctx: click.Context) -> str:
         options = [entry for entry in self.params if isinstance(entry, GoOption) and not entry.hidden]
@@ -149,7 +151,7 @@ class _Go(click.Command):
         """
         declared = {name: entry for entry in self.params if isinstance(entry, GoOption) for name in entry.names}
         options: list[str] = []
-        rest: list[str] = []
+        positional: list[str] = []
         queue = list(args)
         takes_arguments = any(isinstance(entry, click.Argument) for entry in self.params)
         while queue:
@@ -157,7 +159,7 @@ class _Go(click.Command):
             if arg == "--":
                 break
             if arg == "-" or not arg.startswith("-"):
-                rest.append(arg)
+                positional.append(arg)
                 if not ctx.allow_interspersed_args:
                     break
                 continue
@@ -183,9 +185,9 @@ class _Go(click.Command):
                 value = expand_home(value)
             if value or not entry.ignores_empty:
                 options.append(f"{entry.opts[0]}={value}")
-        return options, rest + queue
+        return options, positional + queue
 
-    def _accept(self, ctx: click.Context, rest: list[str]) -> None:
+    def _accept(self, ctx: click.Context, positional: list[str]) -> None:
         """Validate the positional arguments, and raise UsageError if they're invalid."""
         raise NotImplementedError
 
@@ -207,25 +209,25 @@ class GoCommand(_Go):
         super().__init__(*args, **attributes)
         self.ignores_arguments = ignores_arguments
 
-    def _accept(self, ctx: click.Context, rest: list[str]) -> None:
-        if rest and self.ignores_arguments:
-            click.echo(f"Ignored: {' '.join(rest)} (this command takes no arguments)", err=True)
-            rest.clear()
+    def _accept(self, ctx: click.Context, positional: list[str]) -> None:
+        if positional and self.ignores_arguments:
+            click.echo(f"Ignored: {' '.join(positional)} (this command takes no arguments)", err=True)
+            positional.clear()
         arguments = [entry for entry in self.params if isinstance(entry, click.Argument)]
-        least = sum(entry.required for entry in arguments)
-        most = None if any(entry.nargs < 0 for entry in arguments) else len(arguments)
-        if least <= len(rest) and (most is None or len(rest) <= most):
+        min_count = sum(entry.required for entry in arguments)
+        max_count = None if any(entry.nargs < 0 for entry in arguments) else len(arguments)
+        if min_count <= len(positional) and (max_count is None or len(positional) <= max_count):
             return
         names = " ".join(entry.make_metavar(ctx) for entry in arguments)
         if not arguments:
             ctx.fail("This command takes no arguments")
-        if least == 0 and most == 1:
+        if min_count == 0 and max_count == 1:
             ctx.fail(f"This command takes either no arguments or one: {names}")
-        if least == 0:
+        if min_count == 0:
             ctx.fail(f"This command takes at most {_NUMBERS[len(arguments)]} arguments: {names}")
-        at_least = "" if most == least else "at least "
-        noun = "arguments" if least > 1 else "argument"
-        ctx.fail(f"This command takes {at_least}{_NUMBERS[least]} {noun}: {names}")
+        at_least = "" if max_count == min_count else "at least "
+        noun = "arguments" if min_count > 1 else "argument"
+        ctx.fail(f"This command takes {at_least}{_NUMBERS[min_count]} {noun}: {names}")
 
     def _usage(self, ctx: click.Context) -> str:
         arguments = [entry.make_metavar(ctx) for entry in self.params if isinstance(entry, click.Argument)]
@@ -296,8 +298,8 @@ class GoGroup(_Go, click.Group):
             raise UnknownCommand(f'Unknown command "{args[0]}".' + (f' Did you mean "{guess}"?' if guess else ""), ctx)
         return args[0], command, args[1:]
 
-    def _accept(self, ctx: click.Context, rest: list[str]) -> None:
-        if not rest:
+    def _accept(self, ctx: click.Context, positional: list[str]) -> None:
+        if not positional:
             has_first = any(entry.first for entry in self.lazy.values())
             click.echo(self._first_help(ctx) if has_first else self.get_help(ctx), err=True)
             ctx.exit(1)
@@ -321,8 +323,8 @@ class GoGroup(_Go, click.Group):
             for heading, section in self.sections.items()
         }
         loaded = {name: summary(command.help or "") for name, command in self.commands.items()}
-        own = dict(sorted({**loaded, **{name: entry.summary for name, entry in self._later.items()}}.items()))
-        return {**headings, "Subcommands:": own} if own else headings
+        subcommands = dict(sorted({**loaded, **{name: entry.summary for name, entry in self._later.items()}}.items()))
+        return {**headings, "Subcommands:": subcommands} if subcommands else headings
 
 
 def _unknown_option(ctx: click.Context, name: str, declared: Mapping[str, GoOption]) -> NoReturn:
@@ -330,10 +332,10 @@ def _unknown_option(ctx: click.Context, name: str, declared: Mapping[str, GoOpti
     ctx.fail(f"flag provided but not defined: -{name}" + (f" (did you mean -{guess}?)" if guess else ""))
 
 
-def _bool(ctx: click.Context, name: str, word: str) -> str:
-    if word not in _TRUE + _FALSE:
-        ctx.fail(f'invalid boolean value "{word}" for -{name}')
-    return "true" if word in _TRUE else "false"
+def _bool(ctx: click.Context, name: str, value: str) -> str:
+    if value not in _TRUE + _FALSE:
+        ctx.fail(f'invalid boolean value "{value}" for -{name}')
+    return "true" if value in _TRUE else "false"
 
 
 def closest(word: str, words: Sequence[str]) -> str:

@@ -42,12 +42,12 @@ def are_logs(paths: Sequence[str]) -> bool:
     """
     if paths[0] == "-" or (os.path.exists(paths[0]) and not os.path.isfile(paths[0]) and not os.path.isdir(paths[0])):
         return True
-    start = next(filter(None, map(_start, paths)), b"").lstrip()
-    if not start or b'"schema"' in start.partition(b"\n")[0]:
+    head = next(filter(None, map(_start, paths)), b"").lstrip()
+    if not head or b'"schema"' in head.partition(b"\n")[0]:
         return False
     from raftsim.ops.logs.classify_lines import first_time
 
-    return not start.startswith(b"{") or first_time(start) is not None
+    return not head.startswith(b"{") or first_time(head) is not None
 
 
 def refuse_log(path: str) -> None:
@@ -56,8 +56,8 @@ def refuse_log(path: str) -> None:
         return
     from raftsim.ops.logs.classify_lines import first_time, known_lines
 
-    start = _start(path)
-    if any(line.time for line in known_lines(start, 0)) or (first_time(start) and b"[INFO]" in start):
+    head = _start(path)
+    if any(line.time for line in known_lines(head, 0)) or (first_time(head) and b"[INFO]" in head):
         raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)
 
 
@@ -69,17 +69,17 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs
     from raftsim.ops.logs.answers import answers
     from raftsim.ops.logs.events import Unreadable, anonymize, read_logs
 
-    def show(path: str, done: int) -> None:
+    def show(path: str, bytes_read: int) -> None:
         # We don't know the size of a pipe, or the uncompressed size of a compressed file.
         size = os.path.getsize(path) if os.path.isfile(path) else 0
-        bar = f"[{'#' * (_BAR * done // size):{_BAR}}] " if size >= done else ""
-        progress.show(f"{bar}{done / 1e6:,.0f} MB read (log {paths.index(path) + 1} of {len(paths)})")
+        bar = f"[{'#' * (_BAR * bytes_read // size):{_BAR}}] " if size >= bytes_read else ""
+        progress.show(f"{bar}{bytes_read / 1e6:,.0f} MB read (log {paths.index(path) + 1} of {len(paths)})")
 
     with failing(Unreadable, code=BAD_INPUT), Progress() as progress:
         logs = read_logs(paths, show)
     if not (logs.events or logs.is_log):
-        what = f"neither a trace of raftsim nor a log of {any_title()}" if logs.lines else "empty"
-        raise Failure(f"{', '.join(paths)}: this is {what}", code=BAD_INPUT)
+        description = f"neither a trace of raftsim nor a log of {any_title()}" if logs.lines else "empty"
+        raise Failure(f"{', '.join(paths)}: this is {description}", code=BAD_INPUT)
     if anonymous:
         anonymize(logs)
     return logs, answers(logs)

@@ -67,6 +67,6 @@ def _renamed(args: Sequence[str]) -> list[str]:
     renamed = []
     for arg in args:
         name, equals, value = arg.partition("=")
-        other = _OTHER_NAMES.get(name.removeprefix("-").removeprefix("-")) if name.startswith("-") else None
-        renamed.append(f"-{other}{equals}{value}" if other else arg)
+        new_name = _OTHER_NAMES.get(name.removeprefix("-").removeprefix("-")) if name.startswith("-") else None
+        renamed.append(f"-{new_name}{equals}{value}" if new_name else arg)
     return renamed

@@ -27,17 +27,17 @@ def form_of(template: str | None, *, as_json: bool) -> Form | None:
     return Form(template)
 
 
-def document_options(about: str) -> Callable[[F], F]:
+def document_options(json_help: str) -> Callable[[F], F]:
     """Add the `-json` and `-t` options to a command, using `json_help` as the help for `-json`.
 
     The command receives a single `form` parameter, which is None if neither option is set.
     """
 
-    def decide(ctx: click.Context, _: click.Parameter, template: str | None) -> Form | None:
+    def select_format(ctx: click.Context, _: click.Parameter, template: str | None) -> Form | None:
         return form_of(template, as_json=ctx.params.pop("as_json"))
 
     def decorate(function: F) -> F:
-        templated = option("t", dest="form", value="<template>", callback=decide, help=TEMPLATE_HELP)
-        return option("json", dest="as_json", is_eager=True, help=about)(templated(function))
+        add_template = option("t", dest="form", value="<template>", callback=select_format, help=TEMPLATE_HELP)
+        return option("json", dest="as_json", is_eager=True, help=json_help)(add_template(function))
 
     return decorate

@@ -26,58 +26,58 @@ _CLASHES: Final = (  # (option, conflicting option, error message)
 )
 
 
-def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
+def run_options(flags: Mapping[str, Any], *, many: bool) -> RunOptions:
     """Validate the options in `flags` and return them as RunOptions, or fail with a usage error."""
     fail = click.get_current_context().fail
-    check_mutant(given["mutant"])
-    check_machine(given["machine"])
-    present = {name for name, value in {**given, "many": many}.items() if value not in (None, False, "", ())}
-    for option, excluded, why in _CLASHES:
-        if {option, excluded} <= present:
-            fail(why)
-    if given["report"] is not None:
-        check_report_file(given["report"])
-    if given["junit"]:
-        check_writable("junit", given["junit"])
-    if given["on"] and not given["live"]:
+    check_mutant(flags["mutant"])
+    check_machine(flags["machine"])
+    present = {name for name, value in {**flags, "many": many}.items() if value not in (None, False, "", ())}
+    for option, conflicting, message in _CLASHES:
+        if {option, conflicting} <= present:
+            fail(message)
+    if flags["report"] is not None:
+        check_report_file(flags["report"])
+    if flags["junit"]:
+        check_writable("junit", flags["junit"])
+    if flags["on"] and not flags["live"]:
         fail("-on requires -live: only raftsim's own servers can run in virtual time")
-    if given["slack"] is not None and not given["live"]:
+    if flags["slack"] is not None and not flags["live"]:
         fail("-slack requires -live: a slow machine doesn't affect virtual time")
     return RunOptions(
-        seed=given["seed"],
-        live=given["live"],
-        slack=given["slack"] or 1.0,
-        until_s=inf if given["until"] is None else seconds_of("until", given["until"]),
-        mutant=given["mutant"],
-        trace=given["trace"],
-        report=given["report"],
-        digested=given["as_json"],
-        flags=_replay_flags(given),
+        seed=flags["seed"],
+        live=flags["live"],
+        slack=flags["slack"] or 1.0,
+        until_s=inf if flags["until"] is None else seconds_of("until", flags["until"]),
+        mutant=flags["mutant"],
+        trace=flags["trace"],
+        report=flags["report"],
+        digested=flags["as_json"],
+        flags=_replay_flags(flags),
     )
 
 
-def _replay_flags(given: Mapping[str, Any]) -> str:
+def _replay_flags(flags: Mapping[str, Any]) -> str:
     """Return the options that a replay command must repeat, each with a leading space."""
-    flags = []
-    if given["live"]:
-        flags.append("-live")
-    if given["on"]:
-        flags.append(f"-on={shlex.quote(given['on'])}")
-    if given["mutant"]:
-        flags.append(f"-mutant={given['mutant']}")
-    if given["until"]:
-        flags.append(f"-until={given['until']}")
-    if given["machine"]:
-        flags.append(f"-machine={shlex.quote(given['machine'])}")
-    flags += [f"-set={shlex.quote(setting)}" for setting in given["set"]]
-    return "".join(f" {flag}" for flag in flags)
+    arguments = []
+    if flags["live"]:
+        arguments.append("-live")
+    if flags["on"]:
+        arguments.append(f"-on={shlex.quote(flags['on'])}")
+    if flags["mutant"]:
+        arguments.append(f"-mutant={flags['mutant']}")
+    if flags["until"]:
+        arguments.append(f"-until={flags['until']}")
+    if flags["machine"]:
+        arguments.append(f"-machine={shlex.quote(flags['machine'])}")
+    arguments += [f"-set={shlex.quote(setting)}" for setting in flags["set"]]
+    return "".join(f" {flag}" for flag in arguments)
 
 
-def speed_of(given: Mapping[str, Any]) -> float:
+def speed_of(flags: Mapping[str, Any]) -> float:
     """Return the value of -speed in virtual seconds per real second, or inf if there's no limit."""
-    text = given["speed"]
+    text = flags["speed"]
     if text is None:
-        return 1.0 if given["watch"] and not given["live"] else inf
+        return 1.0 if flags["watch"] and not flags["live"] else inf
     match = re.fullmatch(r"(\d{1,4}(?:\.\d{1,4})?)x?", text)
     speed = float(match[1]) if match else 0.0
     if not 0 < speed <= MAX_SPEED:

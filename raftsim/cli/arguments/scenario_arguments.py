@@ -95,11 +95,11 @@ def check_mutant(id: str) -> None:
 
     if id not in CATALOGUE:
         guess = closest(id, list(CATALOGUE))
-        end = f" (did you mean {guess}?)" if guess else ". Run 'raftsim mutants' for a list."
-        click.get_current_context().fail(f"-mutant: unknown mutant {id!r}{end}")
+        hint = f" (did you mean {guess}?)" if guess else ". Run 'raftsim mutants' for a list."
+        click.get_current_context().fail(f"-mutant: unknown mutant {id!r}{hint}")
 
 
-def seconds_of(option: str, text: str, most_s: float = inf) -> float:
+def seconds_of(option: str, text: str, max_s: float = inf) -> float:
     """Parse a duration option into seconds, or fail with a usage error."""
     from raftsim.agent.config_values import parse_duration
 
@@ -109,6 +109,6 @@ def seconds_of(option: str, text: str, most_s: float = inf) -> float:
         click.get_current_context().fail(f"-{option}: {error}")
     if seconds <= 0:
         click.get_current_context().fail(f"-{option}: must be greater than 0s, got {text}")
-    if seconds > most_s:
-        click.get_current_context().fail(f"-{option}: must be at most {most_s / 3600:g}h, got {text}")
+    if seconds > max_s:
+        click.get_current_context().fail(f"-{option}: must be at most {max_s / 3600:g}h, got {text}")
     return seconds

@@ -31,44 +31,48 @@ def candidates(root: GoGroup, line: str) -> list[str]:
     with root.make_context("raftsim", ["-"], resilient_parsing=True) as ctx:
         command: click.Command = root
         arguments: list[str] = []
-        waiting: GoOption | None = None  # the option that's expecting a value
+        pending_option: GoOption | None = None  # the option that's expecting a value
         for word in words[1:-1]:
-            if waiting:
-                ctx.params[str(waiting.name)] = word
-                waiting = None
+            if pending_option:
+                ctx.params[str(pending_option.name)] = word
+                pending_option = None
             elif word.startswith("-") and word != "-":
-                waiting = _takes_next(command, ctx, word)
+                pending_option = _takes_next(command, ctx, word)
             elif isinstance(command, GoGroup):
-                below = command.get_command(ctx, word)
-                if below is None:
+                subcommand = command.get_command(ctx, word)
+                if subcommand is None:
                     return []
-                command = below
-                ctx = click.Context(below, ctx, word)
+                command = subcommand
+                ctx = click.Context(subcommand, ctx, word)
             else:
                 arguments.append(word)
-        return _of(command, ctx, waiting, arguments, words[-1])
+        return _of(command, ctx, pending_option, arguments, words[-1])
 
 
 def _of(
-    command: click.Command, ctx: click.Context, waiting: GoOption | None, arguments: Sequence[str], incomplete: str
+    command: click.Command,
+    ctx: click.Context,
+    pending_option: GoOption | None,
+    arguments: Sequence[str],
+    incomplete: str,
 ) -> list[str]:
-    if waiting:
-        return _values(waiting, ctx, incomplete)
+    if pending_option:
+        return _values(pending_option, ctx, incomplete)
     if incomplete.startswith("-"):
         name, equals, value = incomplete.lstrip("-").partition("=")
         declared = _declared(command)
         if equals:
             return _values(declared[name], ctx, value) if name in declared else []
-        listed = {option for option, entry in declared.items() if not entry.hidden} | {"help"}
-        return [f"-{option}" for option in sorted(listed) if option.startswith(name)]
+        visible = {option for option, entry in declared.items() if not entry.hidden} | {"help"}
+        return [f"-{option}" for option in sorted(visible) if option.startswith(name)]
     if isinstance(command, GoGroup):
         return [name for name in command.list_commands(ctx) if name.startswith(incomplete)]
     positional = [entry for entry in command.params if isinstance(entry, click.Argument)]
     if not positional:
         return []
     entry = positional[min(len(arguments), len(positional) - 1)]
-    full = len(arguments) >= len(positional) and entry.nargs == 1
-    return [] if full else _values(entry, ctx, incomplete)
+    all_supplied = len(arguments) >= len(positional) and entry.nargs == 1
+    return [] if all_supplied else _values(entry, ctx, incomplete)
 
 
 def _values(entry: click.Parameter, ctx: click.Context, incomplete: str) -> list[str]:

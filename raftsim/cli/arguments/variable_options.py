@@ -72,7 +72,7 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
     """
     choices = (on_terminal, *others, JSON, _TEMPLATE)
 
-    def decide(ctx: click.Context, _: click.Parameter, out: str | None) -> str | Form:
+    def select_output(ctx: click.Context, _: click.Parameter, out: str | None) -> str | Form:
         template = ctx.params.pop("go_template")
         form = form_of(ctx.params.pop("template"), as_json=ctx.params.pop("as_json"))
         if out == _TEMPLATE and not template:
@@ -84,9 +84,13 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
         return out or (on_terminal if is_terminal(sys.stdout) else JSON)
 
     def decorate(function: F) -> F:
-        about = f'The output format. Defaults to "{on_terminal}" if stdout is a terminal, and to "json" otherwise.'
-        add = option("out", value="|".join(choices), type=click.Choice(choices), callback=decide, help=about)
-        full = option(
+        description = (
+            f'The output format. Defaults to "{on_terminal}" if stdout is a terminal, and to "json" otherwise.'
+        )
+        out_option = option(
+            "out", value="|".join(choices), type=click.Choice(choices), callback=select_output, help=description
+        )
+        template_option = option(
             "template",
             dest="go_template",
             value="<template>",
@@ -96,7 +100,7 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
         )
         as_json = option("json", dest="as_json", is_eager=True, help="Output JSON.")
         template = option("t", dest="template", value="<template>", is_eager=True, help=TEMPLATE_HELP)
-        return add(full(as_json(template(function))))
+        return out_option(template_option(as_json(template(function))))
 
     return decorate
 

@@ -52,8 +52,8 @@ def read_spec(argument: str, form: str | None) -> Spec:
     try:
         return _spec(_json_fields(text) if form == JSON else _hcl_fields(text))
     except ValueError as error:
-        place = "standard input" if file == "-" else file
-        raise Failure(f"Failed to parse variable data: {place}: {error}") from error
+        source = "standard input" if file == "-" else file
+        raise Failure(f"Failed to parse variable data: {source}: {error}") from error
 
 
 def _json_fields(text: str) -> dict[str, Any]:

@@ -73,7 +73,9 @@ export const TEMPLATE = [
 
 def modules() -> dict[str, str]:
     """Return the source of each script, keyed by its path under `static/`."""
-    judges = [{"name": judge.name, "says": judge.says, "watches": _watches(judge)} for judge in INVARIANTS]
+    invariants = [
+        {"name": invariant.name, "says": invariant.says, "watches": _watches(invariant)} for invariant in INVARIANTS
+    ]
     lectures = [
         {"name": name.partition("/")[2], "title": title(load(str(path))), "run": name}
         for name, path in groups()[LECTURES].items()
@@ -82,7 +84,7 @@ def modules() -> dict[str, str]:
     return {
         "trace/event_schema.js": _shapes(),
         "trace/event_words.js": TEMPLATES + json.dumps(WORDS, indent=2) + ";\n",
-        "trace/invariants.js": JUDGES + _rows(judges) + "];\n",
+        "trace/invariants.js": JUDGES + _rows(invariants) + "];\n",
         "compare/mutants.js": BUGS + _rows(map(_subject, PARTS)) + "];\n",
         "guided_tour/lectures.js": SCENES + _rows(lectures) + "];\n",
         "own_raft/template.js": OWN_RAFT + _rows(template.split("\n")) + '].join("\\n");\n',
@@ -113,17 +115,17 @@ def _table(name: str, rows: Mapping[str, Any]) -> str:
     return f"/** @type {{Record<string, any>}} */\nexport const {name} = {{\n{''.join(lines)}}};\n"
 
 
-def _watches(judge: type[Any]) -> list[str]:
-    kinds = [kind for kind in KINDS if hasattr(judge, f"on_{kind}")]
-    if any(hasattr(judge, f"on_send_{message}") for message in MESSAGES.values()):
+def _watches(invariant: type[Any]) -> list[str]:
+    kinds = [kind for kind in KINDS if hasattr(invariant, f"on_{kind}")]
+    if any(hasattr(invariant, f"on_send_{message}") for message in MESSAGES.values()):
         kinds.append(SEND)
     return kinds
 
 
-def _subject(part: ModuleType) -> dict[str, Any]:
-    found = [bug for bug in vars(part).values() if isinstance(bug, Mutant)]
-    bugs = [{"id": bug.id, "title": bug.title, "story": bug.story} for bug in found]
-    name = part.__name__.rpartition(".")[2]
+def _subject(module: ModuleType) -> dict[str, Any]:
+    mutants = [bug for bug in vars(module).values() if isinstance(bug, Mutant)]
+    bugs = [{"id": bug.id, "title": bug.title, "story": bug.story} for bug in mutants]
+    name = module.__name__.rpartition(".")[2]
     return {"subject": HEADINGS.get(name, name.capitalize()), "bugs": bugs}
 
 

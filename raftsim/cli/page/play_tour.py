@@ -51,10 +51,10 @@ def _playing_on(mutant: str) -> Play:
 
     copy = Planted(mutant)  # Never closed, so that no other run reuses this copy.
 
-    def play_twice(scenario: Scenario, seed: int, *others: Any, **named: Any) -> Report:
+    def play_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:
         report = player_in(copy)(scenario, seed, lambda _: None)
         copy.module("scenario.simulated.sim_target").SimTarget.stops_at_violation = False
-        player_in(copy)(scenario, seed, *others, **named)
+        player_in(copy)(scenario, seed, *args, **kwargs)
         return report
 
     return play_twice

@@ -30,25 +30,29 @@ class OwnRaft:
     `on_progress` is called frequently with a short progress message.
     """
 
-    def __init__(self, tell: Send) -> None:
+    def __init__(self, on_progress: Send) -> None:
         from raftsim.grader.browser_editor import judge_text
 
         self._judge = judge_text
-        self._tell = tell
+        self._tell = on_progress
 
     def ask(self, _path: str, body: str, send: Send) -> None:
         send_result(lambda: self._judge(**json.loads(body), progress=self._tell), send)
 
 
-def _search(wish: dict[str, Any]) -> str:
+def _search(request: dict[str, Any]) -> str:
     """Run the command for a request and return its output, or the trace in the case of `run`.
 
     Raises Refused if the command fails.
     """
     from raftsim.cli.main import main
 
-    with TemporaryDirectory() as folder, redirect_stdout(StringIO()) as output, redirect_stderr(StringIO()) as errors:
-        command = search_command(wish, folder)
+    with (
+        TemporaryDirectory() as directory,
+        redirect_stdout(StringIO()) as output,
+        redirect_stderr(StringIO()) as errors,
+    ):
+        command = search_command(request, directory)
         main(command.arguments)
         if not output.getvalue():
             raise command.refusal(errors.getvalue())

@@ -18,8 +18,8 @@ def export_line(environment: Mapping[str, str]) -> str:
 LIST_PEERS = "raftsim operator raft list-peers"
 
 
-def show_next_steps(page: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
-    print(f"==> Web UI: {page}")
+def show_next_steps(ui_url: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
+    print(f"==> Web UI: {ui_url}")
     print("==> In another terminal, run:")
     print(f"      {export_line(environment)}")
     if acl:

@@ -40,8 +40,8 @@ def curl_command(client: Client, method: str, target: str, headers: Mapping[str,
     elif base.startswith("https:"):
         parts += _tls(client.tls)
         if client.tls.tls_server_name:
-            base, redirection = _named(base, client.tls.tls_server_name)
-            parts.append(redirection)
+            base, connect_to = _named(base, client.tls.tls_server_name)
+            parts.append(connect_to)
     return " \\\n  ".join([*parts, _url(base + target, client.login)])
 
 
@@ -65,9 +65,9 @@ def _tls(tls: TlsOptions) -> Iterator[str]:
     files = {"cacert": tls.ca_cert, "capath": tls.ca_path, "cert": tls.client_cert, "key": tls.client_key}
     if tls.ca_cert:
         files["capath"] = ""
-    elif tls.ca_path and len(inside := list(Path(tls.ca_path).iterdir())) == 1:
+    elif tls.ca_path and len(ca_files := list(Path(tls.ca_path).iterdir())) == 1:
         # Curl only finds certificates in a directory if they're named by hash.
-        files |= {"cacert": str(inside[0]), "capath": ""}
+        files |= {"cacert": str(ca_files[0]), "capath": ""}
     yield from (f"--{name} {shlex.quote(path)}" for name, path in files.items() if path)
     if tls.tls_skip_verify:
         yield "--insecure"

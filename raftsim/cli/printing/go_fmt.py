@@ -30,18 +30,18 @@ def text(value: Any) -> str:
 def sprint(values: Sequence[Any]) -> str:
     """Join the values like Go's `print`, which adds a space between two values if neither is a string."""
     printed = ""
-    for at, value in enumerate(values):
-        apart = at and not isinstance(value, str) and not isinstance(values[at - 1], str)
-        printed += (" " if apart else "") + text(value)
+    for position, value in enumerate(values):
+        needs_space = position and not isinstance(value, str) and not isinstance(values[position - 1], str)
+        printed += (" " if needs_space else "") + text(value)
     return printed
 
 
-def sprintf(form: str, values: Sequence[Any]) -> str:
+def sprintf(template: str, values: Sequence[Any]) -> str:
     """Format the values like Go's `printf`, using the verbs %v %s %q %d %x %X %f %e %g %t and %%.
 
     Missing, extra, and mismatched values are flagged in the output, as they are in Go.
     """
-    left = list(values)
+    remaining = list(values)
 
     def fill(field: re.Match[str]) -> str:
         verb = field["verb"]
@@ -49,13 +49,13 @@ def sprintf(form: str, values: Sequence[Any]) -> str:
             return "%"
         if not verb:
             return "%!(NOVERB)"
-        if not left:
+        if not remaining:
             return f"%!{verb}(MISSING)"
-        return _padded(_verb(verb, left.pop(0), field), field)
+        return _padded(_verb(verb, remaining.pop(0), field), field)
 
-    printed = _VERB.sub(fill, form)
-    extra = ", ".join(f"{kind(value)}={text(value)}" for value in left)
-    return f"{printed}%!(EXTRA {extra})" if left else printed
+    printed = _VERB.sub(fill, template)
+    extra = ", ".join(f"{kind(value)}={text(value)}" for value in remaining)
+    return f"{printed}%!(EXTRA {extra})" if remaining else printed
 
 
 def _verb(verb: str, value: Any, field: re.Match[str]) -> str:

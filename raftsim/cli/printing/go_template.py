@@ -76,31 +76,31 @@ class _Token(NamedTuple):
 
 def _scan(template: str) -> Iterator[_Token]:
     """Yield the literal text, and the tokens of each action between `{{` and `}}`."""
-    at = 0
-    while begin := _OPEN.search(template, at):
-        yield _Token("text", template[at : begin.start()], 0)
-        at = begin.end()
-        line = template.count("\n", 0, at) + 1
-        if begin["open"] is not None:
+    position = 0
+    while opening := _OPEN.search(template, position):
+        yield _Token("text", template[position : opening.start()], 0)
+        position = opening.end()
+        line = template.count("\n", 0, position) + 1
+        if opening["open"] is not None:
             raise TemplateError(line, "unclosed comment: expected */}}")
-        if begin["comment"]:
+        if opening["comment"]:
             continue
         yield _Token("open", "{{", line)
         group = ""
         spaced = True
         while group != "close":
-            token = _TOKEN.match(template, at)
-            if token is None and at < len(template):
-                raise TemplateError(line, f"unexpected {template[at]!r} in an action")
+            token = _TOKEN.match(template, position)
+            if token is None and position < len(template):
+                raise TemplateError(line, f"unexpected {template[position]!r} in an action")
             if token is None:
                 raise TemplateError(line, "unclosed action: expected }}")
             group = str(token.lastgroup)
             if group != "space":
                 yield _Token(group, token[0], line, spaced)
             spaced = group == "space"
-            at = token.end()
+            position = token.end()
             line += token[0].count("\n")
-    yield _Token("text", template[at:], 0)
+    yield _Token("text", template[position:], 0)
     yield _Token("end", "", template.count("\n") + 1)
 
 
@@ -148,13 +148,13 @@ class _Parser:
         return act, end
 
     def _action(self) -> Action:
-        word = self._next.text
-        if word in {"define", "template", "block"}:
-            self.fail(f"{{{{{word}}}}} is not supported")
-        if word in _BRANCHES:
+        keyword = self._next.text
+        if keyword in {"define", "template", "block"}:
+            self.fail(f"{{{{{keyword}}}}} is not supported")
+        if keyword in _BRANCHES:
             self._take()
-            return self._branch(word)
-        return self._leave(word) if word in {"break", "continue"} else self._print()
+            return self._branch(keyword)
+        return self._leave(keyword) if keyword in {"break", "continue"} else self._print()
 
     def _text(self, text: str) -> Action:
         return lambda _: self.printed.append(text)
@@ -164,76 +164,76 @@ class _Parser:
         self._close()
 
         def show(dot: Any) -> None:
-            shown = value(dot)
+            result = value(dot)
             if not variables:
-                self.printed.append(_MISSING if shown is None else text(shown))
+                self.printed.append(_MISSING if result is None else text(result))
 
         return show
 
-    def _leave(self, word: str) -> Action:
+    def _leave(self, keyword: str) -> Action:
         self._take()
         if not self._loops:
-            self.fail(f"{{{{{word}}}}} outside {{{{range}}}}")
+            self.fail(f"{{{{{keyword}}}}} outside {{{{range}}}}")
         self._close()
 
         def leave(_: Any) -> None:
-            raise _Left(word)
+            raise _Left(keyword)
 
         return leave
 
-    def _branch(self, word: str) -> Action:
+    def _branch(self, keyword: str) -> Action:
         """Parse `if`, `with`, or `range`, which has a body for non-empty values and an optional `else` clause."""
         if len(self._scopes) > MAX_DEPTH:
             self.fail(f"actions are nested more than {MAX_DEPTH} deep")
         self._scopes.append({})
         line = self._next.line
-        value, variables = self._pipe(pair=word == "range")
+        value, variables = self._pipe(pair=keyword == "range")
         self._close()
         enclosing_loops = self._loops
-        if word == "range":
+        if keyword == "range":
             self._loops += 1
         body, end = self.actions()
         self._loops = enclosing_loops
-        otherwise = self._otherwise(word, end)
+        otherwise = self._otherwise(keyword, end)
         self._scopes.pop()
 
-        def decide(dot: Any) -> None:
-            given = value(dot)
-            if given:  # As in Go, false, 0, nil, and empty strings, lists, and objects are all false.
-                body(given if word == "with" else dot)
+        def run_conditional(dot: Any) -> None:
+            result = value(dot)
+            if result:  # As in Go, false, 0, nil, and empty strings, lists, and objects are all false.
+                body(result if keyword == "with" else dot)
             else:
                 otherwise(dot)
 
-        def repeat(dot: Any) -> None:
-            given = value(dot)
-            if given is not None and not isinstance(given, list | dict):
-                raise TemplateError(line, f"range can't iterate over {kind(given)}")
-            for key, item in sorted(given.items()) if isinstance(given, dict) else enumerate(given or ()):
-                for variable, taken in zip(reversed(variables), (item, key), strict=False):
-                    variable.value = taken
+        def run_loop(dot: Any) -> None:
+            result = value(dot)
+            if result is not None and not isinstance(result, list | dict):
+                raise TemplateError(line, f"range can't iterate over {kind(result)}")
+            for key, item in sorted(result.items()) if isinstance(result, dict) else enumerate(result or ()):
+                for variable, element in zip(reversed(variables), (item, key), strict=False):
+                    variable.value = element
                 try:
                     body(item)
-                except _Left as left:
-                    if left.args == ("break",):
+                except _Left as jump:
+                    if jump.args == ("break",):
                         break
-            if not given:
+            if not result:
                 otherwise(dot)
 
-        return repeat if word == "range" else decide
+        return run_loop if keyword == "range" else run_conditional
 
-    def _otherwise(self, word: str, end: str) -> Action:
+    def _otherwise(self, keyword: str, end: str) -> Action:
         """Parse the `else` clause through the branch's `end`, which also closes any `else if`."""
         otherwise: Action = _nothing
         if end == "else":
-            if (other := self._next.text) in _BRANCHES:
-                if other != word or word == "range":
-                    self.fail(f"unexpected {{{{else {other}}}}} in {{{{{word}}}}}")
+            if (next_keyword := self._next.text) in _BRANCHES:
+                if next_keyword != keyword or keyword == "range":
+                    self.fail(f"unexpected {{{{else {next_keyword}}}}} in {{{{{keyword}}}}}")
                 self._take()
-                return self._branch(word)
+                return self._branch(keyword)
             self._close()
             otherwise, end = self.actions()
         if end != "end":
-            self.fail(f"{{{{{word}}}}} has no matching {{{{end}}}}")
+            self.fail(f"{{{{{keyword}}}}} has no matching {{{{end}}}}")
         self._close()
         return otherwise
 
@@ -245,9 +245,9 @@ class _Parser:
         names: list[str] = []
         assigns = False
         if self._next.kind == "set" and (pair or "," not in self._next.text):
-            written = self._take().text
-            names = re.findall(r"\$\w*", written)
-            assigns = ":" not in written
+            declaration = self._take().text
+            names = re.findall(r"\$\w*", declaration)
+            assigns = ":" not in declaration
         variables = [self._known(name) if assigns else _Variable() for name in names]
         value = self._command(None)
         while self._next.text == "|":
@@ -257,17 +257,17 @@ class _Parser:
             self._scopes[-1].update(zip(names, variables, strict=True))
 
         def assign(dot: Any) -> Any:
-            given = value(dot)
+            result = value(dot)
             for variable in variables:
-                variable.value = given
-            return given
+                variable.value = result
+            return result
 
         return assign, variables
 
     def _command(self, piped: Value | None) -> Value:
         """Parse a single value, or a function call. A piped value becomes the function's last argument."""
-        first, after = self._tokens[self._at : self._at + 2]
-        if first.kind == "name" and first.text not in _CONSTANTS and (after.spaced or after.kind != "field"):
+        first, following = self._tokens[self._at : self._at + 2]
+        if first.kind == "name" and first.text not in _CONSTANTS and (following.spaced or following.kind != "field"):
             self._take()
             return self._call(first, piped)
         if self._ends():
@@ -315,10 +315,10 @@ class _Parser:
             names.append(self._take().text[1:])
 
         def fields(dot: Any) -> Any:
-            found = value(dot)
+            result = value(dot)
             for name in names:
-                found = self._field(found, name, token.line)
-            return found
+                result = self._field(result, name, token.line)
+            return result
 
         return fields
 
@@ -371,10 +371,10 @@ class _Parser:
             ) from None
 
     def _known(self, name: str) -> _Variable:
-        known = next((scope[name] for scope in reversed(self._scopes) if name in scope), None)
-        if known is None:
+        variable = next((scope[name] for scope in reversed(self._scopes) if name in scope), None)
+        if variable is None:
             self.fail(f'undefined variable "{name}"')
-        return known
+        return variable
 
     def _close(self) -> None:
         if (token := self._take()).kind != "close":

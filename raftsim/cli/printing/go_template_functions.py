@@ -31,12 +31,12 @@ def _eq(first: Any, *others: Any) -> bool:
 
 
 def _ordered(compare: Callable[[Any, Any], bool]) -> Callable[[Any, Any], bool]:
-    def compared(left: Any, right: Any) -> bool:
+    def checked_compare(left: Any, right: Any) -> bool:
         if isinstance(left, bool) or not _same_kind(left, right):
             raise Misuse("incompatible types for comparison")
         return compare(left, right)
 
-    return compared
+    return checked_compare
 
 
 def _len(value: Any) -> int:
@@ -68,10 +68,10 @@ def _slice(value: Any, *bounds: Any) -> Any:
     return value[low:high]
 
 
-def _printf(form: Any, *values: Any) -> str:
-    if not isinstance(form, str):
-        raise Misuse(f"the first argument must be a format string, got {text(form)}")
-    return sprintf(form, values)
+def _printf(template: Any, *values: Any) -> str:
+    if not isinstance(template, str):
+        raise Misuse(f"the first argument must be a format string, got {text(template)}")
+    return sprintf(template, values)
 
 
 def _last(first: Any, *others: Any) -> Any:

@@ -40,8 +40,8 @@ def _pass_line(judgement: Judgement) -> str:
     name = judgement.subject.name
     count = counted(len(judgement.results), "seed")
     if undecided := judgement.undecided:
-        first = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
-        return f"UNKNOWN  {name}: no violations found, but {first}"
+        details = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
+        return f"UNKNOWN  {name}: no violations found, but {details}"
     return f"PASS  {name}: {count}, {counted(len(judgement.judged), 'invariant')} checked"
 
 
@@ -78,14 +78,18 @@ def _unchecked(judgement: Judgement, *, failed: bool) -> list[str]:
     """
     groups = [group for group in judgement.unchecked if group.lacks or not failed]
     lines = []
-    lacking = {fact for group in groups for fact in group.lacks}
-    needs: list[str] = []
-    for last, text in {"": "", **judgement.subject.enabled_by}.items():
-        if last in lacking:
-            needs.append(text)
-        rules = [rule for group in groups for rule in group.rules if (group.lacks or ("",))[-1] == last]
-        if rules:
-            lines.append(f"    {', '.join(rules)}")
-            lines.append(f"        requires {' and '.join(needs)}" if last else "        not exercised by these runs")
-            needs = []
+    missing_facts = {fact for group in groups for fact in group.lacks}
+    requirements: list[str] = []
+    for last_fact, text in {"": "", **judgement.subject.enabled_by}.items():
+        if last_fact in missing_facts:
+            requirements.append(text)
+        invariants = [
+            invariant for group in groups for invariant in group.rules if (group.lacks or ("",))[-1] == last_fact
+        ]
+        if invariants:
+            lines.append(f"    {', '.join(invariants)}")
+            lines.append(
+                f"        requires {' and '.join(requirements)}" if last_fact else "        not exercised by these runs"
+            )
+            requirements = []
     return ["", "Not checked:", *lines] if lines else []

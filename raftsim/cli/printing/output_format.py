@@ -39,7 +39,7 @@ def show_answer(document: Any, form: Form | None, text: str) -> None:
 def show_list(
     entries: list[dict[str, Any]],
     form: Form | None,
-    none: str,
+    empty_text: str,
     titles: Sequence[str],
     cells: Callable[[dict[str, Any]], Iterable[object]] | None = None,
 ) -> None:
@@ -52,4 +52,4 @@ def show_list(
     for entry in entries:
         values = cells(entry) if cells else [entry.get(title, "") for title in titles]
         rows.append([str(value) for value in values])
-    show_answer(entries, form, format_list([titles, *rows]) if rows else none)
+    show_answer(entries, form, format_list([titles, *rows]) if rows else empty_text)

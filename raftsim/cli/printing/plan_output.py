@@ -21,12 +21,12 @@ def text(assessment: Assessment, suggestion: Suggestion | None, *, detailed: boo
 
     If `detailed` is true, also include the table for the suggested order, or the reason that there isn't one.
     """
-    answer = verdict(assessment)
+    verdict_line = verdict(assessment)
     if suggestion is not None and suggestion.order is not None and not suggestion.added:
-        answer += f" Safe order: {in_order(suggestion.order)}."
-    lines = [_itself(assessment), answer]
-    if (end := why_impossible(assessment)) != verdict(assessment):
-        lines.append(end)
+        verdict_line += f" Safe order: {in_order(suggestion.order)}."
+    lines = [_itself(assessment), verdict_line]
+    if (obstacle := why_impossible(assessment)) != verdict(assessment):
+        lines.append(obstacle)
     lines += [_lost_zone(assessment), _assumed(assessment), *_removals(assessment)]
     lines = [*filter(None, lines), "", table(assessment)]
     if detailed and suggestion is not None:
@@ -69,9 +69,9 @@ def _removals(assessment: Assessment) -> Iterator[str]:
     The timing of that removal varies, and a cluster may have it disabled.
     """
     for number, (before, row) in enumerate(pairwise(assessment.rows), 1):
-        gone = sorted({*before.members.voters} - {*before.members.working, *row.members.voters, *row.servers})
-        if gone and row.members.voters and row.verb not in ("remove", "change", "demote", "peers_json"):
-            yield f"Step {number} needs the autopilot to have removed {' and '.join(gone)}: see that it has."
+        removed = sorted({*before.members.voters} - {*before.members.working, *row.members.voters, *row.servers})
+        if removed and row.members.voters and row.verb not in ("remove", "change", "demote", "peers_json"):
+            yield f"Step {number} needs the autopilot to have removed {' and '.join(removed)}: see that it has."
 
 
 def _suggested(suggestion: Suggestion) -> str:
@@ -104,8 +104,8 @@ def runbook_text(assessment: Assessment, suggestion: Suggestion | None) -> str:
     """Return the runbook for the plan or its safe order, or the reason that there isn't one."""
     try:
         entries = _runbook(assessment, suggestion)
-    except NoRunbook as none:
-        return str(none)
+    except NoRunbook as error:
+        return str(error)
     is_order = suggestion is not None and suggestion.order is not None
     lines = ["The runbook of the safe order:" if is_order else "The runbook:"]
     for number, entry in enumerate(entries, 1):

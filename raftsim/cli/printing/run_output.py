@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
 def heading(scenario: Scenario, seed: int, *, live: bool) -> str:
     if scenario.on:
-        world = scenario.cluster.product.name
+        mode = scenario.cluster.product.name
     elif live:
-        world = "live servers"
+        mode = "live servers"
     else:
-        world = "virtual time"
-    return "  ".join(filter(None, (scenario.name, title(scenario), f"(seed {seed}, {world})")))
+        mode = "virtual time"
+    return "  ".join(filter(None, (scenario.name, title(scenario), f"(seed {seed}, {mode})")))
 
 
 def line_text(line: Line) -> str:
@@ -30,9 +30,9 @@ def line_text(line: Line) -> str:
 
 def verdict_lines(report: Report, replay: str) -> list[str]:
     """Return the verdict and its reason, the statistics, and the command that reproduces the run."""
-    word = WORDS[report.verdict]
+    label = WORDS[report.verdict]
     first, *rest = _details(report)
-    return [f"{word}  {first}", *(f"{' ' * len(word)}  {line}" for line in rest), f"Replay: {replay}"]
+    return [f"{label}  {first}", *(f"{' ' * len(label)}  {line}" for line in rest), f"Replay: {replay}"]
 
 
 def _details(report: Report) -> list[str]:
@@ -41,8 +41,8 @@ def _details(report: Report) -> list[str]:
 
     if not report.reason:
         return [statistics(report)]
-    place = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(PREFIX) else ""
-    return [f"{place}{report.reason}", statistics(report)]
+    location = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(PREFIX) else ""
+    return [f"{location}{report.reason}", statistics(report)]
 
 
 def ending(report: Report, replay: str) -> list[str]:

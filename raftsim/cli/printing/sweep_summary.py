@@ -28,13 +28,13 @@ def _failure_lines(job: SweepJob) -> list[str]:
     lines = []
     groups = job.tally.ordered()
     for name, group in groups[:SHOWN]:
-        word = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
-        first = min(group.seeds)
-        lines += [f"{word}  {counted(len(group.seeds), 'seed')}: {name}"]
-        told = group.text.splitlines()
-        lines += [f"    seed {first}, {line}" for line in told[:1]] + [f"    {line}" for line in told[1:]]
-        lines += [f"    Replay: {job.replay(first)}"]
-        shrink = job.subject.shrink(first)
+        label = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
+        first_seed = min(group.seeds)
+        lines += [f"{label}  {counted(len(group.seeds), 'seed')}: {name}"]
+        details = group.text.splitlines()
+        lines += [f"    seed {first_seed}, {line}" for line in details[:1]] + [f"    {line}" for line in details[1:]]
+        lines += [f"    Replay: {job.replay(first_seed)}"]
+        shrink = job.subject.shrink(first_seed)
         if shrink and group.verdict == seed_result.FAILED and group.judge not in (EXCEPTION, *OF_CLIENTS):
             lines += [f"    Shrink: {shrink}"]
         lines += [""]
@@ -55,19 +55,19 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
     failed = tally.count(seed_result.FAILED)
     vacuous = tally.count(seed_result.VACUOUS)
     if failed:
-        word = "FAIL"
+        label = "FAIL"
     elif vacuous:
-        word = "VACUOUS"
+        label = "VACUOUS"
     elif job.rest:
-        word = "STOPPED"
+        label = "STOPPED"
     elif not tally.passed:
-        word = "BLOCKED"
+        label = "BLOCKED"
     else:
-        word = "PASS"
+        label = "PASS"
     counts = f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} vacuous"
     if blocked := tally.count(seed_result.BLOCKED):
         counts += f", {blocked:,} unavoidably blocked"
-    lines = [f"{word}  {job.subject.name}: {counts}"]
+    lines = [f"{label}  {job.subject.name}: {counts}"]
     lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
     if job.rest:
         lines.append(f"      {counted(job.rest, 'seed')} remaining. To continue, rerun the command with -resume.")

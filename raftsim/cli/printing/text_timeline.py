@@ -36,35 +36,37 @@ class TextTimeline:
         self._end_s = now_s
         self._reached.setdefault(line, now_s)
         for name, row in self._rows.items():
-            letter = _letter(name, view)
-            if not row or row[-1][1] != letter:
-                row.append((now_s, letter))
+            symbol = _letter(name, view)
+            if not row or row[-1][1] != symbol:
+                row.append((now_s, symbol))
 
     def lines(self, width: int) -> list[str]:
         """Return the lines of the timeline, each at most `width` characters wide."""
         texts = [text for _, text in self._steps]
         margin = min(max(map(len, [*texts, *self._rows])), width // 2) + 2
-        space = width - margin
-        cell_s = max(self._end_s, 1e-9) / space
-        lines = [" " * margin + _axis(space, self._end_s)]
+        columns = width - margin
+        cell_s = max(self._end_s, 1e-9) / columns
+        lines = [" " * margin + _axis(columns, self._end_s)]
         for name, row in self._rows.items():
             ends = [start for start, _ in row[1:]] + [self._end_s]
             # The row can be empty, because a run that fails before its first step never calls `look`.
-            spans = [(start, end, letter) for (start, letter), end in zip(row, ends, strict=False)]
-            lines.append(f"{name:{margin}}" + "".join(_longest(spans, cell * cell_s, cell_s) for cell in range(space)))
+            spans = [(start, end, symbol) for (start, symbol), end in zip(row, ends, strict=False)]
+            lines.append(
+                f"{name:{margin}}" + "".join(_longest(spans, cell * cell_s, cell_s) for cell in range(columns))
+            )
         lines.append("")
         for text, (start, end) in zip(texts, self._times(), strict=True):
-            first, last = (min(int(time / cell_s), space - 1) for time in (start, end))
+            first, last = (min(int(time / cell_s), columns - 1) for time in (start, end))
             bar = "|" if first == last else f"|{'-' * (last - first - 1)}|"
             lines.append(f"{_cut(text, margin - 2):{margin}}{' ' * first}{bar}")
         return [line.rstrip() for line in lines]
 
     def _times(self) -> Iterable[tuple[float, float]]:
         """Return each step's start and end time. A step took no time if `look` wasn't called while it ran."""
-        begins = [self._end_s]
+        starts = [self._end_s]
         for line, _ in reversed(self._steps):
-            begins.append(self._reached.get(line, begins[-1]))
-        return pairwise(reversed(begins))
+            starts.append(self._reached.get(line, starts[-1]))
+        return pairwise(reversed(starts))
 
 
 def steps(scenario: Scenario) -> list[tuple[int, str]]:
@@ -85,21 +87,21 @@ def _letter(name: str, view: View) -> str:
 
 def _longest(spans: Sequence[tuple[float, float, str]], start: float, length: float) -> str:
     """Return the symbol that covers the largest share of an interval."""
-    shares: dict[str, float] = {}
-    for begin, end, letter in spans:
+    durations: dict[str, float] = {}
+    for begin, end, symbol in spans:
         if begin < start + length and end > start:
-            shares[letter] = shares.get(letter, 0.0) + min(end, start + length) - max(begin, start)
-    return max(shares, key=shares.__getitem__, default=" ")
+            durations[symbol] = durations.get(symbol, 0.0) + min(end, start + length) - max(begin, start)
+    return max(durations, key=durations.__getitem__, default=" ")
 
 
-def _axis(space: int, end_s: float) -> str:
+def _axis(columns: int, end_s: float) -> str:
     """Return the time axis, with each label above its column."""
-    marks = max(1, space // _MARK_EVERY)
+    marks = max(1, columns // _MARK_EVERY)
     axis = ""
     for mark in range(marks):
-        axis = f"{axis:{mark * space // marks}}{end_s * mark / marks:.3g}s"
+        axis = f"{axis:{mark * columns // marks}}{end_s * mark / marks:.3g}s"
     last = f"{end_s:.3g}s"
-    return f"{axis:{space - len(last)}}{last}"
+    return f"{axis:{columns - len(last)}}{last}"
 
 
 def _cut(text: str, width: int) -> str:

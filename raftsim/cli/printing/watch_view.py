@@ -50,10 +50,10 @@ class WatchView(AbstractContextManager["WatchView"]):
     def look(self, now_s: float, line: int, view: View) -> None:
         """Wait for real time to catch up with `now_s`, then redraw the status display. Called by the runner."""
         if self._speed < inf:
-            began = time.monotonic() - now_s / self._speed
-            time.sleep(max(0.0, self._began - began))
+            start = time.monotonic() - now_s / self._speed
+            time.sleep(max(0.0, self._began - start))
             # Don't catch up after a delay, because the user couldn't follow along.
-            self._began = max(self._began, began)
+            self._began = max(self._began, start)
         if self._picture and time.monotonic() >= self._next:
             self._next = time.monotonic() + _EVERY_S
             self._erase()
@@ -61,10 +61,10 @@ class WatchView(AbstractContextManager["WatchView"]):
 
     def _around(self, line: int) -> Iterator[str]:
         """Yield the current step and the steps around it."""
-        at = max((place for place, (number, _) in enumerate(self._steps) if number <= line), default=0)
-        first = max(0, min(at - _STEPS // 2, len(self._steps) - _STEPS))
-        for place, (_, text) in enumerate(self._steps[first : first + _STEPS], first):
-            yield f"  {'>' if place == at else ' '} {text}"
+        current = max((position for position, (number, _) in enumerate(self._steps) if number <= line), default=0)
+        first = max(0, min(current - _STEPS // 2, len(self._steps) - _STEPS))
+        for position, (_, text) in enumerate(self._steps[first : first + _STEPS], first):
+            yield f"  {'>' if position == current else ' '} {text}"
 
     def _draw(self, lines: list[str]) -> None:
         if lines:
@@ -83,15 +83,20 @@ class WatchView(AbstractContextManager["WatchView"]):
 def _servers(view: View) -> list[str]:
     rows = []
     for name, status in view.statuses.items():
-        said = ["-", "", ""]
+        cells = ["-", "", ""]
         if status is not None:
-            said = [status["role"].upper(), f"term {status['term']}", f"commit {status['commit_index']}"]
-        rows.append(["", name, *said, _trouble(name, view)])
+            cells = [status["role"].upper(), f"term {status['term']}", f"commit {status['commit_index']}"]
+        rows.append(["", name, *cells, _trouble(name, view)])
     return [line.rstrip() for line in columnize(rows).split("\n")]
 
 
 def _trouble(name: str, view: View) -> str:
     """Describe the faults that the scenario has injected into a server."""
     groups = view.server_groups
-    words = {"crashed": groups.crashed, "isolated": groups.isolated, "paused": groups.paused, "removed": groups.removed}
-    return ", ".join(word for word, names in words.items() if name in names)
+    faults = {
+        "crashed": groups.crashed,
+        "isolated": groups.isolated,
+        "paused": groups.paused,
+        "removed": groups.removed,
+    }
+    return ", ".join(fault for fault, names in faults.items() if name in names)
