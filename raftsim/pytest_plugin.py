@@ -1,6 +1,6 @@
-"""The pytest plug-in: the fixture `raftsim_cluster` and the mark `raftsim`.
+"""The pytest plugin that provides the `raftsim_cluster` fixture and the `raftsim` marker.
 
-The plug-in imports the rest of raftsim when a test uses the fixture, so that other test runs start as fast as before.
+The rest of raftsim isn't imported until a test uses the fixture, so the plugin doesn't slow down other test runs.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
-    """Add the state of the cluster to the report of a failed test."""
+    """Add the cluster's state to a failed test's report."""
     report = yield
     servers = item.stash.get(_REPORT, None)
     if call.when == "call" and report.failed and servers is not None:
@@ -63,12 +63,13 @@ def _raftsim_pool(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pool]:
 def raftsim_cluster(
     request: pytest.FixtureRequest, _raftsim_pool: Pool, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[RaftsimCluster]:
-    """Three real servers with a leader and Nomad's operator API; see raftsim.testing.RaftsimCluster.
+    """Provide three live servers with an elected leader and Nomad's operator API. See raftsim.testing.RaftsimCluster.
 
-    Every test gets a new cluster, or one that no test has changed. The mark
-    `@pytest.mark.raftsim(nodes=5, raft_protocol=3)` changes its options; with `in_process=True` the servers run in the
-    process of the test, and with `reuse=True` the test takes the cluster of the last one, repaired and with its data.
-    During the test, NO_PROXY excludes the servers from the proxies of the environment.
+    Each test gets either a new cluster or one that no earlier test has modified. Configure it with a marker, such as
+    `@pytest.mark.raftsim(nodes=5, raft_protocol=3)`. With `in_process=True`, the servers run inside the test process.
+    With `reuse=True`, the test gets the previous test's cluster, repaired and with its data intact.
+
+    During the test, NO_PROXY is set so that requests to the servers bypass any proxy configured in the environment.
     """
     from raftsim.agent.client_environment import reach_loopback
     from raftsim.local_cluster.errors import ClusterError
@@ -85,7 +86,7 @@ def raftsim_cluster(
         trace = tmp_path_factory.getbasetemp() / "raftsim-traces" / f"{name}.jsonl"
         with recorded(cluster, trace) as request.node.stash[_REPORT]:
             yield cluster
-    with suppress(ClusterError):  # from a broken server; the next test gets a new cluster
+    with suppress(ClusterError):  # If a server is broken, the next test gets a new cluster anyway.
         cluster.heal()
 
 
@@ -102,7 +103,10 @@ def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
 
 
 def _cluster_options(mark: pytest.Mark | None, folder: Path) -> tuple[ClusterSpec, dict[str, bool]]:
-    """The cluster that a mark asks for, and the other arguments of `Pool.take`. `folder`: that of the test."""
+    """Return the cluster spec that a marker requests, and the keyword arguments for `Pool.take`.
+
+    `directory` is the directory that contains the test.
+    """
     from raftsim.agent.config_values import MAX_SERVERS
     from raftsim.agent.import_state_machine import absolute, found_from, name_of
     from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec

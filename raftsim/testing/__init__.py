@@ -1,10 +1,10 @@
-"""Clusters for the tests of other projects, which can kill and isolate servers.
+"""Clusters for testing other projects, with servers that a test can kill and isolate.
 
-- The pytest fixture `raftsim_cluster` has real servers: `RaftsimCluster`.
-- `simulate` runs an asyncio program with simulated servers in virtual time: `VirtualCluster`.
-- `clusters` and `faults` are strategies of Hypothesis for property tests.
+- The `raftsim_cluster` pytest fixture provides live servers as a `RaftsimCluster`.
+- `simulate` runs an asyncio program in virtual time against a simulated `VirtualCluster`.
+- `clusters` and `faults` are Hypothesis strategies for property tests.
 
-`pytest` finds the plug-in by itself once raftsim is installed.
+pytest discovers the plugin automatically once raftsim is installed.
 """
 
 from __future__ import annotations
@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from raftsim.testing.virtual.threads import StandsStill as StandsStill
     from raftsim.testing.virtual.virtual_cluster import VirtualCluster as VirtualCluster
 
-_LATER: Final = {  # loaded when they are first used: tests with real servers need no simulator, nor hypothesis
+# These are imported on first use, because tests with live servers don't need the simulator or Hypothesis.
+_LATER: Final = {
     "OutsideSimulation": "virtual.isolation",
     "StandsStill": "virtual.threads",
     "TestedCluster": "strategies",
@@ -34,7 +35,7 @@ _LATER: Final = {  # loaded when they are first used: tests with real servers ne
     "simulate": "virtual.simulate",
 }
 
-__all__ = ["ClusterError", "RaftsimCluster"]  # `import *` must not need hypothesis
+__all__ = ["ClusterError", "RaftsimCluster"]  # `import *` must work without Hypothesis.
 
 
 def __getattr__(name: str) -> Any:

@@ -1,4 +1,4 @@
-"""Describes the servers of a failed test: their states, the last faults and elections, and the address of a trace."""
+"""Describes the cluster after a test fails: each server's state, recent faults and elections, and the trace's path."""
 
 from __future__ import annotations
 
@@ -20,25 +20,29 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
-SHOWN: Final = 12  # events, the last ones
-ARRIVE_S: Final = 3.0  # for the last events to arrive from the servers
-ENDS_S: Final = 2.0  # for a server that has stopped to answer: its process may be ending
-_TOLD: Final = {ERROR, HALT, OUTCOME, ROLE}  # the faults are those that the test has caused
-_TOLD_IN_VIRTUAL_TIME: Final = {*_TOLD, FAULT, DELIVER}  # of the messages, highlights are those without an answer
+SHOWN: Final = 12  # number of recent events to show
+ARRIVE_S: Final = 3.0  # time to wait for the servers' last events to arrive
+ENDS_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
+_TOLD: Final = {ERROR, HALT, OUTCOME, ROLE}  # Faults come from the test's own history instead.
+# The only messages that count as highlights are unanswered requests.
+_TOLD_IN_VIRTUAL_TIME: Final = {*_TOLD, FAULT, DELIVER}
 
 
 class FailureReport:
-    """Has the events of a cluster during a test. `trace`: the file for them if the test fails."""
+    """Collects a cluster's events during a test, and writes them to the file `trace` if the test fails."""
 
     def __init__(self, cluster: LocalCluster, history: FaultHistory, events: MergedEvents, trace: Path) -> None:
         self._cluster = cluster
         self._history = history
         self._events = events
         self._trace = trace
-        self._heard_s: dict[str, float] = {}  # by server: the time of the last event that has arrived from it
+        self._heard_s: dict[str, float] = {}  # server name -> time of the last event received from it
 
     def text(self) -> str:
-        """Describe the cluster as it is now, and save the trace. Raises nothing, which would hide the failed test."""
+        """Describe the cluster's current state and save the trace.
+
+        This never raises, because an exception would mask the test's own failure.
+        """
         try:
             return self._text()
         except Exception as error:  # noqa: BLE001 - of servers and files in any state
@@ -48,7 +52,7 @@ class FailureReport:
         for status in self._cluster.status():
             if status.raft is None and status.process == RUNNING:
                 self._cluster.nodes[status.name].wait(ENDS_S)
-        statuses = sorted(self._cluster.status(), key=lambda status: status.raft is None)  # those that answer first
+        statuses = sorted(self._cluster.status(), key=lambda status: status.raft is None)  # reachable servers first
         now_s = self._history.now
         running = [status.name for status in statuses if status.raft is not None]
         deadline = time.monotonic() + ARRIVE_S
@@ -75,7 +79,7 @@ class FailureReport:
         return f"{status.name}  {'does not answer' if status.process == RUNNING else status.process}"
 
     def _events_so_far(self) -> list[tuple[float, str]]:
-        """The elections, failures and failed requests of the test, which are saved with all other events."""
+        """Save all events to the trace, and return the elections, server failures, and failed requests."""
         self._trace.parent.mkdir(parents=True, exist_ok=True)
         with self._trace.open("w", encoding="utf-8") as file:
             for lines in self._events.recorded():
@@ -88,14 +92,14 @@ class FailureReport:
 
 @contextmanager
 def recorded(cluster: RaftsimCluster, trace: Path) -> Iterator[FailureReport]:
-    """Collects the events of the cluster inside the block."""
+    """Record the cluster's events for the duration of the block."""
     local = cluster._local
     with MergedEvents(local) as events:
         yield FailureReport(local, cluster._history, events, trace)
 
 
 def last_events(trace: str) -> str:
-    """The last faults, elections and failed requests of a run in virtual time."""
+    """Describe the most recent faults, elections, and failed requests in a virtual-time run."""
     with TraceReader(trace) as records:
         return "\n".join(_last(_told(records, Names(records.header.servers), _TOLD_IN_VIRTUAL_TIME)))
 

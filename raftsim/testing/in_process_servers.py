@@ -31,12 +31,12 @@ from raftsim.server.storage.errors import StorageError
 
 T = TypeVar("T")
 
-STOP_S: Final = 30.0  # no server takes longer, even on a busy machine
+STOP_S: Final = 30.0  # long enough for any server to stop, even on a busy machine
 _LOGGER: Final = logging.getLogger("raftsim")
 
 
 class ServerLoop:
-    """The event loop and the log of these servers. Call `close` after they have stopped."""
+    """The event loop and log shared by in-process servers. Call `close` after the servers have stopped."""
 
     def __init__(self, directory: Path) -> None:
         self._log = (directory / "agents.log").open("a")
@@ -61,7 +61,7 @@ class ServerLoop:
 
 
 class _ThisProcess(ProcessId):
-    """The process of the test, in which the server runs."""
+    """The test process, which is where the server runs."""
 
     __slots__ = ()
 
@@ -70,7 +70,7 @@ class _ThisProcess(ProcessId):
 
 
 class LoopNode(ClusterNode):
-    """A node whose server is an agent in `loop`."""
+    """A node that runs its agent on `loop` instead of in a separate process."""
 
     def __init__(self, plan: NodePlan, directory: Path, loop: ServerLoop) -> None:
         super().__init__(plan, directory, tied=True)
@@ -102,14 +102,17 @@ class LoopNode(ClusterNode):
         self.kill()
 
     def kill(self) -> bool:
-        """Stop the server. Work in progress ends first, within a second."""
+        """Stop the server, giving work in progress up to a second to finish."""
         agent, self._agent = self._agent, None
         if agent is not None:
             self._loop.submit(agent.stop()).result(STOP_S)
         return agent is not None
 
     def signal(self, number: signal.Signals) -> bool:
-        """Any signal that ends a process stops the server. SIGSTOP would stop the test, so it raises ClusterError."""
+        """Emulate sending a signal. Any terminating signal stops the server.
+
+        SIGSTOP raises ClusterError, because it would pause the test itself.
+        """
         if number == system.SIGSTOP:
             raise ClusterError(f"{self.plan.name} runs in this process, which cannot be paused")
         return self.state() == RUNNING if number == system.SIGCONT else self.kill()

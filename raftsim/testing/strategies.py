@@ -1,6 +1,6 @@
-"""Hypothesis strategies for property tests: simulated clusters, and faults in the words of scenarios.
+"""Hypothesis strategies for property tests: simulated clusters, and faults expressed as scenario steps.
 
-The whole account of a run is printed for the smallest example that fails.
+Hypothesis prints the run's full output for the smallest failing example.
 """
 
 from __future__ import annotations
@@ -16,13 +16,14 @@ from raftsim.scenario import Cluster
 from raftsim.scenario.steps.run_context import Ended, Line
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
 
-MOST_STEPS: Final = 20  # on average a fifth less; lists of a handful miss bugs that need several faults in a row
-Step = dict[str, Any]  # as in a scenario file
+# Lists are a fifth shorter than this on average. Very short lists would miss bugs that need several faults in a row.
+MOST_STEPS: Final = 20
+Step = dict[str, Any]  # the same format as in a scenario file
 
 _SERVERS: Final = ("leader", "leader", "follower")
 _TIMES: Final = ("100ms", "1s")
 _STEPS: Final[list[Step | None]] = [
-    *[None] * 4,  # first, because failing examples shrink towards it
+    *[None] * 4,  # These come first because failing examples shrink toward the first element.
     *({verb: server} for server in _SERVERS for verb in ("crash", "isolate", "pause")),
     *({verb: "all"} for verb in ("restart", "restart", "heal", "heal", "resume")),
     *({"run": time} for time in _TIMES),
@@ -32,15 +33,15 @@ _STEPS: Final[list[Step | None]] = [
 
 
 class TestedCluster(Cluster):
-    """A simulated cluster, with the steps of scenarios as methods. `command` and `write` send requests."""
+    """A simulated cluster with a method for each scenario step. Use `command` and `write` to send requests."""
 
-    __test__ = False  # pytest takes its name for that of tests
+    __test__ = False  # Otherwise, pytest would collect this class because of its name.
 
     def __repr__(self) -> str:
         return f"<{len(self.names)} simulated servers>"
 
     def fault(self, step: Step) -> None:
-        """Take a step. Nothing happens if it is impossible now, such as the crash of a server that is down."""
+        """Run a step, or do nothing if the step is currently impossible, such as killing a server that's down."""
         ((verb, value),) = step.items()
         try:
             self._take(verb, value, {})
@@ -49,16 +50,16 @@ class TestedCluster(Cluster):
                 raise
 
     def repair(self) -> None:
-        """End all faults, and wait until the servers agree."""
+        """Clear all faults and wait for the servers to converge."""
         self.calm()
         self.until({"converged": True}, within="60s")
 
 
 @st.composite
 def faults(draw: st.DrawFn, /, most: int = MOST_STEPS) -> list[Step]:
-    """Lists of steps that break servers, links, disks and clocks, repair them, or let time pass.
+    """Generate lists of steps that inject or clear server, link, disk, and clock faults, or let time pass.
 
-    No disk loses data. Failing lists become as short as possible.
+    These faults never make a disk lose data. Failing lists shrink to be as short as possible.
     """
     drawn = draw(st.lists(st.sampled_from(_STEPS), min_size=most, max_size=most))
     return [step for step in drawn if step is not None]
@@ -68,9 +69,10 @@ def faults(draw: st.DrawFn, /, most: int = MOST_STEPS) -> list[Step]:
 def clusters(
     draw: st.DrawFn, /, machine: str | Callable[[], Machine] = "", nodes: int | None = None, **head: Any
 ) -> TestedCluster:
-    """Simulated clusters of three or five servers, or of `nodes`, that save snapshots all the time.
+    """Generate simulated clusters that take snapshots very frequently.
 
-    `machine`: the class or the name of an own state machine. `head`: other keys that a scenario has above its steps.
+    Each cluster has three or five servers, unless you set `nodes`. `machine` is a custom state machine's class or name.
+    `head` contains any other top-level scenario keys.
     """
     seed = draw(st.integers(0, 1000))
     size = draw(st.sampled_from((3, 5))) if nodes is None else nodes

@@ -1,4 +1,4 @@
-"""asyncio's event loop in virtual time: its clock, its selector and its sockets are simulated."""
+"""An asyncio event loop that runs in virtual time, with a simulated clock, selector, and sockets."""
 
 from __future__ import annotations
 
@@ -16,17 +16,20 @@ T = TypeVar("T")
 
 
 class Simulation(Protocol):
-    """The simulated world, as event loops use it."""
+    """The part of the simulation that event loops use."""
 
     @property
     def now(self) -> float: ...
 
     def advance(self, end: float, predicate: Callable[[], bool]) -> bool:
-        """Run to the time `end`, or until `predicate()` holds after an event."""
+        """Run until the time `end`, or until `predicate()` returns true after an event."""
 
 
 class _Selector(Selector):
-    """Waits by `wait`, until `awake` at most: then there are new callbacks, or a socket may be ready."""
+    """A selector that blocks by calling `wait`.
+
+    The wait ends early if `awake` is set, which means that there are new callbacks or a socket may be ready.
+    """
 
     def __init__(self, network: Network, wait: Callable[[float | None], None]) -> None:
         super().__init__(network.open)
@@ -44,7 +47,7 @@ class _Selector(Selector):
 
 
 class _Future(asyncio.Future[Any]):
-    """Its hash is its number, not its address: sets of futures have the same order in every run."""
+    """A future that hashes by sequence number instead of by address, so that set order is the same in every run."""
 
     def __init__(self, number: int, loop: asyncio.AbstractEventLoop) -> None:
         super().__init__(loop=loop)
@@ -55,7 +58,7 @@ class _Future(asyncio.Future[Any]):
 
 
 class _Task(asyncio.Task[Any]):
-    """See `_Future`."""
+    """A task that hashes by sequence number, like `_Future`."""
 
     def __init__(self, number: int, *args: Any, **options: Any) -> None:
         self._number = number
@@ -66,7 +69,10 @@ class _Task(asyncio.Task[Any]):
 
 
 class _Moment(float):
-    """The time of a timer. Of equal ones the first that was set comes first, as in real time, where none are equal."""
+    """A timer's deadline, with ties broken by the order in which the timers were set.
+
+    This matches real time, where the clock advances between calls and so deadlines don't tie.
+    """
 
     number: int
 
@@ -82,13 +88,14 @@ class _Moment(float):
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """`wait` lets the time pass for so many seconds, or until the loop is `awake`."""
+    """An event loop in virtual time. `wait` advances time by the given number of seconds, or until the loop is woken.
+    """
 
     def __init__(self, simulation: Simulation, network: Network, wait: Callable[[float | None], None]) -> None:
         self.alarm = _Selector(network, wait)
         self._simulation = simulation
         self._network = network
-        self._made = 0  # futures, tasks and timers
+        self._made = 0  # counts futures, tasks, and timers
         super().__init__(self.alarm)
         self.set_task_factory(self._make_task)
 
@@ -138,10 +145,10 @@ class VirtualLoop(asyncio.SelectorEventLoop):
             raise OutsideSimulation("a ProcessPoolExecutor is refused in virtual time: use a thread")
         return super().run_in_executor(executor, func, *args)
 
-    # signals of the real process
+    # Signals sent to the real process
 
     def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
-        """Does nothing: signals do not reach a simulated program."""
+        """Do nothing, because a simulated program never receives signals."""
 
     def remove_signal_handler(self, sig: int) -> bool:  # noqa: ARG002
         return False

@@ -20,25 +20,28 @@ _REASONS: Final = {
     **{f"socket.{call}": _SOCKET for call in ("getaddrinfo", "gethostbyaddr", "gethostbyname", "getnameinfo")},
 }
 
-_this_thread = threading.local()  # `simulated`: whether the thread belongs to a simulation
+_this_thread = threading.local()  # Its `simulated` attribute is true if the thread belongs to a simulation.
 _hooked = threading.Event()
 
 
 class OutsideSimulation(RuntimeError):
-    """A program in virtual time tried to reach the real world. The message names the call and the alternative."""
+    """Raised when a program in virtual time tries to reach the real world.
+
+    The message identifies the call and suggests an alternative.
+    """
 
 
 def is_simulated() -> bool:
-    """Whether the current thread belongs to a simulation."""
+    """Return whether the current thread belongs to a simulation."""
     return getattr(_this_thread, "simulated", False)
 
 
 @contextmanager
 def simulated(*, yes: bool = True) -> Iterator[None]:
-    """Let the current thread belong to a simulation, or not, for this block."""
+    """Mark the current thread as inside a simulation (or outside, with `yes=False`) for the duration of the block."""
     if not _hooked.is_set():
         _hooked.set()
-        sys.addaudithook(_refuse)  # for ever: Python cannot remove it
+        sys.addaudithook(_refuse)  # This is permanent, because Python can't remove audit hooks.
     before, _this_thread.simulated = is_simulated(), yes
     try:
         yield

@@ -1,7 +1,7 @@
-"""Lets virtual time pass for the program and for the simulated servers.
+"""Advances virtual time for the program and the simulated servers.
 
-Each has an event loop of its own, so that the program finds only its own tasks. The simulation runs while both loops
-wait, until something wakes one of them.
+The program and the servers have separate event loops, so that the program only sees its own tasks. The simulation runs
+while both loops are waiting, until something wakes one of them.
 """
 
 from __future__ import annotations
@@ -21,39 +21,39 @@ from raftsim.testing.virtual.threads import StandsStill, Threads, Wait, wait
 
 T = TypeVar("T")
 
-IDLE_TURNS: Final = 1_000_000  # of a program that is busy all the time, before the run fails
-_FREE_TURNS: Final = 1000  # of them take no time,
-_TURN_S: Final = 0.00002  # and each of the others this long
-_COLLECT_TURNS: Final = 5000  # between two garbage collections
-_LAST_S: Final = 0.0001  # in which connections on localhost learn that the program has closed them
-_CLOSE_S: Final = 60.0  # for cancelled tasks
-_SHOWN_PLACES: Final = 5  # of a program that does not end
+IDLE_TURNS: Final = 1_000_000  # The run fails if the program stays busy for this many turns.
+_FREE_TURNS: Final = 1000  # This many consecutive busy turns take no virtual time.
+_TURN_S: Final = 0.00002  # Each busy turn after that takes this long.
+_COLLECT_TURNS: Final = 5000  # turns between garbage collections
+_LAST_S: Final = 0.0001  # time for localhost peers to notice that the program closed its connections
+_CLOSE_S: Final = 60.0  # time for canceled tasks to finish
+_SHOWN_PLACES: Final = 5  # number of code locations to report when a program doesn't finish
 
 
 class Schedule:
-    """Runs the loop of the `program` and that of the `servers`, and lets time pass while both wait.
+    """Runs the `program` and `servers` event loops, and advances time while both are waiting.
 
-    The program must end before `limit_s`.
+    The program must finish within `limit_s` virtual seconds.
     """
 
     def __init__(self, simulation: Simulation, network: Network, limit_s: float) -> None:
         self.program = VirtualLoop(simulation, network, self._wait)
         self.servers = VirtualLoop(simulation, network, self._end_turn)
         self.threads = Threads(self.program.time, self._block)
-        self.error: BaseException | None = None  # ends the program
+        self.error: BaseException | None = None  # Setting this aborts the program.
         self._limit_s = limit_s
         self._simulation = simulation
         self._network = network
-        self._due = 0.0  # the time at which the servers' loop has to run
+        self._due = 0.0  # when the servers' loop next needs to run
         self._turns = 0
         self._busy_since = 0.0
         self._busy_turns = 0
         self._is_passing = False
 
     def run(self, program: Coroutine[Any, Any, T]) -> T:
-        """Run the program to its end, and return its result."""
+        """Run the program to completion and return its result."""
         result = self.program.run_until_complete(program)
-        self._raise_error()  # that came with the end
+        self._raise_error()  # An error may have been set just as the program finished.
         return result
 
     def _raise_error(self) -> None:
@@ -62,7 +62,7 @@ class Schedule:
             raise error
 
     def _wait(self, timeout: float | None) -> None:
-        """Wait in the program's loop."""
+        """Wait on behalf of the program's event loop."""
         self._turns += 1
         if self._turns % _COLLECT_TURNS == 0:
             gc.collect()
@@ -72,7 +72,7 @@ class Schedule:
         wait(lambda: self.program.alarm.awake, timeout)
 
     def _block(self, waits: Wait) -> None:
-        """Block the thread of the program's loop. Its other threads and the servers go on."""
+        """Block the program's event loop thread, while its other threads and the servers keep running."""
         simulation = self._simulation
         threads = self.threads
         alarm = self.servers.alarm
@@ -90,17 +90,17 @@ class Schedule:
                 )
 
     def new_loop(self) -> VirtualLoop:
-        """`asyncio.new_event_loop`: a loop for another thread of the program."""
+        """Create an event loop for another thread in the program. This replaces `asyncio.new_event_loop`."""
 
         def wait_here(timeout: float | None) -> None:
             wait(lambda: loop.alarm.awake, timeout)
 
-        with simulated(yes=False):  # it opens real files, which it does not use
+        with simulated(yes=False):  # The constructor opens real file descriptors, although the loop never uses them.
             loop = VirtualLoop(self._simulation, self._network, wait_here)
         return loop
 
     def _pass(self, seconds: float, until: Callable[[], bool]) -> None:
-        """Let so much time pass, or less if `until()` holds."""
+        """Advance time by `seconds`, stopping early if `until()` returns true."""
         simulation = self._simulation
         if simulation.now >= self._limit_s:
             places = "; ".join(_places(self.program)) or "a call that blocks its event loop"
@@ -110,18 +110,19 @@ class Schedule:
         self._is_passing = True
         try:
             if simulation.advance(min(simulation.now + seconds, self._limit_s), until):
-                simulation.advance(simulation.now, _never)  # what arrives at once can be read at once
+                # Data that arrives at the same instant can be read together.
+                simulation.advance(simulation.now, _never)
         finally:
             self._is_passing = False
 
     def clock(self) -> float:
-        """The time, as the program reads it."""
+        """Return the current time, as seen by the program."""
         if not self._is_passing and self._is_busy():
             wait(_never, _TURN_S)
         return self._simulation.now
 
     def _is_busy(self) -> bool:
-        """Whether the program takes turns or reads the clock again and again: then it waits for time to pass."""
+        """Return whether the program is busy-waiting, by repeatedly running its loop or reading the clock."""
         now = self._simulation.now
         if now > self._busy_since + _TURN_S * 1.5:
             self._busy_turns = 0
@@ -133,7 +134,7 @@ class Schedule:
         return self._busy_turns > _FREE_TURNS
 
     def close(self) -> None:
-        """Cancel everything that is left, as `asyncio.run` does, and close both loops."""
+        """Cancel all remaining tasks, as `asyncio.run` does, and close both loops."""
         self.error = None
         self._limit_s = self._simulation.now + _CLOSE_S
         with suppress(StandsStill):
@@ -148,12 +149,12 @@ class Schedule:
         self.servers.close()
 
     def run_servers(self) -> None:
-        """Let the servers handle everything that has arrived."""
+        """Let the servers process everything they've received."""
         with _outside_running_loop():
             self.servers.run_forever()
 
     def _end_turn(self, timeout: float | None) -> None:
-        """The servers' loop has nothing more to do for so long."""
+        """Stop the servers' loop when it goes idle, and record when it next needs to run."""
         if timeout != 0:
             self._due = inf if timeout is None else self._simulation.now + timeout
             self.servers.stop()
@@ -164,7 +165,7 @@ def _outside_running_loop() -> Iterator[None]:
     """Suspend this thread's running event loop and current task, so that another loop can run.
 
     Since Python 3.14, asyncio tracks the current task per thread instead of per loop. The other loop can't run its
-    tasks until the current one has been left.
+    tasks until we leave the current task.
     """
     loop = asyncio._get_running_loop()
     if loop is None:
@@ -187,14 +188,14 @@ def _never() -> bool:
 
 
 def _places(loop: VirtualLoop) -> list[str]:
-    """The first places in which tasks of the program wait, each once. That of the main task is the first one."""
+    """Return the first few distinct locations where the program's tasks are waiting, starting with the main task."""
     tasks = sorted(asyncio.all_tasks(loop), key=hash)
     places = dict.fromkeys(", ".join(_lines(task.get_coro())) for task in tasks)
     return list(filter(None, places))[:_SHOWN_PLACES]
 
 
 def _lines(waiting: Any) -> Iterator[str]:
-    """The lines in which a coroutine waits, from its beginning inwards."""
+    """Yield the source lines where a coroutine is suspended, from the outermost frame to the innermost."""
     while (frame := getattr(waiting, "cr_frame", None)) is not None:
         if not frame.f_globals["__name__"].startswith("raftsim."):
             yield f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}"

@@ -1,4 +1,4 @@
-"""Serves the HTTP and RPC ports of simulated servers, using the same code as real servers."""
+"""Serves the HTTP and RPC ports of simulated servers, using the same code as live servers."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _LOGGER: Final = logging.getLogger("raftsim.network")
 
 
 class _Agent(VirtualAgent):
-    """Serves the RPC port, too."""
+    """A virtual agent that also serves the RPC port."""
 
     observe_all: Callable[[], None]
 
@@ -53,30 +53,33 @@ class _Agent(VirtualAgent):
 
 
 class ServerPorts:
-    """Opens the ports of every server that starts, at its address in `ips` (by name), and breaks them when it ends."""
+    """Opens each server's ports when it starts, and aborts its connections when it goes down.
+
+    `ips` maps each server's name to its IP address.
+    """
 
     def __init__(self, ips: Mapping[str, str]) -> None:
         self._ips = ips
         self._lives: dict[str, Life] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
-        self._unobserved: list[list[Observer]] = []  # the observers of the other kinds of events
+        self._unobserved: list[list[Observer]] = []  # observer lists for the event kinds that we're skipping
         self._world: World
         self._loop: VirtualLoop
 
     def serve(self, world: World, loop: VirtualLoop) -> None:
-        """Serve this world, whose `observers` and `listener` are methods of this object."""
+        """Start serving `world`, which must use this object's methods in its `observers` and `listener`."""
         self._world = world
         self._loop = loop
         for kind, observers in world.listeners.items():
             if kind not in {START, CRASH}.union(*(life.logged for life in self._lives.values())):
-                observers.remove(self.observe)  # most events, which cost time
+                observers.remove(self.observe)  # This skips most events, which would be expensive to observe.
                 self._unobserved.append(observers)
         for name in world.alive:
             loop.call_soon(self._start, name)
 
     def begin_life(self, name: str) -> Events:
-        """A server starts."""
+        """Start a new incarnation of a server."""
         life = self._lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return life.events
 
@@ -91,7 +94,7 @@ class ServerPorts:
             self._loop.call_soon(self._start, event.node)
 
     def observe_all(self) -> None:
-        """Observe all kinds of events from now on."""
+        """Start observing every kind of event."""
         for observers in self._unobserved:
             observers.append(self.observe)
         self._unobserved.clear()

@@ -16,12 +16,12 @@ Ready = list[tuple[SelectorKey, int]]
 
 
 class Selector(SelectSelector):
-    """`sockets`: those of the simulation, by the number of their file."""
+    """A selector for simulated sockets. `sockets` maps each file descriptor to its socket."""
 
     def __init__(self, sockets: WeakValueDictionary[int, TcpSocket]) -> None:
         super().__init__()
         self._sockets = sockets
-        self._changed: dict[int, None] = {}  # files that may be ready, in this order
+        self._changed: dict[int, None] = {}  # ordered set of file descriptors that may be ready
 
     def register(self, fileobj: Any, events: int, data: Any = None) -> SelectorKey:
         key = super().register(fileobj, events, data)
@@ -41,11 +41,11 @@ class Selector(SelectSelector):
         return key
 
     def notice(self, file: int) -> None:
-        """This socket may be ready."""
+        """Mark a socket as possibly ready."""
         self._changed[file] = None
 
     def ready(self) -> Ready:
-        """The sockets that are ready now, and for which events."""
+        """Return the sockets that are currently ready, with their events."""
         found: Ready = []
         if not self._changed:
             return found
@@ -73,7 +73,7 @@ def _event_mask(*, read: bool, write: bool) -> int:
 
 
 class Poll:
-    """`select.poll()`."""
+    """The simulated replacement for `select.poll()`."""
 
     def __init__(self, sockets: WeakValueDictionary[int, TcpSocket]) -> None:
         self._sockets = sockets
@@ -102,7 +102,7 @@ class Poll:
 
 
 def select_among(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:
-    """`select.select` for these sockets."""
+    """Return a replacement for `select.select` that works on these sockets."""
 
     def function(
         readers: Iterable[Any], writers: Iterable[Any], _: Iterable[Any], timeout: float | None = None

@@ -1,7 +1,7 @@
-"""TCP sockets of the simulated network.
+"""TCP sockets on the simulated network.
 
-`socket.socket()` makes one in a simulation. asyncio's own transports and servers work with it, and so do blocking
-clients and servers on threads.
+Inside a simulation, `socket.socket()` returns one of these. They work with asyncio's standard transports and servers,
+and with blocking clients and servers that run on threads.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from weakref import WeakValueDictionary
 from raftsim.testing.virtual.isolation import OutsideSimulation, is_simulated
 from raftsim.testing.virtual.threads import wait
 
-CLIENT: Final = "client"  # the machine of the program
+CLIENT: Final = "client"  # the host that the program runs on
 _LOCAL: Final = "127.0.0.1"
 _LOCAL_NAMES: Final = {None, "", "localhost", _LOCAL, "0.0.0.0", "::", "::1"}
-_FIRST_PORT: Final = 40_000  # of outgoing connections, and for servers that ask for any port
-_FIRST_FILE: Final = 1 << 30  # above every number of a real file
-_BUFFER: Final = 1 << 18  # bytes that a connection holds until the other program reads them
-_SEGMENT: Final = 1448  # bytes that TCP usually sends together
+_FIRST_PORT: Final = 40_000  # for outgoing connections, and for servers that bind to port 0
+_FIRST_FILE: Final = 1 << 30  # higher than any real file descriptor
+_BUFFER: Final = 1 << 18  # bytes that a connection buffers until the receiver reads them
+_SEGMENT: Final = 1448  # typical TCP segment size, in bytes
 
 Address = tuple[str, int]
 
 
 class End(Protocol):
-    """One end of a simulated connection: see sim/connections.py."""
+    """One end of a simulated connection. See sim/connections.py."""
 
     receiver: Any
 
@@ -47,7 +47,7 @@ class End(Protocol):
 
 
 class Connections(Protocol):
-    """The simulated connections: see sim/connections.py."""
+    """The simulation's connections. See sim/connections.py."""
 
     def connect(self, src: str, dst: str, port: int, on_open: Callable[[int], None]) -> End: ...
     def listen(self, name: str, port: int, accept: Callable[[End], None]) -> None: ...
@@ -55,21 +55,25 @@ class Connections(Protocol):
 
 
 class Network:
-    """`servers`: the names of the simulated servers by IP address. Every other machine is refused.
+    """The simulated network, as seen by the program.
 
-    `chance` decides how much of the received data a read gets.
+    `servers` maps IP addresses to the names of simulated servers. Connections to any other remote host are rejected.
+    `rng` decides how much of the received data each read returns.
     """
 
     def __init__(self, connections: Connections, servers: Mapping[str, str], chance: Random) -> None:
         self.connections = connections
         self.chance = chance
-        self.open: WeakValueDictionary[int, TcpSocket] = WeakValueDictionary()  # by the number of their file
+        self.open: WeakValueDictionary[int, TcpSocket] = WeakValueDictionary()  # keyed by file descriptor
         self._servers = servers
         self._port = _FIRST_PORT
         self._file = _FIRST_FILE
 
     def make_socket(self, kind: type, family: int = -1, type: int = -1, proto: int = -1, fileno: Any = None) -> Any:  # noqa: ARG002
-        """`socket.socket.__new__`: makes TCP sockets of the simulation in it, and real ones otherwise."""
+        """Create a simulated TCP socket inside a simulation, or a real socket otherwise.
+
+        This replaces `socket.socket.__new__`.
+        """
         is_tcp = family in (-1, socket.AF_INET, socket.AF_INET6) and type in (-1, socket.SOCK_STREAM) and fileno is None
         if kind is not socket.socket or not is_tcp or not is_simulated():
             return _socket.socket.__new__(kind)
@@ -82,7 +86,7 @@ class Network:
         return sock
 
     def resolve(self, host: str | bytes | None) -> str:
-        """The IP address of a host. Raises OutsideSimulation if there is none in the simulation."""
+        """Return a host's IP address, or raise OutsideSimulation if the host isn't part of the simulation."""
         name = host.decode() if isinstance(host, bytes) else host
         if name in _LOCAL_NAMES:
             return _LOCAL
@@ -94,11 +98,11 @@ class Network:
         )
 
     def name(self, ip: str) -> str:
-        """The machine with this address."""
+        """Return the name of the host that has this IP address."""
         return self._servers.get(ip, CLIENT)
 
     def getaddrinfo(self, host: str | bytes | None, port: str | int | None, *_: Any, **__: Any) -> list[Any]:
-        """As `socket.getaddrinfo`."""
+        """Resolve an address, like `socket.getaddrinfo`."""
         return [(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP, "", (self.resolve(host), int(port or 0)))]
 
     def free_port(self) -> int:
@@ -107,18 +111,18 @@ class Network:
 
 
 class TcpSocket(socket.socket):
-    """A TCP socket of the simulation. It has no real file: its number is for asyncio, `select` and `poll`."""
+    """A simulated TCP socket. Its file descriptor is fake, and only identifies it to asyncio, `select`, and `poll`."""
 
     family = socket.AF_INET
     type = socket.SOCK_STREAM
     proto = socket.IPPROTO_TCP
 
     def __init__(self, *_: object, **__: object) -> None:
-        """Everything is done: see `Network.make_socket`."""
+        """Do nothing, because `Network.make_socket` has already initialized the socket."""
 
     def begin(self, network: Network, file: int) -> None:
-        self._io_refs, self._closed = 0, False  # the only attributes of `socket.socket`
-        self.watchers: list[Callable[[int], None]] = []  # get its number when it may be ready
+        self._io_refs, self._closed = 0, False  # the only attributes that `socket.socket` defines
+        self.watchers: list[Callable[[int], None]] = []  # called with the descriptor when the socket may be ready
         self._network = network
         self._file = file
         self._timeout = socket.getdefaulttimeout()
@@ -129,11 +133,11 @@ class TcpSocket(socket.socket):
         self._listens = False
         self._accepted: deque[TcpSocket] = deque()
         self._arrived: deque[bytes] = deque()
-        self._has_ended = False  # the other end sends no more
-        self._is_shut = False  # this end sends no more
+        self._has_ended = False  # The peer has finished sending.
+        self._is_shut = False  # This end has finished sending.
         self._error = 0
 
-    # as the program uses it
+    # Socket API used by the program
 
     def fileno(self) -> int:
         return self._file
@@ -153,7 +157,7 @@ class TcpSocket(socket.socket):
         return self._timeout != 0
 
     def setsockopt(self, *_: Any) -> None:
-        """Does nothing: options have no effect in virtual time."""
+        """Do nothing, because socket options have no effect in virtual time."""
 
     def getsockopt(self, level: int, option: int, *_: Any) -> Any:
         if (level, option) == (socket.SOL_SOCKET, socket.SO_ERROR):
@@ -171,7 +175,7 @@ class TcpSocket(socket.socket):
     def bind(self, address: Any) -> None:
         host = self._network.resolve(address[0])
         port = address[1] or self._network.free_port()
-        self._open_port(host, port)  # fails if it is in use
+        self._open_port(host, port)  # This fails if the port is in use.
         self._network.connections.stop_listening(self._network.name(host), port)
         self._address = host, port
 
@@ -189,7 +193,8 @@ class TcpSocket(socket.socket):
         return accepted, accepted.getpeername()
 
     def connect(self, address: Any) -> None:
-        if self._end is not None or self._error:  # a program without `select` asks in this way how far it is
+        # Programs that don't use `select` call `connect` again to check on its progress.
+        if self._end is not None or self._error:
             raise _os_error(self._take_error() or (errno.EALREADY if self._is_connecting else errno.EISCONN))
         self._peer = self._network.resolve(address[0]), address[1]
         self._address = _LOCAL, self._network.free_port()
@@ -221,10 +226,13 @@ class TcpSocket(socket.socket):
         return data
 
     def _piece(self, size: int) -> bytes:
-        """Some of the data. A read usually gets everything that has arrived, but no program may rely on that."""
+        """Return some of the buffered data.
+
+        A read usually returns everything that has arrived, but programs must not rely on that.
+        """
         chance = self._network.chance
         count = len(self._arrived)
-        if count > 1 and chance.random() < 0.25:  # the others come a moment later
+        if count > 1 and chance.random() < 0.25:  # The remaining chunks arrive a moment later.
             count = chance.randrange(1, count)
         data = b"".join([self._arrived.popleft() for _ in range(count)])
         if len(data) > 1 and chance.random() < (0.25 if len(data) > _SEGMENT else 0.05):
@@ -259,7 +267,7 @@ class TcpSocket(socket.socket):
     def shutdown(self, how: int) -> None:
         end = self._connected()
         if how != socket.SHUT_WR:
-            self.receive_end()  # which wakes a thread that waits in `recv`
+            self.receive_end()  # This wakes any thread that's blocked in `recv`.
         if how != socket.SHUT_RD:
             self._is_shut = True
             end.finish()
@@ -268,7 +276,7 @@ class TcpSocket(socket.socket):
         raise OutsideSimulation("TLS is not simulated for blocking sockets: use asyncio, or http://")
 
     def _real_close(self) -> None:
-        """Close the socket and all files of `makefile`."""
+        """Release the socket, once it and all of its `makefile` objects are closed."""
         file, self._file = self._file, -1
         self._network.open.pop(file, None)
         if self._listens:
@@ -298,7 +306,7 @@ class TcpSocket(socket.socket):
         return error
 
     def _wait(self, ready: Callable[[], bool], error: int = errno.EAGAIN) -> None:
-        """Wait until `ready()`, for the socket's timeout at most."""
+        """Wait until `ready()` returns true or the socket times out."""
         if self._file < 0:
             raise _os_error(errno.EBADF)
         if ready():
@@ -308,7 +316,7 @@ class TcpSocket(socket.socket):
         if not wait(ready, self._timeout):
             raise TimeoutError("timed out")
 
-    # for selectors
+    # Used by selectors
 
     @property
     def has_error(self) -> bool:
@@ -328,7 +336,7 @@ class TcpSocket(socket.socket):
         for watcher in self.watchers:
             watcher(self._file)
 
-    # for the simulated connection
+    # Callbacks from the simulated connection
 
     def _queue_connection(self, end: End) -> None:
         accepted = self._network.new_socket()

@@ -1,8 +1,8 @@
-"""The threads of a simulation. They run in virtual time.
+"""Threads that run in virtual time.
 
-One runs at a time, until it waits or ends: so a seed repeats their order. The event loop's thread gives the turns.
-Threads wait in `wait` alone. `Lock` brings them there, and with it everything that Python builds on locks: events,
-conditions, queues, futures and thread pools.
+Only one thread runs at a time, until it blocks or exits, so the same seed always produces the same interleaving. The
+event loop's thread acts as the scheduler. Threads only ever block in `wait`. `Lock` calls `wait`, and therefore so does
+everything that Python builds on locks: events, conditions, queues, futures, and thread pools.
 """
 
 from __future__ import annotations
@@ -18,18 +18,21 @@ from typing import Final
 
 from raftsim.testing.virtual.isolation import is_simulated, simulated
 
-PATIENCE_S: Final = 10.0  # real seconds that the others wait for a thread
+PATIENCE_S: Final = 10.0  # real seconds that a thread can run before it must block or exit
 
-# `threads`: the simulation's threads; `block`: lets the other threads run while this one waits
+# `threads` holds the simulation's threads. `block` lets the other threads run while this one waits.
 _here = threading.local()
 
 
 class StandsStill(RuntimeError):
-    """The program in virtual time does not come to its end."""
+    """Raised when a program in virtual time doesn't finish."""
 
 
 class Wait:
-    """A thread waits until `condition()` holds, or until `deadline`. `holds`: the condition did."""
+    """A thread's wait for `condition()` or `deadline`, whichever comes first.
+
+    `holds` records whether the condition was met.
+    """
 
     def __init__(self, condition: Callable[[], bool], deadline: float) -> None:
         self.deadline = deadline
@@ -37,27 +40,28 @@ class Wait:
         self._condition = condition
 
     def is_over(self, now: float) -> bool:
-        self.holds = self.holds or self._condition()  # which can take a lock, and so is not asked again
+        # The condition can acquire a lock, so don't call it again once it succeeds.
+        self.holds = self.holds or self._condition()
         return self.holds or now >= self.deadline
 
 
 class _Thread:
-    """The turns of a thread."""
+    """The scheduling state of one thread."""
 
     def __init__(self, thread: threading.Thread) -> None:
         self.thread = thread
         self.waits = Wait(lambda: True, inf)
         self.has_ended = False
         self.must_end = False
-        self._may_run, self._has_run = threading.Lock(), threading.Lock()  # released as signals
+        self._may_run, self._has_run = threading.Lock(), threading.Lock()  # Releasing these signals the other side.
         self._may_run.acquire()
         self._has_run.acquire()
 
     def take_turn(self) -> None:
-        """On the event loop's thread: let this one run until it waits or ends."""
+        """Let this thread run until it blocks or exits. Called from the event loop's thread."""
         self._may_run.release()
         if not self._has_run.acquire(timeout=PATIENCE_S):
-            self.must_end = True  # as soon as it can
+            self.must_end = True  # Make it exit at the first opportunity.
             raise StandsStill(
                 f"{self.thread.name} has run for {PATIENCE_S:g} s without an end: perhaps it waits for a lock that was"
                 " made before the simulation, and that another thread holds"
@@ -72,7 +76,7 @@ class _Thread:
             raise SystemExit
 
     def live(self, threads: Threads, run: Callable[[], None]) -> None:
-        """The life of the thread."""
+        """Run the thread's body under the scheduler's control."""
         del self.thread.run
         _here.threads, _here.block = threads, self._block
         self._may_run.acquire()
@@ -87,9 +91,9 @@ class _Thread:
 
 
 class Threads:
-    """All threads that the program has started, in the order in which they began to wait.
+    """All of the threads that the program has started, in the order that they began waiting.
 
-    `block` lets them run while the current thread, which is that of the event loop, waits.
+    `block` runs them while the current thread, which is the event loop's thread, is waiting.
     """
 
     def __init__(self, now: Callable[[], float], block: Callable[[Wait], None]) -> None:
@@ -99,7 +103,7 @@ class Threads:
         self._start, self._join = threading.Thread.start, threading.Thread.join
 
     def start(self, thread: threading.Thread) -> None:
-        """`Thread.start`: the new thread runs when the present one waits."""
+        """Replace `Thread.start`. The new thread doesn't run until the current thread blocks."""
         with simulated(yes=False):
             turns = _Thread(thread)
             thread.run = partial(turns.live, self, thread.run)  # type: ignore[method-assign]
@@ -107,7 +111,7 @@ class Threads:
         self._threads[thread] = turns
 
     def join(self, thread: threading.Thread, timeout: float | None = None) -> None:
-        """`Thread.join`."""
+        """Replace `Thread.join`."""
         if thread in self._threads:
             wait(lambda: thread not in self._threads, timeout)
         else:
@@ -115,7 +119,7 @@ class Threads:
 
     @property
     def deadline(self) -> float:
-        """The time at which the next thread stops waiting in any case."""
+        """The earliest time at which a thread's wait times out."""
         return min((turns.waits.deadline for turns in self._threads.values()), default=inf)
 
     def can_run(self) -> bool:
@@ -126,7 +130,7 @@ class Threads:
         return [turns for turns in self._threads.values() if turns.waits.is_over(now)]
 
     def run(self) -> bool:
-        """Give one turn to each thread that waits no longer. Returns whether there was any."""
+        """Give each runnable thread one turn, and return whether any ran."""
         if not self._threads:
             return False
         ready = self._ready()
@@ -144,9 +148,9 @@ class Threads:
             self._threads[turns.thread] = turns
 
     def end(self) -> None:
-        """End all threads that are left: each wait raises SystemExit."""
+        """Terminate the remaining threads by making every wait raise SystemExit."""
         pools = logging.getLogger("concurrent.futures")
-        pools.addFilter(_nothing)  # they log the end of their threads as an error
+        pools.addFilter(_nothing)  # Thread pools would log the termination of their threads as an error.
         try:
             while self._threads:
                 turns = next(iter(self._threads.values()))
@@ -163,21 +167,24 @@ def _nothing(_: logging.LogRecord) -> bool:
 
 
 def wait(condition: Callable[[], bool], timeout: float | None = None) -> bool:
-    """Block this thread of the simulation until `condition()` holds, for so long at most. Returns whether it holds."""
+    """Block this simulation thread until `condition()` returns true or `timeout` expires.
+
+    Returns whether the condition was met.
+    """
     waits = Wait(condition, inf if timeout is None else _here.threads.now() + timeout)
     _here.block(waits)
     return waits.holds
 
 
 def sleep(seconds: float) -> None:
-    """`time.sleep`."""
+    """Sleep in virtual time. This replaces `time.sleep`."""
     if seconds < 0:
         raise ValueError("sleep length must be non-negative")
     wait(lambda: False, seconds)
 
 
 class Lock:
-    """`threading.Lock`. Threads outside of the simulation can use it, too."""
+    """A replacement for `threading.Lock` that also works on threads outside the simulation."""
 
     def __init__(self) -> None:
         with simulated(yes=False):

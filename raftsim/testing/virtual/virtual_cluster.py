@@ -1,4 +1,4 @@
-"""The simulated cluster as a test sees it: addresses, faults, and waits."""
+"""The simulated cluster that tests use, with methods to get addresses, inject faults, and wait."""
 
 from __future__ import annotations
 
@@ -24,11 +24,14 @@ _POLL_S: Final = 0.01
 
 
 class VirtualCluster:
-    """Simulated servers, with the names of `RaftsimCluster`. Its times are virtual, and its waits are awaited.
+    """A cluster of simulated servers, with the same interface as `RaftsimCluster`.
 
-    The name of a server is `n1`, `n2`, …; `leader` stands for the present leader, `follower` for the first running
-    follower, and `client` for the machine of the program. Methods that change a server return its name. A method that
-    fails raises ClusterError with one sentence. There is no `environment`: no other process reaches these servers.
+    All times are virtual, and the methods that wait are coroutines. There's no `environment` method, because other
+    processes can't reach these servers.
+
+    The servers are named `n1`, `n2`, and so on. You can also pass `leader` for the current leader, `follower` for the
+    first running follower, or `client` for the host that the program runs on. Methods that change a server return its
+    name. On failure, methods raise ClusterError with a one-sentence message.
     """
 
     def __init__(self, world: World, schedule: Schedule) -> None:
@@ -37,49 +40,51 @@ class VirtualCluster:
 
     @property
     def names(self) -> list[str]:
-        """All servers, whether they run or not."""
+        """The names of all servers, including those that are down."""
         return list(self._world.names)
 
     @property
     def now(self) -> float:
-        """Virtual seconds since the servers started: the time in the trace."""
+        """The number of virtual seconds since the servers started. This matches the times in the trace."""
         return self._world.now
 
     @property
     def leader(self) -> str:
-        """The name of the leader. Raises ClusterError if there is none: `wait_for_leader` waits for one."""
+        """The leader's name. Raises ClusterError if there's no leader, so use `wait_for_leader` to wait for one."""
         return self._select("leader")
 
     @property
     def address(self) -> str:
-        """The URL of the leader's HTTP API, as NOMAD_ADDR wants it. Raises ClusterError if there is no leader."""
+        """The URL of the leader's HTTP API, suitable for NOMAD_ADDR. Raises ClusterError if there's no leader."""
         return self.http_address("leader")
 
     def http_address(self, name: str) -> str:
-        """The URL of this server's HTTP API."""
+        """Return the URL of a server's HTTP API."""
         return f"http://{self.rpc_address(name).partition(':')[0]}:{HTTP_PORT}"
 
     def rpc_address(self, name: str) -> str:
-        """This server's address for its peers, as in the Raft configuration, and for `raftsim.client`."""
+        """Return the address that peers and `raftsim.client` use to reach a server, as listed in the Raft
+        configuration.
+        """
         return self._world.hosts[self._select(name)].info.address
 
     def raft_id(self, name: str) -> str:
-        """Its ID in the Raft configuration."""
+        """Return a server's ID in the Raft configuration."""
         return self._world.ids[self._select(name)]
 
     def status(self) -> list[NodeStatus]:
-        """The state of every server: its role, term and indexes."""
+        """Return each server's role, term, and indexes."""
         return [self._status(name) for name in self.names]
 
     def kill(self, name: str) -> str:
-        """End the server at once. Its disk keeps every synced write."""
+        """Kill a server. Every write that it has synced to disk survives."""
         name = self._select(name)
         if name in self._world.alive:
             self._world.crash(name)
         return name
 
     def restart(self, name: str) -> str:
-        """Start the server again on its data. A running server is stopped first. Partitions last."""
+        """Restart a server with its existing data, stopping it first if it's running. Partitions stay in place."""
         name = self._select(name)
         if name in self._world.alive:
             self._world.stop(name)
@@ -89,28 +94,34 @@ class VirtualCluster:
         return name
 
     def pause(self, name: str) -> str:
-        """Freeze the server. Its connections stay open."""
+        """Pause a server. Its connections stay open."""
         name = self._running(name)
         if not self._world.hosts[name].paused:
             self._world.pause(name)
         return name
 
     def resume(self, name: str) -> str:
-        """Let a paused server go on."""
+        """Resume a paused server."""
         name = self._running(name)
         if self._world.hosts[name].paused:
             self._world.resume(name)
         return name
 
     def wipe(self, name: str) -> str:
-        """Kill the server and remove its log and snapshots. It stays down until it is restarted."""
+        """Kill a server and delete its log and snapshots. It stays down until you restart it."""
         name = self._select(name)
         self._world.wipe(name)
         return name
 
     def disk(self, name: str, **fault: Any) -> str:
-        """Break the server's disk: `stall=5.0` seconds (or `math.inf`), `slow=20` times, `fail="sync"` or `"write"`,
-        `read_only=True`, `fill=1000` bytes until it is full; `mend=True` ends all of these.
+        """Inject a fault into a server's disk, specified by one of these keyword arguments.
+
+        - `stall=5.0` stalls the disk for that many seconds, or indefinitely with `math.inf`.
+        - `slow=20` makes it that many times slower.
+        - `fail="sync"` or `fail="write"` makes that operation fail.
+        - `read_only=True` makes it read-only.
+        - `fill=1000` leaves that many bytes of free space.
+        - `mend=True` clears all of these faults.
         """
         name = self._select(name)
         (kind, value) = disk_fault(fault)
@@ -122,15 +133,16 @@ class VirtualCluster:
         return name
 
     def clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> str:
-        """Let the server's clock jump forward, and run `rate` times as fast as the true time from now on."""
+        """Move a server's clock forward by `jump_s` seconds, then run it at `rate` times normal speed."""
         name = self._select(name)
         self._world.set_clock(name, rate=rate, jump_s=jump_s)
         return name
 
     def partition(self, *groups: Collection[str]) -> None:
-        """Partition the network: only machines of the same group reach each other. All not named form one group.
+        """Partition the network so that hosts can only reach others in the same group.
 
-        This replaces an earlier partition. The program reaches every server, unless `client` is in a group.
+        Any servers that you don't list form one additional group. This replaces any existing partition. The program can
+        still reach every server, unless you put `client` in a group.
         """
         named = [[self._select(name, CLIENT) for name in group] for group in groups]
         self._world.heal()
@@ -142,20 +154,22 @@ class VirtualCluster:
                     self._world.cut(server, CLIENT)
 
     def isolate(self, name: str) -> str:
-        """Cut one machine off from all others. Returns its name."""
+        """Isolate a host from all the others, and return its name."""
         name = self._select(name, CLIENT)
         self.partition([name])
         return name
 
     def heal(self) -> None:
-        """End the partition."""
+        """Heal the partition."""
         self._world.heal()
 
     def link(
         self, a: str, b: str, *, delay_s: float | tuple[float, float] = (0.0005, 0.002), loss: float = 0.0
     ) -> None:
-        """Change the link between two machines, both ways: its delay, or the shortest and the longest one, and the
-        probability that a packet is lost. Lost data of a connection is sent again after 0.2 s, as Linux does.
+        """Set the delay and packet loss between two hosts, in both directions.
+
+        `delay_s` is either a fixed delay or a (minimum, maximum) pair. `loss` is the probability that a packet is lost.
+        As on Linux, a connection retransmits lost data after 0.2 s.
         """
         shortest, longest = delay_s if isinstance(delay_s, tuple) else (delay_s, delay_s)
         ends = [self._select(name, CLIENT) for name in (a, b)]
@@ -163,7 +177,7 @@ class VirtualCluster:
             self._world.link(src, dst, NetworkModel(delay=Uniform(shortest, longest), loss=loss))
 
     def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
-        """Call `action(*args)` after so many seconds of virtual time. If it fails, the whole run fails."""
+        """Call `action(*args)` after `seconds` of virtual time. If it raises an exception, the whole run fails."""
 
         def act() -> None:
             try:
@@ -174,7 +188,7 @@ class VirtualCluster:
         self._schedule.program.call_later(seconds, act)
 
     async def wait_for_leader(self, other_than: str = "", timeout_s: float = LEADER_S) -> str:
-        """The name of the leader, once there is one that is not `other_than`. A majority must be able to follow it."""
+        """Wait for a leader that isn't `other_than` and can reach a majority, and return its name."""
         what = "there is no leader" + (f" other than {other_than}" if other_than else "")
 
         def elected() -> bool:
@@ -185,7 +199,10 @@ class VirtualCluster:
         return self.leader
 
     async def wait_until(self, condition: Callable[[], bool], timeout_s: float = LEADER_S, what: str = "") -> None:
-        """Wait until `condition` holds. Raises ClusterError after `timeout_s`; `what` begins its text."""
+        """Wait until `condition` returns true.
+
+        Raises ClusterError after `timeout_s` seconds, with a message that starts with `what`.
+        """
         deadline = self._world.now + timeout_s
         while not condition():
             if self._world.now > deadline:
@@ -193,7 +210,10 @@ class VirtualCluster:
             await asyncio.sleep(_POLL_S)
 
     def _has_quorum(self, leader: str) -> bool:
-        """Whether a majority can follow this leader now. One that is paused or cut off does not know that it cannot."""
+        """Return whether a majority can currently follow this leader.
+
+        A leader that's paused or isolated doesn't know that it has lost quorum.
+        """
         host = self._world.hosts[leader]
         if host.node is None or host.paused:
             return False
@@ -209,7 +229,7 @@ class VirtualCluster:
         return vote_result(raft.config.voters, raft.config.outgoing, can_follow) == "won"
 
     def _select(self, name: str, *others: str) -> str:
-        """The name of a server, which may be given as `leader` or `follower`, or one of `others`."""
+        """Resolve `leader` or `follower` to a server's name. Server names and `others` are returned unchanged."""
         if name in (*self._world.names, *others):
             return name
         if name == "leader":
