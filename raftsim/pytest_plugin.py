@@ -24,15 +24,15 @@ if TYPE_CHECKING:
 pytest_plugins = ["raftsim.pytest_virtual_time"]
 
 _MARK: Final = (
-    "raftsim(nodes=3, raft_protocol=2, autopilot=False, machine='', in_process=False, reuse=False): the cluster of the"
-    " fixture raftsim_cluster"
+    "raftsim(nodes=3, raft_protocol=2, autopilot=False, machine='', in_process=False, reuse=False): configure the "
+    "raftsim_cluster fixture"
 )
 _OPTIONS: Final = {"nodes", "raft_protocol", "autopilot", "machine", "in_process", "reuse"}
 _REPORT: Final[pytest.StashKey[FailureReport]] = pytest.StashKey()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    words = "raftsim_cluster has the real servers of nomad, consul, vault or etcd: a program on the PATH, or its path"
+    words = "run raftsim_cluster on real nomad, consul, vault, or etcd servers (a program on the PATH, or its path)"
     parser.addoption("--raftsim-on", default="", metavar="PRODUCT", help=words)
 
 
@@ -95,7 +95,7 @@ def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
     from raftsim.products.programs import find_program
 
     if spec.machine or in_process:
-        pytest.skip(f"{'an own machine' if spec.machine else 'in_process'} needs raftsim's own servers, not {on}")
+        pytest.skip(f"{'a custom state machine' if spec.machine else 'in_process'} requires raftsim servers, not {on}")
     try:
         return replace(spec, program=find_program(on), raft_protocol=3)
     except ClusterError as error:
@@ -113,11 +113,15 @@ def _cluster_options(mark: pytest.Mark | None, folder: Path) -> tuple[ClusterSpe
 
     options = dict(mark.kwargs) if mark else {}
     if mark and (mark.args or not options.keys() <= _OPTIONS):
-        raise pytest.UsageError(f"the mark raftsim takes {', '.join(sorted(_OPTIONS))}, by name")
+        raise pytest.UsageError(
+            f"the raftsim marker only accepts these keyword arguments: {', '.join(sorted(_OPTIONS))}"
+        )
     how = {key: bool(options.pop(key, False)) for key in ("in_process", "reuse")}
     machine = name_of(options.pop("machine", ""))
     config = {MACHINE: absolute(found_from(folder, machine))} if machine else {}
     spec = ClusterSpec(**options, http_port=0, rpc_port=0, faults=True, config=config)
     if spec.nodes not in range(1, MAX_SERVERS + 1) or spec.raft_protocol not in {2, 3}:
-        raise pytest.UsageError(f"the mark raftsim takes nodes from 1 to {MAX_SERVERS}, and raft_protocol 2 or 3")
+        raise pytest.UsageError(
+            f"the raftsim marker requires nodes to be from 1 to {MAX_SERVERS} and raft_protocol to be 2 or 3"
+        )
     return spec, how

@@ -45,8 +45,8 @@ class FailureReport:
         """
         try:
             return self._text()
-        except Exception as error:  # noqa: BLE001 - of servers and files in any state
-            return f"The servers cannot be described: {type(error).__name__}: {error}"
+        except Exception as error:  # noqa: BLE001 - the servers and their files could be in any state
+            return f"Can't get the state of the servers: {type(error).__name__}: {error}"
 
     def _text(self) -> str:
         for status in self._cluster.status():
@@ -65,8 +65,8 @@ class FailureReport:
             [
                 *(self._state(status) for status in statuses),
                 *_last(told),
-                f"The whole trace: {self._trace}",
-                f"See it: raftsim ui {self._trace}",
+                f"Full trace: {self._trace}",
+                f"To view it, run: raftsim ui {self._trace}",
             ]
         )
 
@@ -75,8 +75,8 @@ class FailureReport:
             return f"{status.name}  {status.role:<9}  term {status.term}  commit {status.raft['commit_index']}"
         if status.process == DEAD:
             reason = self._cluster.nodes[status.name].stop_reason()
-            return f"{status.name}  is down: {reason}" if reason else f"{status.name}  is down"
-        return f"{status.name}  {'does not answer' if status.process == RUNNING else status.process}"
+            return f"{status.name}  down: {reason}" if reason else f"{status.name}  down"
+        return f"{status.name}  {'not responding' if status.process == RUNNING else status.process}"
 
     def _events_so_far(self) -> list[tuple[float, str]]:
         """Save all events to the trace, and return the elections, server failures, and failed requests."""
@@ -113,4 +113,7 @@ def _told(records: Iterable[Record], names: Names, kinds: Collection[str]) -> li
 
 
 def _last(told: list[tuple[float, str]]) -> list[str]:
-    return ["Last faults, elections and failed requests:", *(f"{at_s:8.3f}s  {text}" for at_s, text in told[-SHOWN:])]
+    return [
+        "Recent faults, elections, and failed requests:",
+        *(f"{at_s:8.3f}s  {text}" for at_s, text in told[-SHOWN:]),
+    ]

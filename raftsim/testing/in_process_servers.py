@@ -84,7 +84,7 @@ class LoopNode(ClusterNode):
     def state(self) -> str:
         return DEAD if self._agent is None else RUNNING
 
-    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - starts no process
+    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - there's no process to start
         self._starting = self._loop.submit(self._start())
 
     def await_ready(self, deadline: float) -> None:
@@ -92,9 +92,9 @@ class LoopNode(ClusterNode):
         try:
             self._agent = self._starting.result(max(0.0, deadline - time.monotonic()))
         except TimeoutError:
-            raise ClusterError(f"{self.plan.name} does not get ready") from None
+            raise ClusterError(f"timed out waiting for {self.plan.name} to become ready") from None
         except (OSError, ConfigError, StorageError) as error:
-            raise ClusterError(f"{self.plan.name} did not start: {error}") from None
+            raise ClusterError(f"{self.plan.name} failed to start: {error}") from None
 
     def abandon(self) -> None:
         if self._starting is not None:
@@ -114,10 +114,10 @@ class LoopNode(ClusterNode):
         SIGSTOP raises ClusterError, because it would pause the test itself.
         """
         if number == system.SIGSTOP:
-            raise ClusterError(f"{self.plan.name} runs in this process, which cannot be paused")
+            raise ClusterError(f"can't pause {self.plan.name} because it runs inside the test process")
         return self.state() == RUNNING if number == system.SIGCONT else self.kill()
 
-    def wait(self, timeout_s: float) -> bool:  # noqa: ARG002 - `kill` has waited
+    def wait(self, timeout_s: float) -> bool:  # noqa: ARG002 - `kill` already waited
         return self._agent is None
 
     async def _start(self) -> Agent:
@@ -128,4 +128,4 @@ class LoopNode(ClusterNode):
         return agent
 
     def _failed(self, why: str) -> None:
-        _LOGGER.error("%s has failed: %s", self.plan.name, why)
+        _LOGGER.error("%s failed: %s", self.plan.name, why)

@@ -88,8 +88,7 @@ class _Moment(float):
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """An event loop in virtual time. `wait` advances time by the given number of seconds, or until the loop is woken.
-    """
+    """An event loop in virtual time. `wait` advances time by the given number of seconds, or until the loop is woken."""
 
     def __init__(self, simulation: Simulation, network: Network, wait: Callable[[float | None], None]) -> None:
         self.alarm = _Selector(network, wait)
@@ -136,13 +135,13 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         return str(sockaddr[0]), str(sockaddr[1])
 
     async def create_datagram_endpoint(self, *_: Any, **__: Any) -> NoReturn:
-        raise OutsideSimulation("create_datagram_endpoint is refused in virtual time: the simulation has TCP only")
+        raise OutsideSimulation("create_datagram_endpoint isn't allowed in virtual time: only TCP is simulated")
 
     def run_in_executor(  # type: ignore[override]
         self, executor: Executor | None, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
         if isinstance(executor, ProcessPoolExecutor):
-            raise OutsideSimulation("a ProcessPoolExecutor is refused in virtual time: use a thread")
+            raise OutsideSimulation("ProcessPoolExecutor isn't allowed in virtual time: use a thread instead")
         return super().run_in_executor(executor, func, *args)
 
     # Signals sent to the real process

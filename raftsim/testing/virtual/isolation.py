@@ -8,10 +8,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-_PROCESS: Final = "another process lives in real time: start it before simulate(), or replace it in the test"
+_PROCESS: Final = "another process would run in real time. Start it before simulate(), or mock it in the test."
 _SOCKET: Final = (
-    "this socket would reach the real network: use asyncio's streams and servers, or blocking TCP clients in"
-    " asyncio.to_thread"
+    "this socket would reach the real network. Use asyncio streams and servers, or run a blocking TCP client with "
+    "asyncio.to_thread."
 )
 _REASONS: Final = {
     "subprocess.Popen": _PROCESS,
@@ -55,4 +55,4 @@ def _refuse(event: str, _: tuple[Any, ...]) -> None:
 
 
 def refusal(call: str, reason: str) -> OutsideSimulation:
-    return OutsideSimulation(f"{call} is refused in virtual time: {reason}")
+    return OutsideSimulation(f"{call} isn't allowed in virtual time: {reason}")

@@ -103,9 +103,9 @@ class Schedule:
         """Advance time by `seconds`, stopping early if `until()` returns true."""
         simulation = self._simulation
         if simulation.now >= self._limit_s:
-            places = "; ".join(_places(self.program)) or "a call that blocks its event loop"
+            places = "; ".join(_places(self.program)) or "a call that blocks the event loop"
             raise StandsStill(
-                f"the program has not ended after {self._limit_s:g} s of virtual time. It waits in {places}"
+                f"the program didn't finish within {self._limit_s:g} s of virtual time. It's waiting at {places}"
             )
         self._is_passing = True
         try:
@@ -130,7 +130,7 @@ class Schedule:
         self._busy_turns += 1
         if self._busy_turns > IDLE_TURNS:
             self._busy_turns = 0
-            raise StandsStill("the program is busy without end: await something that takes time")
+            raise StandsStill("the program is stuck in a busy loop. Await something that takes time.")
         return self._busy_turns > _FREE_TURNS
 
     def close(self) -> None:

@@ -28,7 +28,7 @@ from raftsim.trace.server_event_buffer import ServerEventBuffer
 
 HTTP_PORT: Final = 24646
 RPC_PORT: Final = 24647
-_NO_PEERS: Final = "simulated servers have no peers outside the simulation"
+_NO_PEERS: Final = "simulated servers can't have peers outside the simulation"
 _LOGGER: Final = logging.getLogger("raftsim.network")
 
 

@@ -31,7 +31,7 @@ class Selector(SelectSelector):
             self.notice(key.fd)
         elif is_simulated():
             self.unregister(fileobj)
-            raise refusal(f"waiting for the file {fileobj}", "only TCP sockets are simulated, no pipes or socket pairs")
+            raise refusal(f"waiting on the file {fileobj}", "only TCP sockets are simulated, not pipes or socket pairs")
         return key
 
     def unregister(self, fileobj: Any) -> SelectorKey:

@@ -93,8 +93,8 @@ class Network:
         if name in self._servers:
             return str(name)
         raise OutsideSimulation(
-            f"{name} is not in the simulation: a program in virtual time reaches only the simulated servers"
-            f" ({', '.join(self._servers)}) and its own on localhost"
+            f"{name} is outside the simulation: a program in virtual time can only reach the simulated servers "
+            f"({', '.join(self._servers)}) and its own servers on localhost"
         )
 
     def name(self, ip: str) -> str:
@@ -215,7 +215,7 @@ class TcpSocket(socket.socket):
 
     def recv(self, size: int, flags: int = 0) -> bytes:
         if flags:
-            raise OutsideSimulation("the flags of recv are not simulated")
+            raise OutsideSimulation("recv flags aren't supported in virtual time")
         self._wait(lambda: self.is_readable)
         if not self._arrived:
             if error := self._take_error():
@@ -273,7 +273,7 @@ class TcpSocket(socket.socket):
             end.finish()
 
     def detach(self) -> NoReturn:
-        raise OutsideSimulation("TLS is not simulated for blocking sockets: use asyncio, or http://")
+        raise OutsideSimulation("TLS isn't simulated for blocking sockets: use asyncio or an http:// URL instead")
 
     def _real_close(self) -> None:
         """Release the socket, once it and all of its `makefile` objects are closed."""

@@ -63,8 +63,8 @@ class _Thread:
         if not self._has_run.acquire(timeout=PATIENCE_S):
             self.must_end = True  # Make it exit at the first opportunity.
             raise StandsStill(
-                f"{self.thread.name} has run for {PATIENCE_S:g} s without an end: perhaps it waits for a lock that was"
-                " made before the simulation, and that another thread holds"
+                f"{self.thread.name} has run for {PATIENCE_S:g} s without yielding. It may be waiting for a lock "
+                "that was created before the simulation started and is held by another thread."
             )
 
     def _block(self, waits: Wait) -> None:
@@ -83,7 +83,7 @@ class _Thread:
         try:
             with simulated():
                 run()
-        except BaseException:  # noqa: BLE001 - as every thread does
+        except BaseException:  # noqa: BLE001 - report it, as a regular thread would
             if not self.must_end:
                 threading.excepthook(threading.ExceptHookArgs([*sys.exc_info(), self.thread]))
         self.has_ended = True

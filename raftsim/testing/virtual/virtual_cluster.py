@@ -90,7 +90,7 @@ class VirtualCluster:
             self._world.stop(name)
         self._world.restart(name)
         if halted := self._world.hosts[name].halted:
-            raise ClusterError(f"{name} did not start: {halted}")
+            raise ClusterError(f"{name} failed to start: {halted}")
         return name
 
     def pause(self, name: str) -> str:
@@ -206,7 +206,7 @@ class VirtualCluster:
         deadline = self._world.now + timeout_s
         while not condition():
             if self._world.now > deadline:
-                raise ClusterError(f"{what or 'the condition does not hold'} after {timeout_s:g} s")
+                raise ClusterError(f"{what or 'the condition is still false'} after {timeout_s:g} s")
             await asyncio.sleep(_POLL_S)
 
     def _has_quorum(self, leader: str) -> bool:
@@ -238,10 +238,10 @@ class VirtualCluster:
             chosen = next((status.name for status in self.status() if status.role == FOLLOWER), None)
         else:
             raise ClusterError(
-                f"no node {name!r} (there are {', '.join([*self.names, 'leader', 'follower', *others])})"
+                f"unknown server {name!r} (choose from {', '.join([*self.names, 'leader', 'follower', *others])})"
             )
         if chosen is None:
-            raise ClusterError(f"there is no {name} now")
+            raise ClusterError(f"the cluster currently has no {name}")
         return chosen
 
     def _running(self, name: str) -> str:
