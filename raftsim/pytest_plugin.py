@@ -32,8 +32,10 @@ _REPORT: Final[pytest.StashKey[FailureReport]] = pytest.StashKey()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    words = "run raftsim_cluster on real nomad, consul, vault, or etcd servers (a program on the PATH, or its path)"
-    parser.addoption("--raftsim-on", default="", metavar="PRODUCT", help=words)
+    description = (
+        "run raftsim_cluster on real nomad, consul, vault, or etcd servers (a program on the PATH, or its path)"
+    )
+    parser.addoption("--raftsim-on", default="", metavar="PRODUCT", help=description)
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -44,9 +46,9 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
     """Add the cluster's state to a failed test's report."""
     report = yield
-    servers = item.stash.get(_REPORT, None)
-    if call.when == "call" and report.failed and servers is not None:
-        report.sections.append(("raftsim cluster", servers.text()))
+    cluster_report = item.stash.get(_REPORT, None)
+    if call.when == "call" and report.failed and cluster_report is not None:
+        report.sections.append(("raftsim cluster", cluster_report.text()))
     return report
 
 
@@ -75,10 +77,10 @@ def raftsim_cluster(
     from raftsim.local_cluster.errors import ClusterError
     from raftsim.testing.failure_report import recorded
 
-    spec, how = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
+    spec, pool_options = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
     if on := request.config.getoption("raftsim_on"):
-        spec = _on_product(spec, on, in_process=how["in_process"])
-    cluster = _raftsim_pool.take(spec, **how)
+        spec = _on_product(spec, on, in_process=pool_options["in_process"])
+    cluster = _raftsim_pool.take(spec, **pool_options)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
     with pytest.MonkeyPatch.context() as environment:
         for variable, value in reach_loopback(os.environ).items():
@@ -102,7 +104,7 @@ def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
         pytest.exit(f"--raftsim-on: {error}", pytest.ExitCode.USAGE_ERROR)
 
 
-def _cluster_options(mark: pytest.Mark | None, folder: Path) -> tuple[ClusterSpec, dict[str, bool]]:
+def _cluster_options(mark: pytest.Mark | None, directory: Path) -> tuple[ClusterSpec, dict[str, bool]]:
     """Return the cluster spec that a marker requests, and the keyword arguments for `Pool.take`.
 
     `directory` is the directory that contains the test.
@@ -116,12 +118,12 @@ def _cluster_options(mark: pytest.Mark | None, folder: Path) -> tuple[ClusterSpe
         raise pytest.UsageError(
             f"the raftsim marker only accepts these keyword arguments: {', '.join(sorted(_OPTIONS))}"
         )
-    how = {key: bool(options.pop(key, False)) for key in ("in_process", "reuse")}
+    pool_options = {key: bool(options.pop(key, False)) for key in ("in_process", "reuse")}
     machine = name_of(options.pop("machine", ""))
-    config = {MACHINE: absolute(found_from(folder, machine))} if machine else {}
+    config = {MACHINE: absolute(found_from(directory, machine))} if machine else {}
     spec = ClusterSpec(**options, http_port=0, rpc_port=0, faults=True, config=config)
     if spec.nodes not in range(1, MAX_SERVERS + 1) or spec.raft_protocol not in {2, 3}:
         raise pytest.UsageError(
             f"the raftsim marker requires nodes to be from 1 to {MAX_SERVERS} and raft_protocol to be 2 or 3"
         )
-    return spec, how
+    return spec, pool_options

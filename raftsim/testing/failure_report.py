@@ -56,15 +56,15 @@ class FailureReport:
         now_s = self._history.now
         running = [status.name for status in statuses if status.raft is not None]
         deadline = time.monotonic() + ARRIVE_S
-        told = self._events_so_far()
+        events = self._events_so_far()
         while any(self._heard_s.get(name, 0.0) < now_s for name in running) and time.monotonic() < deadline:
             time.sleep(IDLE_WINDOW_S)
-            told = self._events_so_far()
-        told = sorted([*self._history.faults, *told])
+            events = self._events_so_far()
+        events = sorted([*self._history.faults, *events])
         return "\n".join(
             [
                 *(self._state(status) for status in statuses),
-                *_last(told),
+                *_last(events),
                 f"Full trace: {self._trace}",
                 f"To view it, run: raftsim ui {self._trace}",
             ]
@@ -112,8 +112,8 @@ def _told(records: Iterable[Record], names: Names, kinds: Collection[str]) -> li
     ]
 
 
-def _last(told: list[tuple[float, str]]) -> list[str]:
+def _last(events: list[tuple[float, str]]) -> list[str]:
     return [
         "Recent faults, elections, and failed requests:",
-        *(f"{at_s:8.3f}s  {text}" for at_s, text in told[-SHOWN:]),
+        *(f"{at_s:8.3f}s  {text}" for at_s, text in events[-SHOWN:]),
     ]

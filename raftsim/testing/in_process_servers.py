@@ -122,10 +122,10 @@ class LoopNode(ClusterNode):
 
     async def _start(self) -> Agent:
         config = load([self.directory / "agent.json"], {}, dev=False)
-        most_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
-        agent = Agent(with_room_for_files(config, most_files), self._loop.logs, self._failed)
+        max_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
+        agent = Agent(with_room_for_files(config, max_files), self._loop.logs, self._failed)
         await agent.start()
         return agent
 
-    def _failed(self, why: str) -> None:
-        _LOGGER.error("%s failed: %s", self.plan.name, why)
+    def _failed(self, reason: str) -> None:
+        _LOGGER.error("%s failed: %s", self.plan.name, reason)

@@ -61,8 +61,8 @@ def faults(draw: st.DrawFn, /, most: int = MOST_STEPS) -> list[Step]:
 
     These faults never make a disk lose data. Failing lists shrink to be as short as possible.
     """
-    drawn = draw(st.lists(st.sampled_from(_STEPS), min_size=most, max_size=most))
-    return [step for step in drawn if step is not None]
+    steps = draw(st.lists(st.sampled_from(_STEPS), min_size=most, max_size=most))
+    return [step for step in steps if step is not None]
 
 
 @st.composite
@@ -77,8 +77,10 @@ def clusters(
     seed = draw(st.integers(0, 1000))
     size = draw(st.sampled_from((3, 5))) if nodes is None else nodes
     cluster = {"nodes": size, "snapshot": {"threshold": draw(st.integers(2, 10)), "trailing": 0}}
-    own = {"machine": machine} if machine else {}
-    return TestedCluster.simulated(seed, _tell, **{**head, "cluster": cluster | head.get("cluster", {}), **own})
+    machine_setting = {"machine": machine} if machine else {}
+    return TestedCluster.simulated(
+        seed, _tell, **{**head, "cluster": cluster | head.get("cluster", {}), **machine_setting}
+    )
 
 
 def _tell(line: Line) -> None:

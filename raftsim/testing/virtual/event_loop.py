@@ -77,9 +77,9 @@ class _Moment(float):
     number: int
 
     def __new__(cls, time: float, number: int) -> Self:
-        moment = super().__new__(cls, time)
-        moment.number = number
-        return moment
+        deadline = super().__new__(cls, time)
+        deadline.number = number
+        return deadline
 
     def __lt__(self, other: float) -> bool:
         if isinstance(other, _Moment) and self == other:

@@ -42,11 +42,11 @@ def simulated(*, yes: bool = True) -> Iterator[None]:
     if not _hooked.is_set():
         _hooked.set()
         sys.addaudithook(_refuse)  # This is permanent, because Python can't remove audit hooks.
-    before, _this_thread.simulated = is_simulated(), yes
+    previous, _this_thread.simulated = is_simulated(), yes
     try:
         yield
     finally:
-        _this_thread.simulated = before
+        _this_thread.simulated = previous
 
 
 def _refuse(event: str, _: tuple[Any, ...]) -> None:

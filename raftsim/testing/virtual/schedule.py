@@ -71,7 +71,7 @@ class Schedule:
             self._pass(_TURN_S, _never)
         wait(lambda: self.program.alarm.awake, timeout)
 
-    def _block(self, waits: Wait) -> None:
+    def _block(self, pending: Wait) -> None:
         """Block the program's event loop thread, while its other threads and the servers keep running."""
         simulation = self._simulation
         threads = self.threads
@@ -81,12 +81,12 @@ class Schedule:
             if alarm.awake or self._due <= simulation.now:
                 self.run_servers()
                 has_run = True
-            if waits.is_over(simulation.now):
+            if pending.is_over(simulation.now):
                 return
             if not has_run:
-                end = min(waits.deadline, self._due, threads.deadline)
+                end = min(pending.deadline, self._due, threads.deadline)
                 self._pass(
-                    end - simulation.now, lambda: waits.is_over(simulation.now) or alarm.awake or threads.can_run()
+                    end - simulation.now, lambda: pending.is_over(simulation.now) or alarm.awake or threads.can_run()
                 )
 
     def new_loop(self) -> VirtualLoop:
@@ -103,9 +103,9 @@ class Schedule:
         """Advance time by `seconds`, stopping early if `until()` returns true."""
         simulation = self._simulation
         if simulation.now >= self._limit_s:
-            places = "; ".join(_places(self.program)) or "a call that blocks the event loop"
+            locations = "; ".join(_places(self.program)) or "a call that blocks the event loop"
             raise StandsStill(
-                f"the program didn't finish within {self._limit_s:g} s of virtual time. It's waiting at {places}"
+                f"the program didn't finish within {self._limit_s:g} s of virtual time. It's waiting at {locations}"
             )
         self._is_passing = True
         try:
@@ -190,16 +190,16 @@ def _never() -> bool:
 def _places(loop: VirtualLoop) -> list[str]:
     """Return the first few distinct locations where the program's tasks are waiting, starting with the main task."""
     tasks = sorted(asyncio.all_tasks(loop), key=hash)
-    places = dict.fromkeys(", ".join(_lines(task.get_coro())) for task in tasks)
-    return list(filter(None, places))[:_SHOWN_PLACES]
+    locations = dict.fromkeys(", ".join(_lines(task.get_coro())) for task in tasks)
+    return list(filter(None, locations))[:_SHOWN_PLACES]
 
 
-def _lines(waiting: Any) -> Iterator[str]:
+def _lines(coroutine: Any) -> Iterator[str]:
     """Yield the source lines where a coroutine is suspended, from the outermost frame to the innermost."""
-    while (frame := getattr(waiting, "cr_frame", None)) is not None:
+    while (frame := getattr(coroutine, "cr_frame", None)) is not None:
         if not frame.f_globals["__name__"].startswith("raftsim."):
             yield f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}"
-        waiting = waiting.cr_await
+        coroutine = coroutine.cr_await
 
 
 async def _cancel_all(loop: VirtualLoop) -> None:

@@ -46,18 +46,18 @@ class Selector(SelectSelector):
 
     def ready(self) -> Ready:
         """Return the sockets that are currently ready, with their events."""
-        found: Ready = []
+        ready_keys: Ready = []
         if not self._changed:
-            return found
+            return ready_keys
         for file in list(self._changed):
             key = self.get_map().get(file)
             sock = self._sockets.get(file)
             events = key.events & _events(sock) if key is not None and sock is not None else 0
             if key is not None and events:
-                found.append((key, events))
+                ready_keys.append((key, events))
             else:
                 del self._changed[file]
-        return found
+        return ready_keys
 
     def select(self, timeout: float | None = None) -> Ready:
         wait(lambda: bool(self.ready()), timeout)
@@ -108,10 +108,10 @@ def select_among(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., 
         readers: Iterable[Any], writers: Iterable[Any], _: Iterable[Any], timeout: float | None = None
     ) -> tuple[list[Any], list[Any], list[Any]]:
         with Selector(sockets) as selector:
-            wanted: dict[Any, int] = dict.fromkeys(readers, EVENT_READ)
+            interests: dict[Any, int] = dict.fromkeys(readers, EVENT_READ)
             for file in writers:
-                wanted[file] = wanted.get(file, 0) | EVENT_WRITE
-            for file, events in wanted.items():
+                interests[file] = interests.get(file, 0) | EVENT_WRITE
+            for file, events in interests.items():
                 selector.register(file, events)
             ready = selector.select(timeout)
             return (

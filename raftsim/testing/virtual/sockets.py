@@ -199,8 +199,8 @@ class TcpSocket(socket.socket):
         self._peer = self._network.resolve(address[0]), address[1]
         self._address = _LOCAL, self._network.free_port()
         self._is_connecting = True
-        machine = self._network.name(self._peer[0])
-        self._end = self._network.connections.connect(CLIENT, machine, self._peer[1], self._be_connected)
+        host = self._network.name(self._peer[0])
+        self._end = self._network.connections.connect(CLIENT, host, self._peer[1], self._be_connected)
         self._end.receiver = self
         self._wait(lambda: not self._is_connecting, errno.EINPROGRESS)
         if error := self._take_error():
@@ -257,9 +257,9 @@ class TcpSocket(socket.socket):
         return len(sent)
 
     def sendall(self, data: Any, flags: int = 0) -> None:
-        rest = memoryview(data).cast("B")
-        while rest:
-            rest = rest[self.send(rest, flags) :]
+        remaining = memoryview(data).cast("B")
+        while remaining:
+            remaining = remaining[self.send(remaining, flags) :]
 
     def sendmsg(self, buffers: Iterable[Any], *_: Any) -> int:
         return self.send(b"".join(buffers))

@@ -67,9 +67,9 @@ class _Thread:
                 "that was created before the simulation started and is held by another thread."
             )
 
-    def _block(self, waits: Wait) -> None:
+    def _block(self, pending: Wait) -> None:
         if not self.must_end:
-            self.waits = waits
+            self.waits = pending
             self._has_run.release()
             self._may_run.acquire()
         if self.must_end:
@@ -105,10 +105,10 @@ class Threads:
     def start(self, thread: threading.Thread) -> None:
         """Replace `Thread.start`. The new thread doesn't run until the current thread blocks."""
         with simulated(yes=False):
-            turns = _Thread(thread)
-            thread.run = partial(turns.live, self, thread.run)  # type: ignore[method-assign]
+            scheduled = _Thread(thread)
+            thread.run = partial(scheduled.live, self, thread.run)  # type: ignore[method-assign]
             self._start(thread)
-        self._threads[thread] = turns
+        self._threads[thread] = scheduled
 
     def join(self, thread: threading.Thread, timeout: float | None = None) -> None:
         """Replace `Thread.join`."""
@@ -120,32 +120,32 @@ class Threads:
     @property
     def deadline(self) -> float:
         """The earliest time at which a thread's wait times out."""
-        return min((turns.waits.deadline for turns in self._threads.values()), default=inf)
+        return min((scheduled.waits.deadline for scheduled in self._threads.values()), default=inf)
 
     def can_run(self) -> bool:
         return bool(self._threads) and bool(self._ready())
 
     def _ready(self) -> list[_Thread]:
         now = self.now()
-        return [turns for turns in self._threads.values() if turns.waits.is_over(now)]
+        return [scheduled for scheduled in self._threads.values() if scheduled.waits.is_over(now)]
 
     def run(self) -> bool:
         """Give each runnable thread one turn, and return whether any ran."""
         if not self._threads:
             return False
         ready = self._ready()
-        for turns in ready:
-            self._run(turns)
+        for scheduled in ready:
+            self._run(scheduled)
         return bool(ready)
 
-    def _run(self, turns: _Thread) -> None:
-        del self._threads[turns.thread]
-        turns.take_turn()
-        if turns.has_ended:
+    def _run(self, scheduled: _Thread) -> None:
+        del self._threads[scheduled.thread]
+        scheduled.take_turn()
+        if scheduled.has_ended:
             with simulated(yes=False):
-                self._join(turns.thread)
+                self._join(scheduled.thread)
         else:
-            self._threads[turns.thread] = turns
+            self._threads[scheduled.thread] = scheduled
 
     def end(self) -> None:
         """Terminate the remaining threads by making every wait raise SystemExit."""
@@ -153,10 +153,10 @@ class Threads:
         pools.addFilter(_nothing)  # Thread pools would log the termination of their threads as an error.
         try:
             while self._threads:
-                turns = next(iter(self._threads.values()))
-                turns.must_end = True
+                scheduled = next(iter(self._threads.values()))
+                scheduled.must_end = True
                 with suppress(StandsStill):
-                    self._run(turns)
+                    self._run(scheduled)
         finally:
             del _here.threads, _here.block
             pools.removeFilter(_nothing)
@@ -171,9 +171,9 @@ def wait(condition: Callable[[], bool], timeout: float | None = None) -> bool:
 
     Returns whether the condition was met.
     """
-    waits = Wait(condition, inf if timeout is None else _here.threads.now() + timeout)
-    _here.block(waits)
-    return waits.holds
+    pending = Wait(condition, inf if timeout is None else _here.threads.now() + timeout)
+    _here.block(pending)
+    return pending.holds
 
 
 def sleep(seconds: float) -> None:
@@ -195,8 +195,8 @@ class Lock:
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         if not (blocking and is_simulated()):
             return self._lock.acquire(blocking, timeout)
-        take = partial(self._lock.acquire, blocking=False)
-        return take() or wait(take, None if timeout < 0 else timeout)
+        try_acquire = partial(self._lock.acquire, blocking=False)
+        return try_acquire() or wait(try_acquire, None if timeout < 0 else timeout)
 
     __enter__ = acquire
 

@@ -125,11 +125,11 @@ class VirtualCluster:
         """
         name = self._select(name)
         (kind, value) = disk_fault(fault)
-        act = getattr(self._world.disk(name), kind)
+        inject = getattr(self._world.disk(name), kind)
         if kind in ("read_only", "mend"):
-            act()
+            inject()
         else:
-            act(value)
+            inject(value)
         return name
 
     def clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> str:
@@ -144,12 +144,12 @@ class VirtualCluster:
         Any servers that you don't list form one additional group. This replaces any existing partition. The program can
         still reach every server, unless you put `client` in a group.
         """
-        named = [[self._select(name, CLIENT) for name in group] for group in groups]
+        listed = [[self._select(name, CLIENT) for name in group] for group in groups]
         self._world.heal()
-        self._world.partition([[name for name in group if name != CLIENT] for group in named])
-        for reached in (group for group in named if CLIENT in group):
+        self._world.partition([[name for name in group if name != CLIENT] for group in listed])
+        for client_group in (group for group in listed if CLIENT in group):
             for server in self._world.names:
-                if server not in reached:
+                if server not in client_group:
                     self._world.cut(CLIENT, server)
                     self._world.cut(server, CLIENT)
 
@@ -189,13 +189,13 @@ class VirtualCluster:
 
     async def wait_for_leader(self, other_than: str = "", timeout_s: float = LEADER_S) -> str:
         """Wait for a leader that isn't `other_than` and can reach a majority, and return its name."""
-        what = "there is no leader" + (f" other than {other_than}" if other_than else "")
+        timeout_message = "there is no leader" + (f" other than {other_than}" if other_than else "")
 
         def elected() -> bool:
             leader = self._world.leader()
             return leader is not None and leader != other_than and self._has_quorum(leader)
 
-        await self.wait_until(elected, timeout_s, what)
+        await self.wait_until(elected, timeout_s, timeout_message)
         return self.leader
 
     async def wait_until(self, condition: Callable[[], bool], timeout_s: float = LEADER_S, what: str = "") -> None:
