@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from raftsim.testing.virtual.virtual_cluster import VirtualCluster as VirtualCluster
 
 # These are imported on first use, because tests with live servers don't need the simulator or Hypothesis.
-_LATER: Final = {
+_LAZY_IMPORTS: Final = {
     "OutsideSimulation": "virtual.isolation",
     "StandsStill": "virtual.threads",
     "TestedCluster": "strategies",
@@ -39,6 +39,6 @@ __all__ = ["ClusterError", "RaftsimCluster"]  # `import *` must work without Hyp
 
 
 def __getattr__(name: str) -> Any:
-    if name not in _LATER:
+    if name not in _LAZY_IMPORTS:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"raftsim.testing.{_LATER[name]}"), name)
+    return getattr(import_module(f"raftsim.testing.{_LAZY_IMPORTS[name]}"), name)

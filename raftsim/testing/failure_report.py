@@ -20,12 +20,12 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
-SHOWN: Final = 12  # number of recent events to show
-ARRIVE_S: Final = 3.0  # time to wait for the servers' last events to arrive
-ENDS_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
-_TOLD: Final = {ERROR, HALT, OUTCOME, ROLE}  # Faults come from the test's own history instead.
+EVENTS_SHOWN: Final = 12  # number of recent events to show
+EVENT_WAIT_S: Final = 3.0  # time to wait for the servers' last events to arrive
+EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
+_REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}  # Faults come from the test's own history instead.
 # The only messages that count as highlights are unanswered requests.
-_TOLD_IN_VIRTUAL_TIME: Final = {*_TOLD, FAULT, DELIVER}
+_REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, FAULT, DELIVER}
 
 
 class FailureReport:
@@ -36,7 +36,7 @@ class FailureReport:
         self._history = history
         self._events = events
         self._trace = trace
-        self._heard_s: dict[str, float] = {}  # server name -> time of the last event received from it
+        self._last_event_s: dict[str, float] = {}  # server name -> time of the last event received from it
 
     def text(self) -> str:
         """Describe the cluster's current state and save the trace.
@@ -51,20 +51,20 @@ class FailureReport:
     def _text(self) -> str:
         for status in self._cluster.status():
             if status.raft is None and status.process == RUNNING:
-                self._cluster.nodes[status.name].wait(ENDS_S)
+                self._cluster.nodes[status.name].wait(EXIT_WAIT_S)
         statuses = sorted(self._cluster.status(), key=lambda status: status.raft is None)  # reachable servers first
         now_s = self._history.now
         running = [status.name for status in statuses if status.raft is not None]
-        deadline = time.monotonic() + ARRIVE_S
+        deadline = time.monotonic() + EVENT_WAIT_S
         events = self._events_so_far()
-        while any(self._heard_s.get(name, 0.0) < now_s for name in running) and time.monotonic() < deadline:
+        while any(self._last_event_s.get(name, 0.0) < now_s for name in running) and time.monotonic() < deadline:
             time.sleep(IDLE_WINDOW_S)
             events = self._events_so_far()
         events = sorted([*self._history.faults, *events])
         return "\n".join(
             [
                 *(self._state(status) for status in statuses),
-                *_last(events),
+                *_recent_lines(events),
                 f"Full trace: {self._trace}",
                 f"To view it, run: raftsim ui {self._trace}",
             ]
@@ -86,8 +86,8 @@ class FailureReport:
                 file.writelines(f"{line.rstrip()}\n" for line in lines)
         with TraceReader(str(self._trace)) as trace:
             records = list(trace)
-            self._heard_s = {record.node: record.time for record in records if record.kind in TOLD_BY_NODE}
-            return _told(records, Names(trace.header.servers), _TOLD)
+            self._last_event_s = {record.node: record.time for record in records if record.kind in TOLD_BY_NODE}
+            return _describe(records, Names(trace.header.servers), _REPORTED)
 
 
 @contextmanager
@@ -101,10 +101,10 @@ def recorded(cluster: RaftsimCluster, trace: Path) -> Iterator[FailureReport]:
 def last_events(trace: str) -> str:
     """Describe the most recent faults, elections, and failed requests in a virtual-time run."""
     with TraceReader(trace) as records:
-        return "\n".join(_last(_told(records, Names(records.header.servers), _TOLD_IN_VIRTUAL_TIME)))
+        return "\n".join(_recent_lines(_describe(records, Names(records.header.servers), _REPORTED_IN_VIRTUAL_TIME)))
 
 
-def _told(records: Iterable[Record], names: Names, kinds: Collection[str]) -> list[tuple[float, str]]:
+def _describe(records: Iterable[Record], names: Names, kinds: Collection[str]) -> list[tuple[float, str]]:
     return [
         (record.time, sentence(record, names))
         for record in highlights(records)
@@ -112,8 +112,8 @@ def _told(records: Iterable[Record], names: Names, kinds: Collection[str]) -> li
     ]
 
 
-def _last(events: list[tuple[float, str]]) -> list[str]:
+def _recent_lines(events: list[tuple[float, str]]) -> list[str]:
     return [
         "Recent faults, elections, and failed requests:",
-        *(f"{at_s:8.3f}s  {text}" for at_s, text in events[-SHOWN:]),
+        *(f"{at_s:8.3f}s  {text}" for at_s, text in events[-EVENTS_SHOWN:]),
     ]

@@ -17,7 +17,7 @@ from raftsim.scenario.steps.run_context import Ended, Line
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
 
 # Lists are a fifth shorter than this on average. Very short lists would miss bugs that need several faults in a row.
-MOST_STEPS: Final = 20
+MAX_STEPS: Final = 20
 Step = dict[str, Any]  # the same format as in a scenario file
 
 _SERVERS: Final = ("leader", "leader", "follower")
@@ -56,7 +56,7 @@ class TestedCluster(Cluster):
 
 
 @st.composite
-def faults(draw: st.DrawFn, /, most: int = MOST_STEPS) -> list[Step]:
+def faults(draw: st.DrawFn, /, most: int = MAX_STEPS) -> list[Step]:
     """Generate lists of steps that inject or clear server, link, disk, and clock faults, or let time pass.
 
     These faults never make a disk lose data. Failing lists shrink to be as short as possible.
@@ -79,9 +79,9 @@ def clusters(
     cluster = {"nodes": size, "snapshot": {"threshold": draw(st.integers(2, 10)), "trailing": 0}}
     machine_setting = {"machine": machine} if machine else {}
     return TestedCluster.simulated(
-        seed, _tell, **{**head, "cluster": cluster | head.get("cluster", {}), **machine_setting}
+        seed, _note_line, **{**head, "cluster": cluster | head.get("cluster", {}), **machine_setting}
     )
 
 
-def _tell(line: Line) -> None:
+def _note_line(line: Line) -> None:
     note(f"{line.time_s:8.3f}s  {line.text}")

@@ -123,14 +123,14 @@ def with_client(
             allow_real_nomad: bool = False,
             **options: Any,
         ) -> Any:
-            tls = TlsOptions(**{name: _without_line_end(options.pop(name)) for name in TlsOptions._fields})
-            address = _without_line_end(address or os.environ.get("NOMAD_ADDR", "")) or DEFAULT_ADDRESS
+            tls = TlsOptions(**{name: _strip_newlines(options.pop(name)) for name in TlsOptions._fields})
+            address = _strip_newlines(address or os.environ.get("NOMAD_ADDR", "")) or DEFAULT_ADDRESS
             clients = [
                 Client(
                     server.strip() if several else server,
-                    region=_without_line_end(region),
-                    namespace=_without_line_end(namespace),
-                    token=_without_line_end(token),
+                    region=_strip_newlines(region),
+                    namespace=_strip_newlines(namespace),
+                    token=_strip_newlines(token),
                     allow_real_nomad=allow_real_nomad,
                     tls=tls,
                 )
@@ -147,6 +147,6 @@ def with_client(
     return decorate
 
 
-def _without_line_end(value: Any) -> Any:
+def _strip_newlines(value: Any) -> Any:
     """Strip newlines from a string, since an environment variable's value may have been read from a file."""
     return value.strip("\r\n") if isinstance(value, str) else value

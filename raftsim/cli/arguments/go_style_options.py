@@ -25,9 +25,9 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")
-_NUMBERS = ("no", "one", "two", "three", "four")
-_OFTEN_FROM_VARIABLES = ("region", "namespace", "token", "config")
-_PATHS = ("dir", "file", "path")  # placeholders that mark an option's value as a path
+_NUMBER_WORDS = ("no", "one", "two", "three", "four")
+_OFTEN_SET_FROM_ENV = ("region", "namespace", "token", "config")
+_PATH_PLACEHOLDERS = ("dir", "file", "path")  # placeholders that mark an option's value as a path
 
 
 class UnknownCommand(click.UsageError):
@@ -70,7 +70,7 @@ class GoOption(click.Option):
         This never applies to -name, because that option specifies what to change.
         """
         has_default = isinstance(self.default, str) and self.default != "" and self.name != "name"
-        return has_default or isinstance(self.type, click.Choice) or self.names[0] in _OFTEN_FROM_VARIABLES
+        return has_default or isinstance(self.type, click.Choice) or self.names[0] in _OFTEN_SET_FROM_ENV
 
     @property
     def forms(self) -> str:
@@ -126,7 +126,7 @@ class _Go(click.Command):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         options, positional = self._split(ctx, args)
-        self._accept(ctx, positional)
+        self._check_arguments(ctx, positional)
         return super().parse_args(ctx, [*options, "--", *positional])
 
     def get_help(self, ctx: click.Context) -> str:
@@ -179,7 +179,7 @@ class _Go(click.Command):
                     value = "true"
             elif not equals:
                 value = queue.pop(0) if queue else ctx.fail(f"flag needs an argument: -{name}")
-            elif value.startswith("~") and str(entry.metavar).strip("<>").lower() in _PATHS:
+            elif value.startswith("~") and str(entry.metavar).strip("<>").lower() in _PATH_PLACEHOLDERS:
                 from raftsim.agent.config_values import expand_home
 
                 value = expand_home(value)
@@ -187,7 +187,7 @@ class _Go(click.Command):
                 options.append(f"{entry.opts[0]}={value}")
         return options, positional + queue
 
-    def _accept(self, ctx: click.Context, positional: list[str]) -> None:
+    def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
         """Validate the positional arguments, and raise UsageError if they're invalid."""
         raise NotImplementedError
 
@@ -209,7 +209,7 @@ class GoCommand(_Go):
         super().__init__(*args, **attributes)
         self.ignores_arguments = ignores_arguments
 
-    def _accept(self, ctx: click.Context, positional: list[str]) -> None:
+    def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
         if positional and self.ignores_arguments:
             click.echo(f"Ignored: {' '.join(positional)} (this command takes no arguments)", err=True)
             positional.clear()
@@ -224,10 +224,10 @@ class GoCommand(_Go):
         if min_count == 0 and max_count == 1:
             ctx.fail(f"This command takes either no arguments or one: {names}")
         if min_count == 0:
-            ctx.fail(f"This command takes at most {_NUMBERS[len(arguments)]} arguments: {names}")
+            ctx.fail(f"This command takes at most {_NUMBER_WORDS[len(arguments)]} arguments: {names}")
         at_least = "" if max_count == min_count else "at least "
         noun = "arguments" if min_count > 1 else "argument"
-        ctx.fail(f"This command takes {at_least}{_NUMBERS[min_count]} {noun}: {names}")
+        ctx.fail(f"This command takes {at_least}{_NUMBER_WORDS[min_count]} {noun}: {names}")
 
     def _usage(self, ctx: click.Context) -> str:
         arguments = [entry.make_metavar(ctx) for entry in self.params if isinstance(entry, click.Argument)]
@@ -261,8 +261,8 @@ class GoGroup(_Go, click.Group):
     ) -> None:
         super().__init__(*args, **attributes)
         self.sections = sections or {}
-        self._later = lazy or {}
-        self.lazy = dict(self._later)
+        self._unsectioned = lazy or {}
+        self.lazy = dict(self._unsectioned)
         for section in self.sections.values():
             self.lazy.update(section)
 
@@ -298,13 +298,13 @@ class GoGroup(_Go, click.Group):
             raise UnknownCommand(f'Unknown command "{args[0]}".' + (f' Did you mean "{guess}"?' if guess else ""), ctx)
         return args[0], command, args[1:]
 
-    def _accept(self, ctx: click.Context, positional: list[str]) -> None:
+    def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
         if not positional:
             has_first = any(entry.first for entry in self.lazy.values())
-            click.echo(self._first_help(ctx) if has_first else self.get_help(ctx), err=True)
+            click.echo(self._short_help(ctx) if has_first else self.get_help(ctx), err=True)
             ctx.exit(1)
 
-    def _first_help(self, ctx: click.Context) -> str:
+    def _short_help(self, ctx: click.Context) -> str:
         path = ctx.command_path
         sections = (
             f"Usage: {path} {self._usage(ctx)}",
@@ -323,7 +323,9 @@ class GoGroup(_Go, click.Group):
             for heading, section in self.sections.items()
         }
         loaded = {name: summary(command.help or "") for name, command in self.commands.items()}
-        subcommands = dict(sorted({**loaded, **{name: entry.summary for name, entry in self._later.items()}}.items()))
+        subcommands = dict(
+            sorted({**loaded, **{name: entry.summary for name, entry in self._unsectioned.items()}}.items())
+        )
         return {**headings, "Subcommands:": subcommands} if subcommands else headings
 
 

@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from raftsim.ops.logs.answers import Answer
     from raftsim.ops.logs.events import Logs
 
-_START_BYTES: Final = 1 << 16
-_BAR: Final = 20  # width of the progress bar, in characters
+_HEAD_BYTES: Final = 1 << 16
+_BAR_WIDTH: Final = 20  # width of the progress bar, in characters
 
 
-def _start(path: str) -> bytes:
+def _read_head(path: str) -> bytes:
     """Return the first bytes of a regular file.
 
     Returns nothing for a pipe, because a pipe can only be read once.
@@ -29,7 +29,7 @@ def _start(path: str) -> bytes:
     try:
         if os.path.isfile(path):
             with unpacked(path) as file:
-                return file.read(_START_BYTES)
+                return file.read(_HEAD_BYTES)
     except (OSError, EOFError, zlib.error):
         pass  # The trace reader reports the cause.
     return b""
@@ -42,7 +42,7 @@ def are_logs(paths: Sequence[str]) -> bool:
     """
     if paths[0] == "-" or (os.path.exists(paths[0]) and not os.path.isfile(paths[0]) and not os.path.isdir(paths[0])):
         return True
-    head = next(filter(None, map(_start, paths)), b"").lstrip()
+    head = next(filter(None, map(_read_head, paths)), b"").lstrip()
     if not head or b'"schema"' in head.partition(b"\n")[0]:
         return False
     from raftsim.ops.logs.classify_lines import first_time
@@ -56,7 +56,7 @@ def refuse_log(path: str) -> None:
         return
     from raftsim.ops.logs.classify_lines import first_time, known_lines
 
-    head = _start(path)
+    head = _read_head(path)
     if any(line.time for line in known_lines(head, 0)) or (first_time(head) and b"[INFO]" in head):
         raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)
 
@@ -72,7 +72,7 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs
     def show(path: str, bytes_read: int) -> None:
         # We don't know the size of a pipe, or the uncompressed size of a compressed file.
         size = os.path.getsize(path) if os.path.isfile(path) else 0
-        bar = f"[{'#' * (_BAR * bytes_read // size):{_BAR}}] " if size >= bytes_read else ""
+        bar = f"[{'#' * (_BAR_WIDTH * bytes_read // size):{_BAR_WIDTH}}] " if size >= bytes_read else ""
         progress.show(f"{bar}{bytes_read / 1e6:,.0f} MB read (log {paths.index(path) + 1} of {len(paths)})")
 
     with failing(Unreadable, code=BAD_INPUT), Progress() as progress:

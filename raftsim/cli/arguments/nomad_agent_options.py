@@ -13,7 +13,7 @@ import click
 from raftsim.cli.arguments.go_style_options import F, GoCommand, option
 
 
-def _of_block(block: str, *keys: str, prefix: bool = True) -> dict[str, str]:
+def _block_options(block: str, *keys: str, prefix: bool = True) -> dict[str, str]:
     """Map option names, such as -vault-ca-file, to the given keys in a configuration block.
 
     If `prefix` is false, the option names omit the block's name, as in -ca-file.
@@ -25,24 +25,24 @@ _FLAGS: Final = {
     "client": "client.enabled",
     "log-include-location": "log_include_location",
     "rejoin": "server.rejoin_after_leave",
-    **_of_block("consul", "allow_unauthenticated", "auto_advertise", "checks_use_advertise", "ssl", "verify_ssl"),
-    **_of_block("consul", "client_auto_join", "server_auto_join"),
-    **_of_block("vault", "allow_unauthenticated", "enabled", "tls_skip_verify"),
+    **_block_options("consul", "allow_unauthenticated", "auto_advertise", "checks_use_advertise", "ssl", "verify_ssl"),
+    **_block_options("consul", "client_auto_join", "server_auto_join"),
+    **_block_options("vault", "allow_unauthenticated", "enabled", "tls_skip_verify"),
 }
 _WITH_VALUE: Final = {
     "plugin-dir": "plugin_dir",
     "start-join": "server.server_join.start_join",
-    **_of_block("acl", "replication_token"),
-    **_of_block("client", "intro_token"),
-    **_of_block("client", "alloc_dir", "state_dir", "meta", "node_class", "node_pool", prefix=False),
-    **_of_block("client", "network_interface", "network_speed", "servers", prefix=False),
-    **_of_block("consul", "address", "auth", "ca_file", "cert_file", "key_file", "token"),
-    **_of_block("consul", "client_http_check_name", "client_service_name", "server_service_name"),
-    **_of_block("consul", "server_http_check_name", "server_rpc_check_name", "server_serf_check_name"),
-    **_of_block("vault", "address", "ca_file", "ca_path", "cert_file", "key_file", "tls_server_name"),
-    **_of_block("vault", "create_from_role", "namespace", "token"),
+    **_block_options("acl", "replication_token"),
+    **_block_options("client", "intro_token"),
+    **_block_options("client", "alloc_dir", "state_dir", "meta", "node_class", "node_pool", prefix=False),
+    **_block_options("client", "network_interface", "network_speed", "servers", prefix=False),
+    **_block_options("consul", "address", "auth", "ca_file", "cert_file", "key_file", "token"),
+    **_block_options("consul", "client_http_check_name", "client_service_name", "server_service_name"),
+    **_block_options("consul", "server_http_check_name", "server_rpc_check_name", "server_serf_check_name"),
+    **_block_options("vault", "address", "ca_file", "ca_path", "cert_file", "key_file", "tls_server_name"),
+    **_block_options("vault", "create_from_role", "namespace", "token"),
 }
-_OTHER_NAMES: Final = {"join": "start-join", "dev-connect": "dev", "dev-consul": "dev", "dev-vault": "dev"}
+_NOMAD_ALIASES: Final = {"join": "start-join", "dev-connect": "dev", "dev-consul": "dev", "dev-vault": "dev"}
 
 NOMAD_KEYS: Final = {name.replace("-", "_"): key for name, key in (_FLAGS | _WITH_VALUE).items()}
 
@@ -60,13 +60,13 @@ class AgentCommand(GoCommand):
     """The agent command. With -nomad, options such as `-join ADDR` mean what they do in Nomad."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        return super().parse_args(ctx, _renamed(args) if {"-nomad", "--nomad"} & {*args} else args)
+        return super().parse_args(ctx, _apply_aliases(args) if {"-nomad", "--nomad"} & {*args} else args)
 
 
-def _renamed(args: Sequence[str]) -> list[str]:
+def _apply_aliases(args: Sequence[str]) -> list[str]:
     renamed = []
     for arg in args:
         name, equals, value = arg.partition("=")
-        new_name = _OTHER_NAMES.get(name.removeprefix("-").removeprefix("-")) if name.startswith("-") else None
+        new_name = _NOMAD_ALIASES.get(name.removeprefix("-").removeprefix("-")) if name.startswith("-") else None
         renamed.append(f"-{new_name}{equals}{value}" if new_name else arg)
     return renamed

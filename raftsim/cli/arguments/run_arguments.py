@@ -15,7 +15,7 @@ from raftsim.cli.arguments.scenario_arguments import check_machine, check_mutant
 from raftsim.scenario.run_options import RunOptions
 
 MAX_SPEED: Final = 1000.0
-_CLASHES: Final = (  # (option, conflicting option, error message)
+_CONFLICTS: Final = (  # (option, conflicting option, error message)
     ("mutant", "live", "-mutant can't be used with -live: bugs can only be injected in virtual time"),
     ("trace", "live", "-trace can't be used with -live: a complete trace can only be recorded in virtual time"),
     ("speed", "live", "-speed can't be used with -live: live servers always run in real time"),
@@ -32,7 +32,7 @@ def run_options(flags: Mapping[str, Any], *, many: bool) -> RunOptions:
     check_mutant(flags["mutant"])
     check_machine(flags["machine"])
     present = {name for name, value in {**flags, "many": many}.items() if value not in (None, False, "", ())}
-    for option, conflicting, message in _CLASHES:
+    for option, conflicting, message in _CONFLICTS:
         if {option, conflicting} <= present:
             fail(message)
     if flags["report"] is not None:

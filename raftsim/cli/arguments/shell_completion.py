@@ -37,7 +37,7 @@ def candidates(root: GoGroup, line: str) -> list[str]:
                 ctx.params[str(pending_option.name)] = word
                 pending_option = None
             elif word.startswith("-") and word != "-":
-                pending_option = _takes_next(command, ctx, word)
+                pending_option = _option_expecting_value(command, ctx, word)
             elif isinstance(command, GoGroup):
                 subcommand = command.get_command(ctx, word)
                 if subcommand is None:
@@ -46,10 +46,10 @@ def candidates(root: GoGroup, line: str) -> list[str]:
                 ctx = click.Context(subcommand, ctx, word)
             else:
                 arguments.append(word)
-        return _of(command, ctx, pending_option, arguments, words[-1])
+        return _complete(command, ctx, pending_option, arguments, words[-1])
 
 
-def _of(
+def _complete(
     command: click.Command,
     ctx: click.Context,
     pending_option: GoOption | None,
@@ -79,7 +79,7 @@ def _values(entry: click.Parameter, ctx: click.Context, incomplete: str) -> list
     return [item.value for item in entry.shell_complete(ctx, incomplete) if item.type == "plain"]
 
 
-def _takes_next(command: click.Command, ctx: click.Context, word: str) -> GoOption | None:
+def _option_expecting_value(command: click.Command, ctx: click.Context, word: str) -> GoOption | None:
     name, equals, value = word.lstrip("-").partition("=")
     entry = _declared(command).get(name)
     if entry is None or entry.boolean:

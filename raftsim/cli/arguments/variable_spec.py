@@ -16,7 +16,7 @@ from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
 MAX_SPEC_BYTES = 1 << 20  # A variable's items are limited to 64 KiB, but escaping can make them six times longer.
 
-_DEPTH = 4  # maximum block nesting, which is deeper than any valid specification
+_MAX_DEPTH = 4  # maximum block nesting, which is deeper than any valid specification
 _KEYS = ("namespace", "path", "items", "create_index", "modify_index", "create_time", "modify_time")
 
 
@@ -70,7 +70,7 @@ def _json_fields(text: str) -> dict[str, Any]:
 
 def _hcl_fields(text: str) -> dict[str, Any]:
     try:
-        block = parse_hcl(text, _DEPTH)
+        block = parse_hcl(text, _MAX_DEPTH)
     except SyntaxProblem as problem:
         raise ValueError(f"invalid HCL: {problem}") from None
     for (key, _), line in zip(block, block.lines, strict=True):

@@ -35,14 +35,14 @@ def play(name: str) -> bytes | None:
     file = f"{scenario}.yaml"
     path = TOUR / file if (TOUR / file).exists() else shipped(FOLDER) / file
     loaded = replace(load(str(path)), file=file)  # Don't leak local paths into a published site.
-    player = _playing_on(mutant) if mutant else play_simulated
+    player = _mutant_runner(mutant) if mutant else play_simulated
     with TemporaryDirectory(prefix="raftsim-tour-") as directory:
         trace = Path(directory) / "run.jsonl"
         play_traced(loaded, LECTURE_SEED, lambda _: None, str(trace), player, mutant)
         return trace.read_bytes()
 
 
-def _playing_on(mutant: str) -> Play:
+def _mutant_runner(mutant: str) -> Play:
     """Return a function that runs a scenario with a mutant, continuing past the violation to show its effects.
 
     The returned report still contains the violation.
@@ -51,10 +51,10 @@ def _playing_on(mutant: str) -> Play:
 
     copy = Planted(mutant)  # Never closed, so that no other run reuses this copy.
 
-    def play_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:
+    def run_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:
         report = player_in(copy)(scenario, seed, lambda _: None)
         copy.module("scenario.simulated.sim_target").SimTarget.stops_at_violation = False
         player_in(copy)(scenario, seed, *args, **kwargs)
         return report
 
-    return play_twice
+    return run_twice

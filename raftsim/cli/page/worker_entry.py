@@ -33,11 +33,11 @@ class OwnRaft:
     def __init__(self, on_progress: Send) -> None:
         from raftsim.grader.browser_editor import judge_text
 
-        self._judge = judge_text
-        self._tell = on_progress
+        self._check = judge_text
+        self._on_progress = on_progress
 
     def ask(self, _path: str, body: str, send: Send) -> None:
-        send_result(lambda: self._judge(**json.loads(body), progress=self._tell), send)
+        send_result(lambda: self._check(**json.loads(body), progress=self._on_progress), send)
 
 
 def _search(request: dict[str, Any]) -> str:

@@ -17,7 +17,7 @@ from raftsim.api_client.client import TOKEN, Client
 from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.server_address import UNIX
 
-_LOGIN_OF_ADDRESS: Final = r"""$(printf %s "$NOMAD_ADDR" | sed 's|.*//\(.*\)@.*|\1|')"""
+_LOGIN_FROM_ADDRESS: Final = r"""$(printf %s "$NOMAD_ADDR" | sed 's|.*//\(.*\)@.*|\1|')"""
 
 
 def curl_command(client: Client, method: str, target: str, headers: Mapping[str, str], *, with_body: bool) -> str:
@@ -40,7 +40,7 @@ def curl_command(client: Client, method: str, target: str, headers: Mapping[str,
     elif base.startswith("https:"):
         parts += _tls(client.tls)
         if client.tls.tls_server_name:
-            base, connect_to = _named(base, client.tls.tls_server_name)
+            base, connect_to = _with_server_name(base, client.tls.tls_server_name)
             parts.append(connect_to)
     return " \\\n  ".join([*parts, _url(base + target, client.login)])
 
@@ -57,7 +57,7 @@ def _token(secret: str) -> str:
 def _url(url: str, login: str) -> str:
     scheme, _, rest = url.partition("://")
     if login and f"//{login}@" in os.environ.get("NOMAD_ADDR", ""):
-        return f'"{scheme}://{_LOGIN_OF_ADDRESS}@"{shlex.quote(rest)}'
+        return f'"{scheme}://{_LOGIN_FROM_ADDRESS}@"{shlex.quote(rest)}'
     return shlex.quote(f"{scheme}://{login}@{rest}" if login else url)
 
 
@@ -73,7 +73,7 @@ def _tls(tls: TlsOptions) -> Iterator[str]:
         yield "--insecure"
 
 
-def _named(base: str, name: str) -> tuple[str, str]:
+def _with_server_name(base: str, name: str) -> tuple[str, str]:
     """Return a URL whose host is the name on the certificate, and the option that connects to the actual host."""
     parts = urlsplit(base)
     host = parts.netloc.removesuffix(f":{parts.port}")

@@ -59,13 +59,13 @@ def sprintf(template: str, values: Sequence[Any]) -> str:
 
 
 def _verb(verb: str, value: Any, field: re.Match[str]) -> str:
-    printed = _printed(verb, value, field["precision"])
+    printed = _format_value(verb, value, field["precision"])
     if printed is None:
         return f"%!{verb}({kind(value)}={text(value)})"
     return f"+{printed}" if "+" in field["flags"] and verb in "dfeg" and value >= 0 else printed
 
 
-def _printed(verb: str, value: Any, precision: str | None) -> str | None:
+def _format_value(verb: str, value: Any, precision: str | None) -> str | None:
     """Format `value` with the verb, or return None if the verb doesn't accept that type."""
     if verb == "v":
         return text(value)

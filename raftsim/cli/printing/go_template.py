@@ -14,13 +14,13 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 from raftsim.cli.printing.go_fmt import kind, text
 from raftsim.cli.printing.go_structs import Struct
-from raftsim.cli.printing.go_template_functions import FUNCTIONS, Misuse
+from raftsim.cli.printing.go_template_functions import FUNCTIONS, BadArguments
 
 MAX_DEPTH: Final = 50  # nesting limit for actions and for parentheses
 _MISSING: Final = "<no value>"  # printed for a missing key, or a missing or empty field
 _BRANCHES: Final = ("if", "with", "range")
 _CONSTANTS: Final = {"true": True, "false": False, "nil": None}
-_DECIDES: Final = {"and": False, "or": True}  # the truth value that short-circuits each function
+_SHORT_CIRCUITS: Final = {"and": False, "or": True}  # the truth value that short-circuits each function
 
 _COMMENT: Final = r"(?:\s*\{\{-\s+|\{\{\s*)/\*(?:.*?\*/(?:\s-\}\}\s*|\}\})|(?P<open>))"
 _OPEN: Final = re.compile(rf"(?P<comment>{_COMMENT})|\s*\{{\{{-(?=\s)|\{{\{{", re.DOTALL)
@@ -108,7 +108,7 @@ class _Variable:
     value: Any = None
 
 
-class _Left(Exception):
+class _LoopControl(Exception):
     """Raised by `break` or `continue` to leave the innermost range or start its next iteration."""
 
 
@@ -154,7 +154,7 @@ class _Parser:
         if keyword in _BRANCHES:
             self._take()
             return self._branch(keyword)
-        return self._leave(keyword) if keyword in {"break", "continue"} else self._print()
+        return self._loop_control(keyword) if keyword in {"break", "continue"} else self._print()
 
     def _text(self, text: str) -> Action:
         return lambda _: self.printed.append(text)
@@ -170,14 +170,14 @@ class _Parser:
 
         return show
 
-    def _leave(self, keyword: str) -> Action:
+    def _loop_control(self, keyword: str) -> Action:
         self._take()
         if not self._loops:
             self.fail(f"{{{{{keyword}}}}} outside {{{{range}}}}")
         self._close()
 
         def leave(_: Any) -> None:
-            raise _Left(keyword)
+            raise _LoopControl(keyword)
 
         return leave
 
@@ -194,7 +194,7 @@ class _Parser:
             self._loops += 1
         body, end = self.actions()
         self._loops = enclosing_loops
-        otherwise = self._otherwise(keyword, end)
+        otherwise = self._else_clause(keyword, end)
         self._scopes.pop()
 
         def run_conditional(dot: Any) -> None:
@@ -213,7 +213,7 @@ class _Parser:
                     variable.value = element
                 try:
                     body(item)
-                except _Left as jump:
+                except _LoopControl as jump:
                     if jump.args == ("break",):
                         break
             if not result:
@@ -221,7 +221,7 @@ class _Parser:
 
         return run_loop if keyword == "range" else run_conditional
 
-    def _otherwise(self, keyword: str, end: str) -> Action:
+    def _else_clause(self, keyword: str, end: str) -> Action:
         """Parse the `else` clause through the branch's `end`, which also closes any `else if`."""
         otherwise: Action = _nothing
         if end == "else":
@@ -248,7 +248,7 @@ class _Parser:
             declaration = self._take().text
             names = re.findall(r"\$\w*", declaration)
             assigns = ":" not in declaration
-        variables = [self._known(name) if assigns else _Variable() for name in names]
+        variables = [self._lookup(name) if assigns else _Variable() for name in names]
         value = self._command(None)
         while self._next.text == "|":
             self._take()
@@ -270,12 +270,12 @@ class _Parser:
         if first.kind == "name" and first.text not in _CONSTANTS and (following.spaced or following.kind != "field"):
             self._take()
             return self._call(first, piped)
-        if self._ends():
+        if self._at_command_end():
             self.fail("missing value")
         value = self._operand()
         if piped and first.kind not in {"field", "dot", "variable"}:
             self.fail("can't pipe a value into a non-function")
-        if piped or not self._ends():
+        if piped or not self._at_command_end():
             self.fail("can't give argument to non-function")
         return value
 
@@ -284,7 +284,7 @@ class _Parser:
             self.fail(f'function "{name.text}" not defined')
         function = FUNCTIONS[name.text]
         arguments: list[Value] = []
-        while not (alone or self._ends()):
+        while not (alone or self._at_command_end()):
             arguments.append(self._operand())
 
         def call(dot: Any) -> Any:
@@ -297,19 +297,19 @@ class _Parser:
             for argument in arguments:
                 values.append(argument(dot))
                 # The lookup returns None for everything except `and` and `or`.
-                if bool(values[-1]) == _DECIDES.get(name.text):
+                if bool(values[-1]) == _SHORT_CIRCUITS.get(name.text):
                     return values[-1]
             try:
                 return function(*values, *last)
-            except Misuse as misuse:
-                raise TemplateError(name.line, f"error calling {name.text}: {misuse}") from misuse
+            except BadArguments as error:
+                raise TemplateError(name.line, f"error calling {name.text}: {error}") from error
 
         return call
 
     def _operand(self) -> Value:
         """Parse a value and any fields that follow it, as in `.Leader.Name` or `(index .Servers 1).Name`."""
         token = self._take()
-        value = self._first(token)
+        value = self._term(token)
         names = [token.text[1:]] if token.kind == "field" else []
         while self._next.kind == "field" and not self._next.spaced:
             names.append(self._take().text[1:])
@@ -322,11 +322,11 @@ class _Parser:
 
         return fields
 
-    def _first(self, token: _Token) -> Value:
+    def _term(self, token: _Token) -> Value:
         if token.kind in {"dot", "field"}:
             return lambda dot: dot
         if token.kind == "variable":
-            variable = self._known(token.text)
+            variable = self._lookup(token.text)
             return lambda _: variable.value
         if token.kind == "name" and token.text not in _CONSTANTS:
             return self._call(token, alone=True)
@@ -370,7 +370,7 @@ class _Parser:
                 line, f"unknown field {name} (available fields: {', '.join(value) or 'none'})"
             ) from None
 
-    def _known(self, name: str) -> _Variable:
+    def _lookup(self, name: str) -> _Variable:
         variable = next((scope[name] for scope in reversed(self._scopes) if name in scope), None)
         if variable is None:
             self.fail(f'undefined variable "{name}"')
@@ -384,7 +384,7 @@ class _Parser:
     def _next(self) -> _Token:
         return self._tokens[self._at]
 
-    def _ends(self) -> bool:
+    def _at_command_end(self) -> bool:
         """Return whether the next token ends the current command."""
         return self._next.kind == "close" or self._next.text in {"|", ")"}
 

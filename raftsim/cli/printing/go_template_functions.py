@@ -10,7 +10,7 @@ from typing import Any, Final
 from raftsim.cli.printing.go_fmt import kind, sprint, sprintf, text
 
 
-class Misuse(Exception):
+class BadArguments(Exception):
     """Raised when a template function gets invalid arguments."""
 
 
@@ -23,17 +23,17 @@ def _same_kind(left: Any, right: Any) -> bool:
 
 def _eq(first: Any, *others: Any) -> bool:
     if not others:
-        raise Misuse("missing argument for comparison")
+        raise BadArguments("missing argument for comparison")
     for other in others:
         if first is not None and other is not None and not _same_kind(first, other):
-            raise Misuse("incompatible types for comparison")
+            raise BadArguments("incompatible types for comparison")
     return any(first == other for other in others)
 
 
 def _ordered(compare: Callable[[Any, Any], bool]) -> Callable[[Any, Any], bool]:
     def checked_compare(left: Any, right: Any) -> bool:
         if isinstance(left, bool) or not _same_kind(left, right):
-            raise Misuse("incompatible types for comparison")
+            raise BadArguments("incompatible types for comparison")
         return compare(left, right)
 
     return checked_compare
@@ -41,7 +41,7 @@ def _ordered(compare: Callable[[Any, Any], bool]) -> Callable[[Any, Any], bool]:
 
 def _len(value: Any) -> int:
     if not isinstance(value, str | list | dict):
-        raise Misuse(f"len of {kind(value)}")
+        raise BadArguments(f"len of {kind(value)}")
     return len(value.encode()) if isinstance(value, str) else len(value)
 
 
@@ -51,26 +51,26 @@ def _index(value: Any, *keys: Any) -> Any:
             value = value.get(key)
         elif isinstance(value, list) and isinstance(key, int) and not isinstance(key, bool):
             if not 0 <= key < len(value):
-                raise Misuse(f"index out of range: {key}")
+                raise BadArguments(f"index out of range: {key}")
             value = value[key]
         else:
-            raise Misuse(f"can't index {kind(value)} with {text(key)}")
+            raise BadArguments(f"can't index {kind(value)} with {text(key)}")
     return value
 
 
 def _slice(value: Any, *bounds: Any) -> Any:
     if not isinstance(value, str | list) or len(bounds) > 2:
-        raise Misuse(f"can't slice {kind(value)}")
+        raise BadArguments(f"can't slice {kind(value)}")
     low = bounds[0] if bounds else 0
     high = bounds[1] if len(bounds) > 1 else len(value)
     if not all(isinstance(bound, int) for bound in bounds) or not 0 <= low <= high <= len(value):
-        raise Misuse(f"index out of range: {' '.join(map(text, bounds))}")
+        raise BadArguments(f"index out of range: {' '.join(map(text, bounds))}")
     return value[low:high]
 
 
 def _printf(template: Any, *values: Any) -> str:
     if not isinstance(template, str):
-        raise Misuse(f"the first argument must be a format string, got {text(template)}")
+        raise BadArguments(f"the first argument must be a format string, got {text(template)}")
     return sprintf(template, values)
 
 

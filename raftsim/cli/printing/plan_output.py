@@ -24,7 +24,7 @@ def text(assessment: Assessment, suggestion: Suggestion | None, *, detailed: boo
     verdict_line = verdict(assessment)
     if suggestion is not None and suggestion.order is not None and not suggestion.added:
         verdict_line += f" Safe order: {in_order(suggestion.order)}."
-    lines = [_itself(assessment), verdict_line]
+    lines = [_baseline(assessment), verdict_line]
     if (obstacle := why_impossible(assessment)) != verdict(assessment):
         lines.append(obstacle)
     lines += [_lost_zone(assessment), _assumed(assessment), *_removals(assessment)]
@@ -34,7 +34,7 @@ def text(assessment: Assessment, suggestion: Suggestion | None, *, detailed: boo
     return "\n".join(lines)
 
 
-def _itself(assessment: Assessment) -> str:
+def _baseline(assessment: Assessment) -> str:
     """Describe the downtime if nothing else fails.
 
     Returns "" if the plan doesn't work even then, in which case the verdict explains why.

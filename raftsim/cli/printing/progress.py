@@ -10,28 +10,28 @@ from typing import Final
 from raftsim.cli.printing.tables import is_terminal, show_hint
 
 _ERASE: Final = "\r\x1b[K"
-_EVERY_S: Final = 0.1
+_INTERVAL_S: Final = 0.1
 
 
 class Progress(AbstractContextManager["Progress"]):
     """A progress line on stderr, which is only shown if stderr is a terminal."""
 
     def __init__(self) -> None:
-        self._shows = is_terminal(sys.stderr)
+        self._enabled = is_terminal(sys.stderr)
         self._next = 0.0
 
     def __exit__(self, *_: object) -> None:
-        if self._shows:
+        if self._enabled:
             print(_ERASE, end="", file=sys.stderr, flush=True)
 
     def hint(self, text: str) -> None:
         """Print a hint that stays on the screen. See `show_hint`."""
-        if self._shows:
+        if self._enabled:
             print(_ERASE, end="", file=sys.stderr)
         show_hint(text)
 
     def show(self, text: str) -> None:
         now = time.monotonic()
-        if self._shows and now >= self._next:
-            self._next = now + _EVERY_S
+        if self._enabled and now >= self._next:
+            self._next = now + _INTERVAL_S
             print(_ERASE + text, end="", file=sys.stderr, flush=True)

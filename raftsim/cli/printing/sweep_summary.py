@@ -13,7 +13,7 @@ from raftsim.bughunt.sweep.sweep_job import SweepJob
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.tables import columnize
 
-SHOWN: Final = 20  # maximum distinct failures to print (the JSON output has them all)
+MAX_FAILURES_SHOWN: Final = 20  # maximum distinct failures to print (the JSON output has them all)
 
 
 def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
@@ -27,7 +27,7 @@ def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
 def _failure_lines(job: SweepJob) -> list[str]:
     lines = []
     groups = job.tally.ordered()
-    for name, group in groups[:SHOWN]:
+    for name, group in groups[:MAX_FAILURES_SHOWN]:
         label = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
         first_seed = min(group.seeds)
         lines += [f"{label}  {counted(len(group.seeds), 'seed')}: {name}"]
@@ -38,8 +38,11 @@ def _failure_lines(job: SweepJob) -> list[str]:
         if shrink and group.verdict == seed_result.FAILED and group.judge not in (EXCEPTION, *OF_CLIENTS):
             lines += [f"    Shrink: {shrink}"]
         lines += [""]
-    if len(groups) > SHOWN:
-        lines += [f"... and {counted(len(groups) - SHOWN, 'more distinct failure')} (use -json to see them all)", ""]
+    if len(groups) > MAX_FAILURES_SHOWN:
+        lines += [
+            f"... and {counted(len(groups) - MAX_FAILURES_SHOWN, 'more distinct failure')} (use -json to see them all)",
+            "",
+        ]
     return lines
 
 

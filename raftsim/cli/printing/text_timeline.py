@@ -10,16 +10,16 @@ if TYPE_CHECKING:
     from raftsim.scenario.model.observed_state import View
     from raftsim.scenario.model.scenario_model import Scenario
 
-LEADS: Final = "="
-FOLLOWS: Final = "-"
-STANDS: Final = "?"
+LEADER: Final = "="
+FOLLOWER: Final = "-"
+CANDIDATE: Final = "?"
 CRASHED: Final = "x"
 ISOLATED: Final = "/"
 PAUSED: Final = "z"
 LEGEND: Final = (
-    f"{LEADS} leader  {FOLLOWS} follower  {STANDS} candidate  {CRASHED} down  {ISOLATED} isolated  {PAUSED} paused"
+    f"{LEADER} leader  {FOLLOWER} follower  {CANDIDATE} candidate  {CRASHED} down  {ISOLATED} isolated  {PAUSED} paused"
 )
-_ROLES: Final = {"leader": LEADS, "follower": FOLLOWS}
+_ROLES: Final = {"leader": LEADER, "follower": FOLLOWER}
 _MARK_EVERY: Final = 14  # characters between labels on the time axis
 
 
@@ -29,14 +29,14 @@ class TextTimeline:
     def __init__(self, scenario: Scenario) -> None:
         self._steps = steps(scenario)
         self._rows: dict[str, list[tuple[float, str]]] = {name: [] for name in scenario.cluster.names}
-        self._reached: dict[int, float] = {}  # step's line number -> time it was first seen running
+        self._started_at: dict[int, float] = {}  # step's line number -> time it was first seen running
         self._end_s = 0.0
 
     def look(self, now_s: float, line: int, view: View) -> None:
         self._end_s = now_s
-        self._reached.setdefault(line, now_s)
+        self._started_at.setdefault(line, now_s)
         for name, row in self._rows.items():
-            symbol = _letter(name, view)
+            symbol = _symbol(name, view)
             if not row or row[-1][1] != symbol:
                 row.append((now_s, symbol))
 
@@ -52,20 +52,20 @@ class TextTimeline:
             # The row can be empty, because a run that fails before its first step never calls `look`.
             spans = [(start, end, symbol) for (start, symbol), end in zip(row, ends, strict=False)]
             lines.append(
-                f"{name:{margin}}" + "".join(_longest(spans, cell * cell_s, cell_s) for cell in range(columns))
+                f"{name:{margin}}" + "".join(_dominant_symbol(spans, cell * cell_s, cell_s) for cell in range(columns))
             )
         lines.append("")
         for text, (start, end) in zip(texts, self._times(), strict=True):
             first, last = (min(int(time / cell_s), columns - 1) for time in (start, end))
             bar = "|" if first == last else f"|{'-' * (last - first - 1)}|"
-            lines.append(f"{_cut(text, margin - 2):{margin}}{' ' * first}{bar}")
+            lines.append(f"{_truncate(text, margin - 2):{margin}}{' ' * first}{bar}")
         return [line.rstrip() for line in lines]
 
     def _times(self) -> Iterable[tuple[float, float]]:
         """Return each step's start and end time. A step took no time if `look` wasn't called while it ran."""
         starts = [self._end_s]
         for line, _ in reversed(self._steps):
-            starts.append(self._reached.get(line, starts[-1]))
+            starts.append(self._started_at.get(line, starts[-1]))
         return pairwise(reversed(starts))
 
 
@@ -75,17 +75,17 @@ def steps(scenario: Scenario) -> list[tuple[int, str]]:
     return [(step.line, lines[step.line - 1].partition(" #")[0].strip(" -")) for step in scenario.steps]
 
 
-def _letter(name: str, view: View) -> str:
+def _symbol(name: str, view: View) -> str:
     groups = view.server_groups
     status = view.statuses[name]
     if status is None or name in groups.crashed:
         return PAUSED if name in groups.paused else CRASHED
     if name in groups.isolated:
         return ISOLATED
-    return _ROLES.get(status["role"], STANDS)
+    return _ROLES.get(status["role"], CANDIDATE)
 
 
-def _longest(spans: Sequence[tuple[float, float, str]], start: float, length: float) -> str:
+def _dominant_symbol(spans: Sequence[tuple[float, float, str]], start: float, length: float) -> str:
     """Return the symbol that covers the largest share of an interval."""
     durations: dict[str, float] = {}
     for begin, end, symbol in spans:
@@ -104,5 +104,5 @@ def _axis(columns: int, end_s: float) -> str:
     return f"{axis:{columns - len(last)}}{last}"
 
 
-def _cut(text: str, width: int) -> str:
+def _truncate(text: str, width: int) -> str:
     return text if len(text) <= width else text[: width - 2] + ".."

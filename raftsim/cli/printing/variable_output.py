@@ -48,14 +48,14 @@ def show_variable(variable: dict[str, Any], out: str | Form) -> None:
     if isinstance(out, Form) and out.template:
         out.show(variable)
     elif isinstance(out, Form) or out == JSON:
-        show_json(_in_nomads_order(variable), indent=2)
+        show_json(_in_nomad_order(variable), indent=2)
     elif out == HCL:
         print(as_hcl(variable))
     elif out != NONE:
         print(_table(variable))
 
 
-def _in_nomads_order(variable: dict[str, Any]) -> dict[str, Any]:
+def _in_nomad_order(variable: dict[str, Any]) -> dict[str, Any]:
     """Return the variable with its fields in the order used by Nomad's CLI, which differs from the HTTP API's."""
     ordered = {key: variable[key] for key in _FIELDS if key in variable}
     return {**ordered, **variable, "Items": dict(sorted(variable["Items"].items()))}

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
     from raftsim.scenario.steps.run_context import Line
 
-_EVERY_S: Final = 0.1  # time between redraws
-_STEPS: Final = 7  # number of steps to show
+_REDRAW_INTERVAL_S: Final = 0.1  # time between redraws
+_STEPS_SHOWN: Final = 7  # number of steps to show
 
 
 class WatchView(AbstractContextManager["WatchView"]):
@@ -33,7 +33,7 @@ class WatchView(AbstractContextManager["WatchView"]):
         self._steps = steps(scenario)
         self._speed = speed
         self._picture = picture and is_terminal(sys.stdout)
-        self._began = -inf  # the real time that corresponds to virtual time 0 at this speed
+        self._origin = -inf  # the real time that corresponds to virtual time 0 at this speed
         self._next = 0.0
         self._drawn: list[str] = []
 
@@ -51,19 +51,19 @@ class WatchView(AbstractContextManager["WatchView"]):
         """Wait for real time to catch up with `now_s`, then redraw the status display. Called by the runner."""
         if self._speed < inf:
             start = time.monotonic() - now_s / self._speed
-            time.sleep(max(0.0, self._began - start))
+            time.sleep(max(0.0, self._origin - start))
             # Don't catch up after a delay, because the user couldn't follow along.
-            self._began = max(self._began, start)
+            self._origin = max(self._origin, start)
         if self._picture and time.monotonic() >= self._next:
-            self._next = time.monotonic() + _EVERY_S
+            self._next = time.monotonic() + _REDRAW_INTERVAL_S
             self._erase()
-            self._draw([f"{now_s:9.3f}s", *_servers(view), "", *self._around(line)])
+            self._draw([f"{now_s:9.3f}s", *_servers(view), "", *self._nearby_steps(line)])
 
-    def _around(self, line: int) -> Iterator[str]:
+    def _nearby_steps(self, line: int) -> Iterator[str]:
         """Yield the current step and the steps around it."""
         current = max((position for position, (number, _) in enumerate(self._steps) if number <= line), default=0)
-        first = max(0, min(current - _STEPS // 2, len(self._steps) - _STEPS))
-        for position, (_, text) in enumerate(self._steps[first : first + _STEPS], first):
+        first = max(0, min(current - _STEPS_SHOWN // 2, len(self._steps) - _STEPS_SHOWN))
+        for position, (_, text) in enumerate(self._steps[first : first + _STEPS_SHOWN], first):
             yield f"  {'>' if position == current else ' '} {text}"
 
     def _draw(self, lines: list[str]) -> None:
@@ -86,11 +86,11 @@ def _servers(view: View) -> list[str]:
         cells = ["-", "", ""]
         if status is not None:
             cells = [status["role"].upper(), f"term {status['term']}", f"commit {status['commit_index']}"]
-        rows.append(["", name, *cells, _trouble(name, view)])
+        rows.append(["", name, *cells, _faults(name, view)])
     return [line.rstrip() for line in columnize(rows).split("\n")]
 
 
-def _trouble(name: str, view: View) -> str:
+def _faults(name: str, view: View) -> str:
     """Describe the faults that the scenario has injected into a server."""
     groups = view.server_groups
     faults = {

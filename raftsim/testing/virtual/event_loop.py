@@ -68,7 +68,7 @@ class _Task(asyncio.Task[Any]):
         return self._number
 
 
-class _Moment(float):
+class _Deadline(float):
     """A timer's deadline, with ties broken by the order in which the timers were set.
 
     This matches real time, where the clock advances between calls and so deadlines don't tie.
@@ -82,7 +82,7 @@ class _Moment(float):
         return deadline
 
     def __lt__(self, other: float) -> bool:
-        if isinstance(other, _Moment) and self == other:
+        if isinstance(other, _Deadline) and self == other:
             return self.number < other.number
         return super().__lt__(other)
 
@@ -94,7 +94,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self.alarm = _Selector(network, wait)
         self._simulation = simulation
         self._network = network
-        self._made = 0  # counts futures, tasks, and timers
+        self._sequence = 0  # counts futures, tasks, and timers
         super().__init__(self.alarm)
         self.set_task_factory(self._make_task)
 
@@ -117,16 +117,16 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self, when: float, callback: Any, *args: Any, context: Context | None = None
     ) -> asyncio.TimerHandle:
         self.alarm.awake = True
-        self._made += 1
-        return super().call_at(_Moment(when, self._made), callback, *args, context=context)
+        self._sequence += 1
+        return super().call_at(_Deadline(when, self._sequence), callback, *args, context=context)
 
     def create_future(self) -> asyncio.Future[Any]:
-        self._made += 1
-        return _Future(self._made, self)
+        self._sequence += 1
+        return _Future(self._sequence, self)
 
     def _make_task(self, _: asyncio.AbstractEventLoop, *args: Any, **options: Any) -> asyncio.Task[Any]:
-        self._made += 1
-        return _Task(self._made, *args, loop=self, **options)
+        self._sequence += 1
+        return _Task(self._sequence, *args, loop=self, **options)
 
     async def getaddrinfo(self, host: Any, port: Any, **_: Any) -> list[Any]:
         return self._network.getaddrinfo(host, port)

@@ -41,7 +41,7 @@ def simulated(*, yes: bool = True) -> Iterator[None]:
     """Mark the current thread as inside a simulation (or outside, with `yes=False`) for the duration of the block."""
     if not _hooked.is_set():
         _hooked.set()
-        sys.addaudithook(_refuse)  # This is permanent, because Python can't remove audit hooks.
+        sys.addaudithook(_reject)  # This is permanent, because Python can't remove audit hooks.
     previous, _this_thread.simulated = is_simulated(), yes
     try:
         yield
@@ -49,7 +49,7 @@ def simulated(*, yes: bool = True) -> Iterator[None]:
         _this_thread.simulated = previous
 
 
-def _refuse(event: str, _: tuple[Any, ...]) -> None:
+def _reject(event: str, _: tuple[Any, ...]) -> None:
     if event in _REASONS and is_simulated():
         raise refusal(event, _REASONS[event])
 

@@ -21,13 +21,13 @@ from raftsim.testing.virtual.threads import StandsStill, Threads, Wait, wait
 
 T = TypeVar("T")
 
-IDLE_TURNS: Final = 1_000_000  # The run fails if the program stays busy for this many turns.
+MAX_BUSY_TURNS: Final = 1_000_000  # The run fails if the program stays busy for this many turns.
 _FREE_TURNS: Final = 1000  # This many consecutive busy turns take no virtual time.
 _TURN_S: Final = 0.00002  # Each busy turn after that takes this long.
 _COLLECT_TURNS: Final = 5000  # turns between garbage collections
-_LAST_S: Final = 0.0001  # time for localhost peers to notice that the program closed its connections
+_LINGER_S: Final = 0.0001  # time for localhost peers to notice that the program closed its connections
 _CLOSE_S: Final = 60.0  # time for canceled tasks to finish
-_SHOWN_PLACES: Final = 5  # number of code locations to report when a program doesn't finish
+_LOCATIONS_SHOWN: Final = 5  # number of code locations to report when a program doesn't finish
 
 
 class Schedule:
@@ -48,7 +48,7 @@ class Schedule:
         self._turns = 0
         self._busy_since = 0.0
         self._busy_turns = 0
-        self._is_passing = False
+        self._is_advancing = False
 
     def run(self, program: Coroutine[Any, Any, T]) -> T:
         """Run the program to completion and return its result."""
@@ -68,7 +68,7 @@ class Schedule:
             gc.collect()
         self._raise_error()
         if self._is_busy():
-            self._pass(_TURN_S, _never)
+            self._advance(_TURN_S, _never)
         wait(lambda: self.program.alarm.awake, timeout)
 
     def _block(self, pending: Wait) -> None:
@@ -85,7 +85,7 @@ class Schedule:
                 return
             if not has_run:
                 end = min(pending.deadline, self._due, threads.deadline)
-                self._pass(
+                self._advance(
                     end - simulation.now, lambda: pending.is_over(simulation.now) or alarm.awake or threads.can_run()
                 )
 
@@ -99,25 +99,25 @@ class Schedule:
             loop = VirtualLoop(self._simulation, self._network, wait_here)
         return loop
 
-    def _pass(self, seconds: float, until: Callable[[], bool]) -> None:
+    def _advance(self, seconds: float, until: Callable[[], bool]) -> None:
         """Advance time by `seconds`, stopping early if `until()` returns true."""
         simulation = self._simulation
         if simulation.now >= self._limit_s:
-            locations = "; ".join(_places(self.program)) or "a call that blocks the event loop"
+            locations = "; ".join(_wait_locations(self.program)) or "a call that blocks the event loop"
             raise StandsStill(
                 f"the program didn't finish within {self._limit_s:g} s of virtual time. It's waiting at {locations}"
             )
-        self._is_passing = True
+        self._is_advancing = True
         try:
             if simulation.advance(min(simulation.now + seconds, self._limit_s), until):
                 # Data that arrives at the same instant can be read together.
                 simulation.advance(simulation.now, _never)
         finally:
-            self._is_passing = False
+            self._is_advancing = False
 
     def clock(self) -> float:
         """Return the current time, as seen by the program."""
-        if not self._is_passing and self._is_busy():
+        if not self._is_advancing and self._is_busy():
             wait(_never, _TURN_S)
         return self._simulation.now
 
@@ -128,7 +128,7 @@ class Schedule:
             self._busy_turns = 0
         self._busy_since = now
         self._busy_turns += 1
-        if self._busy_turns > IDLE_TURNS:
+        if self._busy_turns > MAX_BUSY_TURNS:
             self._busy_turns = 0
             raise StandsStill("the program is stuck in a busy loop. Await something that takes time.")
         return self._busy_turns > _FREE_TURNS
@@ -187,11 +187,11 @@ def _never() -> bool:
     return False
 
 
-def _places(loop: VirtualLoop) -> list[str]:
+def _wait_locations(loop: VirtualLoop) -> list[str]:
     """Return the first few distinct locations where the program's tasks are waiting, starting with the main task."""
     tasks = sorted(asyncio.all_tasks(loop), key=hash)
     locations = dict.fromkeys(", ".join(_lines(task.get_coro())) for task in tasks)
-    return list(filter(None, locations))[:_SHOWN_PLACES]
+    return list(filter(None, locations))[:_LOCATIONS_SHOWN]
 
 
 def _lines(coroutine: Any) -> Iterator[str]:
@@ -203,7 +203,7 @@ def _lines(coroutine: Any) -> Iterator[str]:
 
 
 async def _cancel_all(loop: VirtualLoop) -> None:
-    await asyncio.sleep(_LAST_S)
+    await asyncio.sleep(_LINGER_S)
     tasks = asyncio.all_tasks(loop) - {asyncio.current_task(loop)}
     for task in tasks:
         task.cancel()

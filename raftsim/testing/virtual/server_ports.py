@@ -89,7 +89,7 @@ class ServerPorts:
             return
         self._lives[event.node].observe(event.kind, event.subject)
         if event.kind == CRASH:
-            self._loop.call_soon(self._end, event.node)
+            self._loop.call_soon(self._abort, event.node)
         elif event.kind == START and event.time > 0:
             self._loop.call_soon(self._start, event.node)
 
@@ -119,7 +119,7 @@ class ServerPorts:
             key=NO_KEY,
             check_identity=lambda _, __, done: done(_NO_PEERS),
             greeted=lambda _: None,
-            deliver=_refuse,
+            deliver=_reject,
         )
         port.service = agent
         rpc = Listener(port)
@@ -130,12 +130,12 @@ class ServerPorts:
     def close(self) -> None:
         """Close all ports and connections."""
         for name in list(self._open):
-            self._end(name)
+            self._abort(name)
 
-    def _end(self, name: str) -> None:
+    def _abort(self, name: str) -> None:
         for port in self._open.pop(name, ()):
             port.abort()
 
 
-def _refuse(_: PeerInfo, __: bytes) -> None:
+def _reject(_: PeerInfo, __: bytes) -> None:
     raise ProtocolViolation(_NO_PEERS)

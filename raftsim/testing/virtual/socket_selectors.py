@@ -101,7 +101,7 @@ class Poll:
         return mask
 
 
-def select_among(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:
+def make_select(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:
     """Return a replacement for `select.select` that works on these sockets."""
 
     def function(

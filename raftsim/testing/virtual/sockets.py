@@ -23,7 +23,7 @@ CLIENT: Final = "client"  # the host that the program runs on
 _LOCAL: Final = "127.0.0.1"
 _LOCAL_NAMES: Final = {None, "", "localhost", _LOCAL, "0.0.0.0", "::", "::1"}
 _FIRST_PORT: Final = 40_000  # for outgoing connections, and for servers that bind to port 0
-_FIRST_FILE: Final = 1 << 30  # higher than any real file descriptor
+_FIRST_FD: Final = 1 << 30  # higher than any real file descriptor
 _BUFFER: Final = 1 << 18  # bytes that a connection buffers until the receiver reads them
 _SEGMENT: Final = 1448  # typical TCP segment size, in bytes
 
@@ -61,13 +61,13 @@ class Network:
     `rng` decides how much of the received data each read returns.
     """
 
-    def __init__(self, connections: Connections, servers: Mapping[str, str], chance: Random) -> None:
+    def __init__(self, connections: Connections, servers: Mapping[str, str], rng: Random) -> None:
         self.connections = connections
-        self.chance = chance
+        self.rng = rng
         self.open: WeakValueDictionary[int, TcpSocket] = WeakValueDictionary()  # keyed by file descriptor
         self._servers = servers
         self._port = _FIRST_PORT
-        self._file = _FIRST_FILE
+        self._file = _FIRST_FD
 
     def make_socket(self, kind: type, family: int = -1, type: int = -1, proto: int = -1, fileno: Any = None) -> Any:  # noqa: ARG002
         """Create a simulated TCP socket inside a simulation, or a real socket otherwise.
@@ -130,7 +130,7 @@ class TcpSocket(socket.socket):
         self._peer: Address | None = None
         self._end: End | None = None
         self._is_connecting = False
-        self._listens = False
+        self._is_listening = False
         self._accepted: deque[TcpSocket] = deque()
         self._arrived: deque[bytes] = deque()
         self._has_ended = False  # The peer has finished sending.
@@ -180,9 +180,9 @@ class TcpSocket(socket.socket):
         self._address = host, port
 
     def listen(self, _: int = 0) -> None:
-        if not self._listens:
+        if not self._is_listening:
             self._open_port(*self._address)
-            self._listens = True
+            self._is_listening = True
 
     def _open_port(self, host: str, port: int) -> None:
         self._network.connections.listen(self._network.name(host), port, self._queue_connection)
@@ -200,7 +200,7 @@ class TcpSocket(socket.socket):
         self._address = _LOCAL, self._network.free_port()
         self._is_connecting = True
         host = self._network.name(self._peer[0])
-        self._end = self._network.connections.connect(CLIENT, host, self._peer[1], self._be_connected)
+        self._end = self._network.connections.connect(CLIENT, host, self._peer[1], self._on_connected)
         self._end.receiver = self
         self._wait(lambda: not self._is_connecting, errno.EINPROGRESS)
         if error := self._take_error():
@@ -221,22 +221,22 @@ class TcpSocket(socket.socket):
             if error := self._take_error():
                 raise _os_error(error)
             return b""
-        data = self._piece(size)
+        data = self._take_chunk(size)
         self._connected().read(len(data))
         return data
 
-    def _piece(self, size: int) -> bytes:
+    def _take_chunk(self, size: int) -> bytes:
         """Return some of the buffered data.
 
         A read usually returns everything that has arrived, but programs must not rely on that.
         """
-        chance = self._network.chance
+        rng = self._network.rng
         count = len(self._arrived)
-        if count > 1 and chance.random() < 0.25:  # The remaining chunks arrive a moment later.
-            count = chance.randrange(1, count)
+        if count > 1 and rng.random() < 0.25:  # The remaining chunks arrive a moment later.
+            count = rng.randrange(1, count)
         data = b"".join([self._arrived.popleft() for _ in range(count)])
-        if len(data) > 1 and chance.random() < (0.25 if len(data) > _SEGMENT else 0.05):
-            size = min(size, chance.randrange(1, len(data)))
+        if len(data) > 1 and rng.random() < (0.25 if len(data) > _SEGMENT else 0.05):
+            size = min(size, rng.randrange(1, len(data)))
         if len(data) > size:
             self._arrived.appendleft(data[size:])
         return data[:size]
@@ -279,7 +279,7 @@ class TcpSocket(socket.socket):
         """Release the socket, once it and all of its `makefile` objects are closed."""
         file, self._file = self._file, -1
         self._network.open.pop(file, None)
-        if self._listens:
+        if self._is_listening:
             self._network.connections.stop_listening(self._network.name(self._address[0]), self._address[1])
         for sock in self._accepted:
             sock.close()
@@ -332,7 +332,7 @@ class TcpSocket(socket.socket):
             return True
         return self._end is not None and not self._is_connecting and self._end.unread < _BUFFER
 
-    def _change(self) -> None:
+    def _notify_watchers(self) -> None:
         for watcher in self.watchers:
             watcher(self._file)
 
@@ -345,31 +345,31 @@ class TcpSocket(socket.socket):
         accepted._peer = end.peer.receiver.getsockname()
         end.receiver = accepted
         self._accepted.append(accepted)
-        self._change()
+        self._notify_watchers()
 
-    def _be_connected(self, error: int) -> None:
+    def _on_connected(self, error: int) -> None:
         self._is_connecting = False
         if error:
             self._error = error
             self._end = None
             self._peer = None
-        self._change()
+        self._notify_watchers()
 
     def receive(self, data: bytes) -> None:
         self._arrived.append(data)
-        self._change()
+        self._notify_watchers()
 
     def receive_end(self) -> None:
         self._has_ended = True
-        self._change()
+        self._notify_watchers()
 
     def lose(self, error: int) -> None:
         self._error = error
         self._has_ended = self._is_shut = True
-        self._change()
+        self._notify_watchers()
 
     def sent(self) -> None:
-        self._change()
+        self._notify_watchers()
 
 
 def _os_error(number: int) -> OSError:

@@ -18,7 +18,7 @@ from typing import Final
 
 from raftsim.testing.virtual.isolation import is_simulated, simulated
 
-PATIENCE_S: Final = 10.0  # real seconds that a thread can run before it must block or exit
+TURN_TIMEOUT_S: Final = 10.0  # real seconds that a thread can run before it must block or exit
 
 # `threads` holds the simulation's threads. `block` lets the other threads run while this one waits.
 _here = threading.local()
@@ -51,8 +51,8 @@ class _Thread:
     def __init__(self, thread: threading.Thread) -> None:
         self.thread = thread
         self.waits = Wait(lambda: True, inf)
-        self.has_ended = False
-        self.must_end = False
+        self.has_exited = False
+        self.must_exit = False
         self._may_run, self._has_run = threading.Lock(), threading.Lock()  # Releasing these signals the other side.
         self._may_run.acquire()
         self._has_run.acquire()
@@ -60,22 +60,22 @@ class _Thread:
     def take_turn(self) -> None:
         """Let this thread run until it blocks or exits. Called from the event loop's thread."""
         self._may_run.release()
-        if not self._has_run.acquire(timeout=PATIENCE_S):
-            self.must_end = True  # Make it exit at the first opportunity.
+        if not self._has_run.acquire(timeout=TURN_TIMEOUT_S):
+            self.must_exit = True  # Make it exit at the first opportunity.
             raise StandsStill(
-                f"{self.thread.name} has run for {PATIENCE_S:g} s without yielding. It may be waiting for a lock "
+                f"{self.thread.name} has run for {TURN_TIMEOUT_S:g} s without yielding. It may be waiting for a lock "
                 "that was created before the simulation started and is held by another thread."
             )
 
     def _block(self, pending: Wait) -> None:
-        if not self.must_end:
+        if not self.must_exit:
             self.waits = pending
             self._has_run.release()
             self._may_run.acquire()
-        if self.must_end:
+        if self.must_exit:
             raise SystemExit
 
-    def live(self, threads: Threads, run: Callable[[], None]) -> None:
+    def run_body(self, threads: Threads, run: Callable[[], None]) -> None:
         """Run the thread's body under the scheduler's control."""
         del self.thread.run
         _here.threads, _here.block = threads, self._block
@@ -84,9 +84,9 @@ class _Thread:
             with simulated():
                 run()
         except BaseException:  # noqa: BLE001 - report it, as a regular thread would
-            if not self.must_end:
+            if not self.must_exit:
                 threading.excepthook(threading.ExceptHookArgs([*sys.exc_info(), self.thread]))
-        self.has_ended = True
+        self.has_exited = True
         self._has_run.release()
 
 
@@ -106,7 +106,7 @@ class Threads:
         """Replace `Thread.start`. The new thread doesn't run until the current thread blocks."""
         with simulated(yes=False):
             scheduled = _Thread(thread)
-            thread.run = partial(scheduled.live, self, thread.run)  # type: ignore[method-assign]
+            thread.run = partial(scheduled.run_body, self, thread.run)  # type: ignore[method-assign]
             self._start(thread)
         self._threads[thread] = scheduled
 
@@ -141,7 +141,7 @@ class Threads:
     def _run(self, scheduled: _Thread) -> None:
         del self._threads[scheduled.thread]
         scheduled.take_turn()
-        if scheduled.has_ended:
+        if scheduled.has_exited:
             with simulated(yes=False):
                 self._join(scheduled.thread)
         else:
@@ -150,19 +150,19 @@ class Threads:
     def end(self) -> None:
         """Terminate the remaining threads by making every wait raise SystemExit."""
         pools = logging.getLogger("concurrent.futures")
-        pools.addFilter(_nothing)  # Thread pools would log the termination of their threads as an error.
+        pools.addFilter(_drop_record)  # Thread pools would log the termination of their threads as an error.
         try:
             while self._threads:
                 scheduled = next(iter(self._threads.values()))
-                scheduled.must_end = True
+                scheduled.must_exit = True
                 with suppress(StandsStill):
                     self._run(scheduled)
         finally:
             del _here.threads, _here.block
-            pools.removeFilter(_nothing)
+            pools.removeFilter(_drop_record)
 
 
-def _nothing(_: logging.LogRecord) -> bool:
+def _drop_record(_: logging.LogRecord) -> bool:
     return False
 
 

@@ -308,7 +308,7 @@ def test_a_program_that_does_not_end(
     async def main(_: VirtualCluster) -> None:
         await act()
 
-    monkeypatch.setattr("raftsim.testing.virtual.schedule.IDLE_TURNS", 1000)
+    monkeypatch.setattr("raftsim.testing.virtual.schedule.MAX_BUSY_TURNS", 1000)
     with pytest.raises(StandsStill, match=message):
         simulate(main, limit_s=50)
 
@@ -323,6 +323,6 @@ def test_a_lock_from_outside_that_another_thread_holds(monkeypatch: pytest.Monke
     async def main(_: VirtualCluster) -> None:
         await asyncio.gather(asyncio.to_thread(hold), asyncio.to_thread(hold))
 
-    monkeypatch.setattr("raftsim.testing.virtual.threads.PATIENCE_S", 0.1)
+    monkeypatch.setattr("raftsim.testing.virtual.threads.TURN_TIMEOUT_S", 0.1)
     with pytest.raises(StandsStill, match="a lock that was made before the simulation"):
         simulate(main)
