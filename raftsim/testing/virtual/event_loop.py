@@ -88,7 +88,10 @@ class _Deadline(float):
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """An event loop in virtual time. `wait` advances time by the given number of seconds, or until the loop is woken."""
+    """An event loop that runs in virtual time.
+
+    `wait` advances time by the given number of seconds, or until the loop is woken.
+    """
 
     def __init__(self, simulation: Simulation, network: Network, wait: Callable[[float | None], None]) -> None:
         self.alarm = _Selector(network, wait)

@@ -63,9 +63,7 @@ class VirtualCluster:
         return f"http://{self.rpc_address(name).partition(':')[0]}:{HTTP_PORT}"
 
     def rpc_address(self, name: str) -> str:
-        """Return the address that peers and `raftsim.client` use to reach a server, as listed in the Raft
-        configuration.
-        """
+        """Return a server's address in the Raft configuration, which peers and `raftsim.client` connect to."""
         return self._world.hosts[self._select(name)].info.address
 
     def raft_id(self, name: str) -> str:
