@@ -57,5 +57,5 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
     except OSError as error:
         raise Failure(f"can't listen on 127.0.0.1:{port}: {error.strerror}") from None
     with server:
-        print(f"==> Open {server.url}\n==> Ctrl-C to stop.", flush=True)
+        print(f"==> Open {server.url}\n==> Press Ctrl-C to stop.", flush=True)
         Event().wait()
