@@ -1,4 +1,4 @@
-"""The pytest plug-in in the tests of another project, which run in a process of their own."""
+"""Tests the pytest plugin by running another project's tests in a separate process."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def test_a_broken_disk(raftsim_cluster):
 
 @pytest.mark.raftsim(nodes=1, machine="tickets.py:Tickets", reuse=True)
 @pytest.mark.parametrize("number", [1, 2])
-def test_an_own_machine_is_reused(raftsim_cluster, number):
+def test_a_custom_machine_is_reused(raftsim_cluster, number):
     import asyncio
     from raftsim.client import Client
 
@@ -112,7 +112,7 @@ def test_an_own_machine_is_reused(raftsim_cluster, number):
 
 
 @pytest.mark.slow
-def test_a_failed_test_tells_what_happened(pytester: pytest.Pytester) -> None:
+def test_a_failed_test_reports_what_happened(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILS)
     tickets = Path(__file__).parent / "machine" / "tickets.py"
     (pytester.path / "tickets.py").write_text(tickets.read_text())
@@ -121,12 +121,12 @@ def test_a_failed_test_tells_what_happened(pytester: pytest.Pytester) -> None:
     result.stdout.re_match_lines(
         [
             r"-+ raftsim cluster -+",
-            r"n\d  is down",
-            r"Last faults, elections and failed requests:",
+            r"n\d  down",
+            r"Recent faults, elections, and failed requests:",
             r" +\d+\.\d{3}s  kill n\d",
             r" +\d+\.\d{3}s  n\d answers (unknown|refused): .*",
-            r"The whole trace: .*test_no_quorum\.jsonl",
-            r"n\d  is down: .*: Input/output error .*",
+            r"Full trace: .*test_no_quorum\.jsonl",
+            r"n\d  down: .*: Input/output error .*",
             r" +\d+\.\d{3}s  clock n\d rate=1.5 jump_s=0",
             r" +\d+\.\d{3}s  disk n\d fail=sync",
             r" +\d+\.\d{3}s  n\d is the leader in term \d+",
@@ -148,7 +148,7 @@ def client(cluster, name="leader"):
 def servers():
     return [thread for thread in threading.enumerate() if thread.name == "raftsim servers"]
 
-def test_a_leader_that_goes_and_comes_back(raftsim_cluster):
+def test_a_leader_that_crashes_and_restarts(raftsim_cluster):
     assert len(servers()) == 1
     client(raftsim_cluster).variable.create_variable("a", {"Items": {"b": "c"}})
     killed = raftsim_cluster.kill("leader")
@@ -156,7 +156,7 @@ def test_a_leader_that_goes_and_comes_back(raftsim_cluster):
     assert client(raftsim_cluster, leader).variable.get_variable("a")["Items"] == {"b": "c"}
     raftsim_cluster.restart(killed)
     assert client(raftsim_cluster, killed).variable.get_variable("a")["Items"] == {"b": "c"}
-    with pytest.raises(ClusterError, match="runs in this process, which cannot be paused"):
+    with pytest.raises(ClusterError, match="because it runs inside the test process"):
         raftsim_cluster.pause(killed)
 
 def test_a_cut(raftsim_cluster):
@@ -172,7 +172,7 @@ def test_another_kind(raftsim_cluster):
 
 
 @pytest.mark.slow
-def test_servers_in_the_process_of_the_test(pytester: pytest.Pytester) -> None:
+def test_in_process_servers(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(IN_PROCESS)
     pytester.runpytest_subprocess("-x", "-W", "error", *OWN).assert_outcomes(passed=3)
 
@@ -192,9 +192,7 @@ def test_another():
 """
 
 
-def test_a_proxy_of_the_environment_is_not_for_the_cluster(
-    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_requests_to_the_cluster_bypass_the_proxy(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
     monkeypatch.setenv("NO_PROXY", "corp.example")
     monkeypatch.delenv("no_proxy", raising=False)
@@ -223,17 +221,17 @@ def test_e(raftsim_cluster): pass
 
 
 @pytest.mark.slow
-def test_a_wrong_mark_is_an_error(pytester: pytest.Pytester) -> None:
+def test_an_invalid_marker_is_an_error(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(WRONG)
     result = pytester.runpytest_subprocess(*OWN)
     result.assert_outcomes(errors=5)
-    names = "*the mark raftsim takes autopilot, in_process, machine, nodes, raft_protocol, reuse, by name"
-    values = "*the mark raftsim takes nodes from 1 to 25, and raft_protocol 2 or 3"
+    names = "*only accepts these keyword arguments: autopilot, in_process, machine, nodes, raft_protocol, reuse"
+    values = "*the raftsim marker requires nodes to be from 1 to 25 and raft_protocol to be 2 or 3"
     result.stdout.fnmatch_lines([names, names, values, values, values])
 
 
 def test_a_run_without_the_fixture_imports_nothing(pytester: pytest.Pytester) -> None:
-    """Every pytest loads the plug-in once raftsim is installed."""
+    """Once raftsim is installed, every pytest run loads the plugin."""
     pytester.makepyfile("import sys\ndef test(): assert not {'raftsim.local_cluster', 'msgpack'} & set(sys.modules)\n")
     pytester.runpytest_subprocess(*OWN).assert_outcomes(passed=1)
     assert not list(Path(pytester.path).glob("raftsim*"))

@@ -1,4 +1,4 @@
-"""The fixture `virtual_cluster` and the mark `virtual`, in the tests of another project."""
+"""The `virtual_cluster` fixture and the `virtual` marker, as used by another project's tests."""
 
 from __future__ import annotations
 
@@ -45,9 +45,12 @@ def test_a_project_tests_its_program(pytester: pytest.Pytester, plugin: str) -> 
     pytester.makepyfile(STORY)
     result = pytester.runpytest_inprocess("-p", plugin, *OWN)
     result.assert_outcomes(passed=2, failed=2)
-    line = next(line for line in result.outlines if "To repeat it" in line)
-    assert "virtual_cluster is for `async def` tests: others call raftsim.testing.simulate" in result.stdout.str()
-    command, seed = line.partition("To repeat it: pytest ")[2].rsplit(" --virtual-seed=")
+    line = next(line for line in result.outlines if "To reproduce, run" in line)
+    assert (
+        "virtual_cluster requires an `async def` test. In other tests, call raftsim.testing.simulate."
+        in result.stdout.str()
+    )
+    command, seed = line.partition("To reproduce, run: pytest ")[2].rsplit(" --virtual-seed=")
     assert command == "'test_a_project_tests_its_program.py::TestMethods::test_one_fails[0.5]'"
     trace = Path(pytester.path, "run.trace")
     options = (f"--virtual-seed={seed}", f"--virtual-trace={trace}")
@@ -71,18 +74,18 @@ async def test_that_keeps_a_list(virtual_cluster):
 """
 
 
-def test_a_failure_tells_what_happened_to_the_servers(pytester: pytest.Pytester) -> None:
+def test_a_failure_reports_what_happened_to_the_servers(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILURES)
     result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
     result.assert_outcomes(failed=2)
     result.stdout.fnmatch_lines(
         [
             "*- raftsim cluster -*",
-            "Last faults, elections and failed requests:",
+            "Recent faults, elections, and failed requests:",
             " * n? is the leader in term 1",
             " * n? is killed",
             "*- raftsim cluster -*",
-            "A second run with this seed ended differently: *",
+            "A second run with this seed ended differently. *",
         ]
     )
     assert result.outlines.count("once") == 1
@@ -145,7 +148,7 @@ def test_they_were_closed_after_each_run():
 
 
 @pytest.mark.parametrize("plugin", ["no:asyncio", "asyncio"])
-def test_fixtures_of_the_program(pytester: pytest.Pytester, plugin: str) -> None:
+def test_user_fixtures(pytester: pytest.Pytester, plugin: str) -> None:
     pytester.makepyfile(FIXTURES)
     pytester.runpytest_inprocess("-p", plugin, *OWN).assert_outcomes(passed=2)
 
@@ -165,11 +168,11 @@ async def test_a_session_from_real_time(virtual_cluster, session):
 """
 
 
-def test_a_fixture_that_ran_in_real_time_is_named(pytester: pytest.Pytester) -> None:
+def test_a_fixture_that_ran_in_real_time_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(WIDE)
     result = pytester.runpytest_inprocess("-p", "asyncio", *OWN)
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["E *The fixture session has the scope module, so it ran in real time.*"])
+    result.stdout.fnmatch_lines(["E *The session fixture has module scope, so it ran in real time.*"])
 
 
 MISTAKES = """
@@ -191,17 +194,17 @@ async def test_no_use_of_the_cluster(number=1):
 """
 
 
-def test_mistakes_are_one_sentence(pytester: pytest.Pytester) -> None:
+def test_usage_errors_have_short_messages(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(MISTAKES)
     result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
     result.assert_outcomes(passed=1, failed=3)
     result.stdout.fnmatch_lines(
         [
-            "virtual_cluster is for `async def` tests: others call raftsim.testing.simulate",
-            "the mark virtual takes at least one seed",
+            "virtual_cluster requires an `async def` test. In other tests, call raftsim.testing.simulate.",
+            "the virtual marker requires at least one seed",
             "*_ test_no_end _*",
-            "the program has not ended after 20 s of virtual time. It waits in test_mistakes*.py:11, locks.py:*",
-            "This is seed 0. To repeat it: *",
+            "the program didn't finish within 20 s of virtual time. It's waiting at test_usage*.py:11, locks.py:*",
+            "Failed with seed 0. To reproduce, run: *",
         ]
     )
 

@@ -26,7 +26,9 @@ def test_the_first_screen_has_a_dozen_commands_and_the_way_to_all() -> None:
     first = [name for name, entry in command_tree.raftsim.lazy.items() if entry.first]
     assert re.findall(r"^ {4}([a-z]+) ", err, re.MULTILINE) == first
     assert len(first) == 12
-    assert err.endswith("raftsim help\nSee how to use one:     raftsim help <command>\n")
+    assert err.endswith(
+        "Run 'raftsim help' to list all commands.\nRun 'raftsim help <command>' for help with a specific command.\n"
+    )
 
 
 @pytest.mark.parametrize("path", [[], ["sweep"], ["operator", "raft"]])

@@ -137,8 +137,8 @@ def test_a_failure_has_the_rule_the_line_and_the_log(tmp_path) -> None:
     )
     assert f"{example[1]}\n" in result.stdout  # the rule
     assert f"{example[3]}\n    rf.persister.Save(" in result.stdout
-    assert "The last lines that your code printed:" in result.stdout
-    assert f"Repeat it: raftsim test -lab={folder} -only=replication -seed=" in result.stdout
+    assert "Last lines printed by your code:" in result.stdout
+    assert f"Replay: raftsim test -lab={folder} -only=replication -seed=" in result.stdout
 
 
 @needs_go

@@ -40,7 +40,7 @@ def test_one_undecided_seed_is_no_pass(verdicts, capsys) -> None:
     assert main([*TEST, "-seeds=3", "-junit=junit.xml"]) == 3
     first = capsys.readouterr().out.splitlines()[0]
     assert first.startswith("UNKNOWN")
-    assert "1 of 3 seeds undecided; seed 1: linearizability is unknown" in first
+    assert "1 of 3 seeds couldn't be decided (seed 1: linearizability is unknown" in first
     cases = ET.fromstring(Path("junit.xml").read_bytes()).iter("testcase")
     assert [[part.tag for part in case] for case in cases] == [[], ["error"], []]
 

@@ -104,7 +104,7 @@ def test_the_page_and_simulated_servers() -> None:
             endless = thread.submit(search, page, "run", ENDLESS)
             while wait([endless], 0.2).not_done:  # the command may not have started yet
                 search(page, "stop")
-        assert json.loads(endless.result().body) == {"error": "it was stopped"}
+        assert json.loads(endless.result().body) == {"error": "the command was stopped"}
 
 
 _TESTS_OF_A_USER = """

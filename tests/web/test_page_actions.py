@@ -47,7 +47,7 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
         ("demo", "", "", "unknown search 'demo'; expected one of: inevitable, shrink, run"),
         ("inevitable", SHORT, "", "the scenario: seed 1 doesn't cause a violation"),
         ("run", "", "", "the scenario:1:1: error: the file is empty"),
-        ("run", SHORT, "none", "-mutant: there is no mutant 'none'; 'raftsim mutants' lists them"),
+        ("run", SHORT, "none", "-mutant: unknown mutant 'none'. Run 'raftsim mutants' for a list."),
     ):
         answer = search(address, name, scenario, mutant)
         assert (answer.status, json.loads(answer.body)) == (200, {"error": why})
@@ -81,7 +81,7 @@ def test_a_search_can_be_stopped(address: str, name: str) -> None:
     while searching.is_alive():  # the command may not have started yet
         assert search(address, "stop").status == 200
         searching.join(0.2)
-    assert json.loads(answers[0].body) == {"error": "it was stopped"}
+    assert json.loads(answers[0].body) == {"error": "the command was stopped"}
 
 
 # parts of a long trace: each shows the same as the whole trace, and a trace without parts is read as a whole.

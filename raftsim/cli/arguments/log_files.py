@@ -78,8 +78,8 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs
     with failing(Unreadable, code=BAD_INPUT), Progress() as progress:
         logs = read_logs(paths, show)
     if not (logs.events or logs.is_log):
-        description = f"neither a trace of raftsim nor a log of {any_title()}" if logs.lines else "empty"
-        raise Failure(f"{', '.join(paths)}: this is {description}", code=BAD_INPUT)
+        description = f"not a raftsim trace or a log from {any_title()}" if logs.lines else "the input is empty"
+        raise Failure(f"{', '.join(paths)}: {description}", code=BAD_INPUT)
     if anonymous:
         anonymize(logs)
     return logs, answers(logs)

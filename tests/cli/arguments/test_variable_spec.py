@@ -1,4 +1,4 @@
-"""Specifications of variables: `var put @file`, `var init`, and the forms of -out that can be read again."""
+"""Variable specifications: `var put @file`, `var init`, and the -out formats that can be read back."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ def sent(stub: Stub) -> tuple[str, dict[str, Any]]:
     return request.target, json.loads(request.body)
 
 
-def test_a_saved_variable_is_put_back(stub: Stub, tmp_path: Path) -> None:
-    """Its modify index is the check index, unless the variable goes to another place."""
+def test_a_saved_variable_can_be_restored(stub: Stub, tmp_path: Path) -> None:
+    """The saved modify index is used as the check index, unless the variable is written to a different location."""
     stub.on("GET", PATH, CHANGED)
     stub.on("PUT", PATH, CHANGED)
     stub.on("PUT", "/v1/var/copy", CHANGED)
@@ -80,13 +80,17 @@ def test_a_specification_on_standard_input(stub: Stub) -> None:
         (["-"], "{", "Failed to parse variable data: standard input: Expecting property name"),
         (["-in=json", "-"], 'items { a = "1" }', "Failed to parse variable data: standard input: Expecting value"),
         (["-"], "\nitem {}", 'Failed to parse variable data: standard input: line 2: invalid key "item": use one of'),
-        (["-"], "items {", 'Failed to parse variable data: standard input: not HCL: line 1: "{" is never closed'),
-        (["-"], 'items { a = ["1"] }', 'Failed to parse variable data: standard input: the value of "a" is no text'),
+        (["-"], "items {", 'Failed to parse variable data: standard input: invalid HCL: line 1: "{" is never closed'),
+        (
+            ["-"],
+            'items { a = ["1"] }',
+            'Failed to parse variable data: standard input: the value of "a" must be a string',
+        ),
         (["-"], 'items { a = "1" }', "The specification has no path. Pass one as the first argument."),
         (["@/nowhere/x.hcl"], "", "Error opening file: /nowhere/x.hcl: No such file or directory"),
     ],
 )
-def test_a_bad_specification_is_refused(args: list[str], text: str, error: str) -> None:
+def test_a_bad_specification_is_rejected(args: list[str], text: str, error: str) -> None:
     ended = run("var", "put", *args, stdin=text)
     assert (ended.code, ended.out, ended.err[: len(error)]) == (1, "", error)
 
@@ -100,7 +104,7 @@ def test_values_survive_hcl(stub: Stub, tmp_path: Path) -> None:
     assert sent(stub)[1]["Items"] == items
 
 
-def test_init_makes_an_example_that_can_be_put(stub: Stub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_init_writes_an_example_that_put_accepts(stub: Stub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     stub.on("PUT", "/v1/var/x", VARIABLE)
     for args, name in ([], "spec.nv.hcl"), (["-out=json"], "spec.nv.json"), (["-quiet", "my.hcl"], "my.hcl"):
@@ -111,7 +115,7 @@ def test_init_makes_an_example_that_can_be_put(stub: Stub, tmp_path: Path, monke
     assert run("var", "init")[::2] == (1, 'File "spec.nv.hcl" already exists\n')
 
 
-def test_templates_and_silence(stub: Stub) -> None:
+def test_template_output_and_no_output(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     stub.on("PUT", PATH, VARIABLE)
     args = ("-out=go-template", "-template={{.Path}}", "app/config")
@@ -120,11 +124,11 @@ def test_templates_and_silence(stub: Stub) -> None:
     assert run("var", "get", "-out=none", "app/config", NOMAD_ADDR=stub.address) == (0, "", "")
     verbose = run("var", "put", "-verbose", *args, "a=1", NOMAD_ADDR=stub.address)
     assert verbose.err == 'Created variable "app/config" with modify index 7\n'
-    assert run("var", "get", "-out=go-template", "a").err == "-out=go-template needs a template: add -template\n"
-    assert run("var", "get", "-template=x", "a").err == "-template is only for -out=go-template\n"
+    assert run("var", "get", "-out=go-template", "a").err == "-out=go-template requires -template\n"
+    assert run("var", "get", "-template=x", "a").err == "-template can only be used with -out=go-template\n"
 
 
-def test_a_list_of_names_and_pages(stub: Stub) -> None:
+def test_listing_names_with_pagination(stub: Stub) -> None:
     other = {**VARIABLE, "Namespace": "team", "Path": "z"}
     stub.on("GET", "/v1/vars", [VARIABLE, other], **{"X-Nomad-Nexttoken": "team.zz"})
     ended = run("var", "list", "-out=terse", NOMAD_ADDR=stub.address)
@@ -140,17 +144,17 @@ def test_a_list_of_names_and_pages(stub: Stub) -> None:
     assert json.loads(run("var", "list", "-per-page=2", "-json", NOMAD_ADDR=stub.address).out) == [VARIABLE, other]
 
 
-def test_a_locked_variable_needs_its_lock(stub: Stub) -> None:
-    """The server answers a write with a conflict of zeros, as for a variable that does not exist."""
+def test_changing_a_locked_variable_requires_the_lock(stub: Stub) -> None:
+    """The server responds with a zero-valued conflict, just as it does for a variable that doesn't exist."""
     nothing = {"ModifyIndex": 0, "Namespace": "default", "Path": "app/config"}
     for method in ("PUT", "DELETE"):
         stub.on(method, PATH, nothing, 409)
-    locked = "app/config is locked, and only the client that holds its lock can change it."
+    locked = "app/config is locked, and only the lock holder can change it."
     for args in (["put", "app/config", "a=1"], ["put", "-force", "app/config", "a=1"], ["purge", "app/config"]):
         assert run("var", *args, NOMAD_ADDR=stub.address).err.splitlines()[0] == locked
     stub.on("GET", PATH, "variable not found", 404)
     absent = run("var", "put", "-check-index=7", "app/config", "a=1", NOMAD_ADDR=stub.address)
-    assert "To go ahead all the same, add -check-index=0." in absent.err
+    assert "To proceed anyway, use -check-index=0." in absent.err
     stub.on("GET", PATH, VARIABLE)
     held = run("var", "put", "-check-index=7", "app/config", "a=1", NOMAD_ADDR=stub.address)
     assert held.err.splitlines()[0] == locked

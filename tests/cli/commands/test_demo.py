@@ -62,7 +62,7 @@ def test_the_first_five_minutes(home: Path) -> None:
     assert re.fullmatch(r"==> Leader elected: n[123], term \d+, after \d+ ms", demo.lines[4])
     assert [line.split()[0] for line in demo.lines[5:9]] == ["Node", "n1.global", "n2.global", "n3.global"]
     assert demo.lines[9].startswith("==> Raft protocol 2: ")
-    assert re.fullmatch(r"==> See it in the browser: http://127\.0\.0\.1:\d+/ui/\?live\#token=\S+", demo.lines[10])
+    assert re.fullmatch(r"==> Web UI: http://127\.0\.0\.1:\d+/ui/\?live\#token=\S+", demo.lines[10])
     assert f"      export NOMAD_ADDR=http://127.0.0.1:{http}" in demo.lines
     assert demo.lines[-1] == "==> Stopping..."
     assert all(re.match(r"\d\d:\d\d:\d\d  n[123]  [A-Z]+", line) for line in demo.lines[16:-1])

@@ -81,7 +81,7 @@ def test_quiet_log_is_accepted_but_other_files_are_not(tmp_path, capsys):
     assert main(["explain", quiet]) == 0
     assert capsys.readouterr().out == "No election and no fault that raftsim knows, in 1 line.\n"
     assert main(["explain", other]) == 2
-    assert "neither a trace of raftsim nor a log" in capsys.readouterr().err
+    assert "not a raftsim trace or a log" in capsys.readouterr().err
     for files in ([quiet, "missing.log"], ["missing.log", quiet], ["missing.log", "missing-too.log"]):
         assert main(["explain", *files]) == 2
         assert "missing.log: can't read the file: No such file" in capsys.readouterr().err

@@ -84,13 +84,13 @@ def test_interrupted_search_prints_partial_results(
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("mutants no-such", "there is no mutant 'no-such'"),
+        ("mutants no-such", "unknown mutant 'no-such'"),
         ("run figure-8 -mutant=comit-prior-term", "did you mean commit-prior-term?"),
-        ("run leader-crash -live -mutant=commit-prior-term", "-mutant is of virtual time"),
-        ("sweep swarm -mutant=x", "there is no mutant 'x'"),
+        ("run leader-crash -live -mutant=commit-prior-term", "-mutant can't be used with -live"),
+        ("sweep swarm -mutant=x", "unknown mutant 'x'"),
         ("sweep swarm -storm=1", "-storm: not a valid duration"),
         ("sweep swarm -storm=2h", "-storm: must be at most 1h, got 2h"),
-        ("sweep figure-8 -storm=1s", "-storm is of the swarm"),
+        ("sweep figure-8 -storm=1s", "-storm only applies to the swarm"),
         ("mutants -list -search", "-list and -search can't be used together"),
         ("mutants -list -json -markdown", "-json and -markdown can't be used together"),
     ],

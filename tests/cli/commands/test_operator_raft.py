@@ -67,11 +67,11 @@ def test_peers_through_a_template(stub: Stub) -> None:
 @pytest.mark.parametrize(
     ("flags", "message"),
     [
-        (["-t={{.Index"], "template line 1: an action is not closed by }}"),
-        (["-t={{.Index.x}}"], "template line 1: can't take the field x of int"),
-        (["-t="], "the template of -t is empty"),
-        (["-json", "-t={{.}}"], "-json and -t cannot both be given"),
-        (["-t={{.}}", "-json"], "-json and -t cannot both be given"),
+        (["-t={{.Index"], "template line 1: unclosed action: expected }}"),
+        (["-t={{.Index.x}}"], "template line 1: can't evaluate field x in type int"),
+        (["-t="], "the -t template is empty"),
+        (["-json", "-t={{.}}"], "-json and -t can't be used together"),
+        (["-t={{.}}", "-json"], "-json and -t can't be used together"),
     ],
 )
 def test_a_bad_template_is_an_error(stub: Stub, flags: list[str], message: str) -> None:

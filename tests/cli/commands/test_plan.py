@@ -206,7 +206,7 @@ def test_the_plan_is_not_overwritten(mine: str, monkeypatch: pytest.MonkeyPatch,
     file = Path("week.yaml" if "out" in option else "week.json")
     file.write_text(Path(mine).read_text())
     assert main(["plan", str(file), "-do=stop n2", option]) == 2
-    assert f"{file} is a file that this command reads" in capsys.readouterr().err
+    assert f"can't overwrite {file} because it's an input to this command" in capsys.readouterr().err
     assert file.read_text() == Path(mine).read_text()
 
 
@@ -231,8 +231,8 @@ def test_cause_is_only_reported_if_too_few_voters_remain(kind: str, working: int
         (["-do=stop n2; add n4 zone eu zone"], "-do:1:10: error: "),
         ([], "has no step that changes the cluster"),
         (["-do=put 3"], "has no step that changes the cluster"),
-        (["-do=stop n2", "-report=plan.txt"], "its name must end in .html"),
-        (["-do=stop n2", "-out=/none/x.yaml"], "-out: /none/x.yaml cannot be written: there is no folder /none"),
+        (["-do=stop n2", "-report=plan.txt"], "the filename must end in .html"),
+        (["-do=stop n2", "-out=/none/x.yaml"], "-out: can't write /none/x.yaml: the directory /none doesn't exist"),
     ],
 )
 def test_bad_input(mine: str, capsys: Capture, arguments: list[str], message: str) -> None:

@@ -140,7 +140,7 @@ def test_all_means_the_listed_scenarios(
     ]
     replays = [line.strip() for line in lines if "Replay: " in line]
     assert replays == [f"Replay: raftsim run scenarios/{name}.yaml -seed=5" for name in ("vacuous", "violated")]
-    assert lines[-1].startswith("4 scenarios: 1 FAIL, 1 VACUOUS, 2 PASS, in ")
+    assert re.fullmatch(r"4 scenarios in [\d.]+ s: 1 FAIL, 1 VACUOUS, 2 PASS", lines[-1])
 
 
 def test_junit_output(files: Path) -> None:
@@ -204,15 +204,15 @@ def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str
         (["passes", "-sed=1"], "flag provided but not defined: -sed (did you mean -seed?)"),
         (["passes", "-seed=x"], "'x' is not a valid integer."),
         (["passes", "-seed=-1"], "-1 is not in the range"),
-        (["passes", "violated", "-trace=x"], "-trace takes one scenario at a time"),
-        (["all", "-trace=x"], "-trace takes one scenario at a time"),
+        (["passes", "violated", "-trace=x"], "-trace can only record one scenario at a time"),
+        (["all", "-trace=x"], "-trace can only record one scenario at a time"),
         (["passes", "-until=5"], "-until: not a valid duration: '5' (examples: 500ms, 1m30s)"),
-        (["passes", "-until=0s"], "-until: must be more than 0s, got 0s"),
-        (["passes", "-speed=fast"], "-speed: expected 1x, 0.5x, or up to 1000x, got 'fast'"),
-        (["passes", "-speed=0x"], "-speed: expected 1x"),
-        (["passes", "-speed=2x", "-live"], "-speed is of virtual time: real servers have their own"),
-        (["passes", "-watch", "-json"], "-json is for programs, which do not need -watch"),
-        (["passes", "-slack=2"], "-slack needs -live: virtual time is never slow"),
+        (["passes", "-until=0s"], "-until: must be greater than 0s, got 0s"),
+        (["passes", "-speed=fast"], "-speed: expected a speed such as 1x or 0.5x, up to 1000x, got 'fast'"),
+        (["passes", "-speed=0x"], "-speed: expected a speed such as 1x"),
+        (["passes", "-speed=2x", "-live"], "-speed can't be used with -live: live servers always run in real time"),
+        (["passes", "-watch", "-json"], "-json can't be used with -watch"),
+        (["passes", "-slack=2"], "-slack requires -live: a slow machine doesn't affect virtual time"),
         (["passes", "-live", "-slack=0.5"], "0.5 is not in the range"),
         (
             ["passes", "simulated", "-live"],
@@ -305,8 +305,8 @@ def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pyt
 @pytest.mark.parametrize(
     ("args", "message"),
     [
-        ([CRASH, "-live"], "-trace is of virtual time: with -live nobody sees every event"),
-        ([CRASH, "figure-8"], "-trace takes one scenario at a time"),
+        ([CRASH, "-live"], "-trace can't be used with -live: a complete trace can only be recorded in virtual time"),
+        ([CRASH, "figure-8"], "-trace can only record one scenario at a time"),
     ],
 )
 def test_no_trace_is_begun(args: list[str], message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -69,10 +69,10 @@ def test_a_report_on_real_servers(work: Path) -> None:
 @pytest.mark.parametrize(
     ("wish", "message"),
     [
-        ("-report=run.txt", "-report: its name must end in .html, got 'run.txt'"),
-        ("-report=nowhere/run.html", "-report: nowhere/run.html cannot be written: there is no folder nowhere"),
-        ("-report=folder.html", "-report: folder.html cannot be written: it is a folder"),
-        ("-junit=folder.html", "-junit: folder.html cannot be written: it is a folder"),
+        ("-report=run.txt", "-report: the filename must end in .html, got 'run.txt'"),
+        ("-report=nowhere/run.html", "-report: can't write nowhere/run.html: the directory nowhere doesn't exist"),
+        ("-report=folder.html", "-report: can't write folder.html: it's a directory"),
+        ("-junit=folder.html", "-junit: can't write folder.html: it's a directory"),
     ],
 )
 def test_reports_that_cannot_be_written(

@@ -152,8 +152,8 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
             2,
             "-o: can't write no/such/folder: ",
         ),
-        (["too-much.yaml", "-seed=1", "-storm=5s"], 2, "-storm is of the swarm"),
-        (["swarm", "-seed=1", "-mutant=no-such"], 2, "there is no mutant 'no-such'"),
+        (["too-much.yaml", "-seed=1", "-storm=5s"], 2, "-storm only applies to the swarm"),
+        (["swarm", "-seed=1", "-mutant=no-such"], 2, "unknown mutant 'no-such'"),
         (
             ["too-much.yaml", "-seed=3", "-mutant=commit-prior-term"],
             3,

@@ -34,7 +34,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def test_a_sweep_that_passes(home: Path, capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=0..4", "-j=2"]) == 0
     out = capsys.readouterr().out
-    assert "PASS  leader-crash: 5 of 5 seeds passed, 0 failed, 0 prove nothing" in out
+    assert "PASS  leader-crash: 5 of 5 seeds passed, 0 failed, 0 vacuous" in out
     assert "never seen" in out
     assert [path.name for path in (home / "sweeps" / "leader-crash").iterdir()] == ["state.json"]
 
@@ -52,8 +52,8 @@ def test_json(capsys: Capture) -> None:
 def test_one_seed_of_the_swarm_prints_its_random_choices(capsys: Capture) -> None:
     assert main(["sweep", "swarm", "-seeds=9..9", "-j=1"]) == 0
     out = capsys.readouterr().out
-    drawn = next(line for line in out.splitlines() if line.startswith("Drawn: "))
-    assert json.loads(drawn.removeprefix("Drawn: "))["weather"]
+    drawn = next(line for line in out.splitlines() if line.startswith("Random choices: "))
+    assert json.loads(drawn.removeprefix("Random choices: "))["weather"]
     assert "Digest: " in out
 
 
@@ -61,7 +61,7 @@ def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=3", "-j=1", "-json"]) == 0
     out, err = capsys.readouterr()
     assert json.loads(out)["seeds"] == [3, 3]
-    assert err == "==> Seed 3 alone; the first 3 seeds would be -seeds=0..2\n"
+    assert err == "==> Running only seed 3. To run the first 3 seeds, use -seeds=0..2\n"
 
 
 def test_failures_have_a_command_to_replay_them(tmp_path: Path, capsys: Capture) -> None:
@@ -120,7 +120,7 @@ def test_an_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capt
     assert main([*words, "-executor=tests.bughunt.sweep.planted:interrupted"]) == 130
     out = capsys.readouterr().out
     assert "STOPPED  leader-crash: 4 of 4 seeds passed" in out
-    assert "3 not done; to go on, give the same command with -resume" in out
+    assert "3 seeds remaining. To continue, rerun the command with -resume." in out
     assert main([*words, "-j=1", "-resume", "-json"]) == 0
     resumed = json.loads(capsys.readouterr().out)
     assert main([*words, "-j=1", "-json"]) == 0
@@ -155,9 +155,9 @@ def test_a_vacuous_scenario(tmp_path: Path, capsys: Capture) -> None:
 @pytest.mark.parametrize(
     ("words", "error"),
     [
-        (["swarm", "-seeds=5..4"], "the last must not be less than the first"),
+        (["swarm", "-seeds=5..4"], "the last seed must be between the first seed and"),
         (["swarm", "-seeds=x"], "expected A..B"),
-        (["swarm", "-seeds=0..1000000"], "at most 1,000,000 in one sweep"),
+        (["swarm", "-seeds=0..1000000"], "a sweep is limited to 1,000,000 seeds"),
         (["swarm", "-seeds=0..99999999999999999999"], "expected A..B"),
         (["swarm", "-j=0"], "-j"),
         (["swarm", "-keep=some"], "-keep"),

@@ -120,7 +120,7 @@ def test_put_takes_values_from_files_and_from_standard_input(stub: Stub, tmp_pat
         (["a"], 'invalid key/value pair "a": format must be key=value'),
         (["=a"], 'invalid key/value pair "=a": format must be key=value'),
         (["a="], 'invalid key/value pair "a=": the value is empty'),
-        (["a=1", "a=2"], 'invalid key/value pair "a=2": the key is given twice'),
+        (["a=1", "a=2"], 'invalid key/value pair "a=2": duplicate key'),
         (["a=@/nowhere/x"], 'invalid key/value pair "a=@/nowhere/x": No such file or directory'),
         (["a=@/"], 'invalid key/value pair "a=@/": Is a directory'),
         (["a=@/dev/zero"], 'invalid key/value pair "a=@/dev/zero": the value is larger than 65536 bytes'),
@@ -147,7 +147,7 @@ def test_a_conflict_is_explained(stub: Stub) -> None:
         "",
         "    Your provided check-index (7) does not match the server-side index (12).",
         "    The server-side item was last updated on 2026-01-02T04:04:05Z.",
-        "    To go ahead all the same, add -check-index=12.",
+        "    To proceed anyway, use -check-index=12.",
         "",
     ]
 
@@ -288,7 +288,7 @@ def test_output_through_a_template(stub: Stub) -> None:
     listed = run("var", "list", "-t", "{{range .}}{{.Path}} {{.ModifyIndex}}{{end}}", NOMAD_ADDR=stub.address)
     assert listed == (0, "app/config 7\n", "")
     both = run("var", "get", "-json", "-t", "{{.}}", "app/config", NOMAD_ADDR=stub.address)
-    assert both == (1, "", "Error formatting the data: -json and -t cannot both be given\n")
+    assert both == (1, "", "Error formatting the data: -json and -t can't be used together\n")
 
 
 def test_a_list_in_pages(stub: Stub) -> None:

@@ -1,4 +1,4 @@
-"""`-t`: templates in the language of Go's text/template give the same output as in Go."""
+"""Templates passed to `-t` produce the same output as Go's text/template."""
 
 from __future__ import annotations
 
@@ -78,54 +78,54 @@ AGENT = {"member": MEMBER, "stats": {"raft": {"term": "3"}}, "config": {"Region"
         ("{{with .Member}}{{json .Tags}}{{end}}", '{"dc":"dc1"}'),
     ],
 )
-def test_fields_have_the_names_of_nomads_templates(template: str, printed: str) -> None:
+def test_field_names_match_nomad_templates(template: str, printed: str) -> None:
     assert render(template, with_structs(AGENT)) == printed
 
 
 @pytest.mark.parametrize("template", ["{{.Member.Nope}}", "{{range .All}}{{.Nope}}{{end}}"])
-def test_an_unknown_field_is_an_error_that_names_the_known_ones(template: str) -> None:
-    with pytest.raises(TemplateError, match=r"^template line 1: there is no field Nope, but Name, Tags$"):
+def test_an_unknown_field_error_lists_the_available_fields(template: str) -> None:
+    with pytest.raises(TemplateError, match=r"^template line 1: unknown field Nope \(available fields: Name, Tags\)$"):
         render(template, with_structs({**AGENT, "All": [MEMBER]}))
 
 
 @pytest.mark.parametrize(
     ("template", "message"),
     [
-        ("a\n{{", "line 2: an action is not closed by }}"),
-        ("{{/* x }}", "line 1: a comment is not closed by */}}"),
+        ("a\n{{", "line 2: unclosed action: expected }}"),
+        ("{{/* x }}", "line 1: unclosed comment: expected */}}"),
         ("{{if}}", "line 1: missing value"),
-        ("{{range .X}}", "line 1: {{range}} has no {{end}}"),
-        ("{{if .X}}{{else}}{{else}}{{end}}", "line 1: {{if}} has no {{end}}"),
+        ("{{range .X}}", "line 1: {{range}} has no matching {{end}}"),
+        ("{{if .X}}{{else}}{{else}}{{end}}", "line 1: {{if}} has no matching {{end}}"),
         ("{{with .X}}{{else if .Y}}{{end}}", "line 1: unexpected {{else if}} in {{with}}"),
         ("{{end}}", "line 1: unexpected {{end}}"),
         ("{{foo}}", 'line 1: function "foo" not defined'),
         ("{{sprig_upper `a`}}", 'line 1: function "sprig_upper" not defined'),
         ("{{$y}}", 'line 1: undefined variable "$y"'),
         ("{{if $x := 1}}{{end}}{{$x}}", 'line 1: undefined variable "$x"'),
-        ("{{.Index.Foo}}", "line 1: can't take the field Foo of int"),
-        ("{{.Nope.Foo}}", "line 1: can't take the field Foo of nil"),
+        ("{{.Index.Foo}}", "line 1: can't evaluate field Foo in type int"),
+        ("{{.Nope.Foo}}", "line 1: can't evaluate field Foo in type nil"),
         ("{{index .Servers 9}}", "line 1: error calling index: index out of range: 9"),
         ("{{index .Index 1}}", "line 1: error calling index: can't index int with 1"),
         ("{{slice .Name 3 2}}", "line 1: error calling slice: index out of range: 3 2"),
         ("{{eq 1 `a`}}", "line 1: error calling eq: incompatible types for comparison"),
         ("{{lt true false}}", "line 1: error calling lt: incompatible types for comparison"),
         ("{{len 3}}", "line 1: error calling len: len of int"),
-        ("{{printf 3}}", "line 1: error calling printf: printf wants a string first, not 3"),
+        ("{{printf 3}}", "line 1: error calling printf: the first argument must be a format string, got 3"),
         ("{{not}}", "line 1: wrong number of args for not"),
         ("{{and}}", "line 1: wrong number of args for and"),
         ("{{break}}", "line 1: {{break}} outside {{range}}"),
         ("{{range .X}}{{else}}{{break}}{{end}}", "line 1: {{break}} outside {{range}}"),
-        ("{{1 2}}", "line 1: can't give an argument to what is no function"),
-        ("{{1 | .Name}}", "line 1: can't give an argument to what is no function"),
-        ("{{`a` | `b`}}", "line 1: the value of a pipeline can go to a function only"),
-        ('{{"\\z"}}', 'line 1: bad string "\\z"'),
+        ("{{1 2}}", "line 1: can't give argument to non-function"),
+        ("{{1 | .Name}}", "line 1: can't give argument to non-function"),
+        ("{{`a` | `b`}}", "line 1: can't pipe a value into a non-function"),
+        ('{{"\\z"}}', 'line 1: invalid string "\\z"'),
         ("{{(.Index}}", "line 1: unclosed parenthesis"),
         ("{{.Index)}}", "line 1: unexpected ')'"),
         ("{{?}}", "line 1: unexpected '?' in an action"),
         ("{{range 3}}{{end}}", "line 1: range can't iterate over int"),
         ("{{define `x`}}{{end}}", "line 1: {{define}} is not supported"),
-        ("{{" + "(" * 60 + "1" + ")" * 60 + "}}", "line 1: more than 50 parentheses within each other"),
-        ("{{if 1}}" * 60 + "{{end}}" * 60, "line 1: more than 50 actions within each other"),
+        ("{{" + "(" * 60 + "1" + ")" * 60 + "}}", "line 1: parentheses are nested more than 50 deep"),
+        ("{{if 1}}" * 60 + "{{end}}" * 60, "line 1: actions are nested more than 50 deep"),
     ],
 )
 def test_errors(template: str, message: str) -> None:

@@ -115,7 +115,7 @@ def test_the_simulation_uses_the_products_timeouts(programs):
         ("run leader-crash -live -on=/nowhere/nomad", "is no program. Install it:\n  micromamba create"),
         ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, etcd"),
         ("run leader-crash -live -on=nomad-other", "doesn't appear to be nomad"),
-        ("run leader-crash -on=nomad", "-on needs -live"),
+        ("run leader-crash -on=nomad", "-on requires -live"),
         ("run slow-disks -live -on=nomad", "Nomad 1.11.3 doesn't support"),
         ("demo -on=etcd -tls", "-tls only applies to raftsim servers"),
     ],

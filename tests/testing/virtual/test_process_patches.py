@@ -1,4 +1,4 @@
-"""The seed decides everything that a program sees; what would leave the simulation is refused."""
+"""The seed determines everything that a program sees, and calls that would leave the simulation are rejected."""
 
 from __future__ import annotations
 
@@ -52,12 +52,12 @@ def observations(seed: int) -> list[object]:
     return simulate(main, seed)
 
 
-def test_the_seed_decides_clocks_random_numbers_and_ids() -> None:
+def test_the_seed_determines_clocks_random_numbers_and_ids() -> None:
     assert observations(1) == observations(1)
     assert not set(map(str, observations(1)[:4])) & set(map(str, observations(2)[:4]))
 
 
-def test_threads_take_the_same_turns_in_each_run() -> None:
+def test_threads_interleave_identically_in_each_run() -> None:
     def turns(seed: int) -> list[tuple[int, float]]:
         async def main(_: VirtualCluster) -> list[tuple[int, float]]:
             found = []
@@ -75,7 +75,7 @@ def test_threads_take_the_same_turns_in_each_run() -> None:
     assert turns(1) == turns(1) != turns(2)
 
 
-def test_a_lock_renews_its_session_in_a_thread_of_its_own() -> None:
+def test_a_lock_renews_its_session_in_a_separate_thread() -> None:
     def hold() -> list[int]:
         renewed, stop, began = list[int](), threading.Event(), time.monotonic()
 
@@ -95,7 +95,7 @@ def test_a_lock_renews_its_session_in_a_thread_of_its_own() -> None:
     assert {*threading.enumerate()} <= before
 
 
-def test_a_module_that_is_imported_again_has_the_simulated_clock(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_reimported_module_has_the_simulated_clock(monkeypatch: pytest.MonkeyPatch) -> None:
     async def main(_: VirtualCluster) -> float:
         return float(sys.modules["clock_user"].now())
 
@@ -126,7 +126,7 @@ def test_everything_is_undone_even_after_an_error() -> None:
     threading.Thread(target=lambda: None).start()  # is allowed again
 
 
-def test_garbage_is_collected_at_the_same_moment() -> None:
+def test_garbage_is_collected_at_the_same_point() -> None:
     class Circle:
         def __init__(self, ends: list[float]) -> None:
             self.itself = self
@@ -165,7 +165,7 @@ def test_dates_keep_their_class() -> None:
 
 @pytest.fixture
 def elsewhere() -> Iterator[tuple[str, int]]:
-    """The address of a real listener on this machine, which must not be reached."""
+    """Provide the address of a real local listener that the simulation must never reach."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(0)
         yield listener.getsockname()
@@ -174,7 +174,7 @@ def elsewhere() -> Iterator[tuple[str, int]]:
 
 
 def test_a_real_server_is_out_of_reach(elsewhere: tuple[str, int]) -> None:
-    """An address of the simulation leads to simulated machines, even if it is that of a real server."""
+    """Inside the simulation, an address refers to a simulated host even if a real server is listening on it."""
 
     async def main(_: VirtualCluster) -> None:
         with pytest.raises(ConnectionRefusedError):
@@ -183,7 +183,7 @@ def test_a_real_server_is_out_of_reach(elsewhere: tuple[str, int]) -> None:
             await asyncio.to_thread(socket.create_connection, elsewhere)
         with pytest.raises(ConnectionRefusedError):
             socket.create_connection(elsewhere)
-        with pytest.raises(OutsideSimulation, match=r"socket.connect is refused"):
+        with pytest.raises(OutsideSimulation, match=r"socket.connect isn't allowed"):
             unpatched.connect(elsewhere)
 
     unpatched = _socket.socket()
@@ -191,28 +191,28 @@ def test_a_real_server_is_out_of_reach(elsewhere: tuple[str, int]) -> None:
     unpatched.close()
 
 
-def test_other_hosts_are_refused() -> None:
-    """The name is that of this machine, so that nothing leaves it even if this fails."""
+def test_other_hosts_are_rejected() -> None:
+    """The hostname refers to the local machine, so no traffic leaves it even if this test fails."""
 
     async def main(_: VirtualCluster) -> None:
         async with aiohttp.ClientSession() as session:
-            with pytest.raises(OutsideSimulation, match=r"localhost.localdomain is not in the simulation"):
+            with pytest.raises(OutsideSimulation, match=r"localhost.localdomain is outside the simulation"):
                 await session.get("http://localhost.localdomain")
-        with pytest.raises(OutsideSimulation, match=r"localhost.localdomain is not in the simulation"):
+        with pytest.raises(OutsideSimulation, match=r"localhost.localdomain is outside the simulation"):
             socket.getaddrinfo("localhost.localdomain", 80)
-        with pytest.raises(OutsideSimulation, match=r"localhost.localdomain is not in the simulation"):
+        with pytest.raises(OutsideSimulation, match=r"localhost.localdomain is outside the simulation"):
             socket.gethostbyname("localhost.localdomain")
 
     simulate(main)
 
 
-def test_datagrams_are_refused() -> None:
+def test_datagrams_are_rejected() -> None:
     async def main(_: VirtualCluster) -> None:
         loop = asyncio.get_running_loop()
-        with pytest.raises(OutsideSimulation, match="the simulation has TCP only"):
+        with pytest.raises(OutsideSimulation, match="only TCP is simulated"):
             await loop.create_datagram_endpoint(asyncio.DatagramProtocol, remote_addr=receiver.getsockname())
         sender = stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
-        with pytest.raises(OutsideSimulation, match=r"socket.sendto is refused"):
+        with pytest.raises(OutsideSimulation, match=r"socket.sendto isn't allowed"):
             sender.sendto(b"hello", receiver.getsockname())
 
     with ExitStack() as stack:
@@ -253,17 +253,17 @@ def in_loop(act: Callable[[], object]) -> Callable[[], Coroutine[Any, Any, objec
 @pytest.mark.parametrize(
     ("act", "message"),
     [
-        (in_loop(lambda: subprocess.run(["true"], check=True)), "subprocess.Popen is refused"),
-        (subprocess_shell, "refused"),
-        (in_loop(lambda: os.system("true")), "os.system is refused"),
+        (in_loop(lambda: subprocess.run(["true"], check=True)), "subprocess.Popen isn't allowed"),
+        (subprocess_shell, "isn't allowed"),
+        (in_loop(lambda: os.system("true")), "os.system isn't allowed"),
         (wait_for_a_real_file, "only TCP sockets are simulated"),
-        *[(in_loop(lambda: select.epoll()), "select.epoll is refused")] * IS_LINUX,  # noqa: PLW0108
-        (in_loop(lambda: _thread.start_new_thread(int, ())), "use threading.Thread"),
-        (process_pool, "ProcessPoolExecutor is refused"),
-        (uvloop_in_a_thread, "it would run in real time: use that of asyncio"),
+        *[(in_loop(lambda: select.epoll()), "select.epoll isn't allowed")] * IS_LINUX,  # noqa: PLW0108
+        (in_loop(lambda: _thread.start_new_thread(int, ())), "Use threading.Thread"),
+        (process_pool, "ProcessPoolExecutor isn't allowed"),
+        (uvloop_in_a_thread, "it would run in real time. Use asyncio's event loop"),
     ],
 )
-def test_the_real_world_is_refused(act: Callable[[], Coroutine[Any, Any, object]], message: str) -> None:
+def test_calls_to_the_real_world_are_rejected(act: Callable[[], Coroutine[Any, Any, object]], message: str) -> None:
     async def main(_: VirtualCluster) -> None:
         await act()
 
@@ -296,13 +296,13 @@ async def turn_for_ever() -> None:
 @pytest.mark.parametrize(
     ("act", "message"),
     [
-        (wait_for_ever, r"after 50 s .* It waits in test_process_patches.py:\d+, test_process_patches.py:\d+$"),
-        (wait_for_each_other, r"waits in test_process_patches.py:\d+, test_process_patches.py:\d+; locks.py:\d+$"),
-        (block_the_loop, "It waits in a call that blocks its event loop$"),
-        (turn_for_ever, "busy without end"),
+        (wait_for_ever, r"within 50 s .* It's waiting at test_process_patches.py:\d+, test_process_patches.py:\d+$"),
+        (wait_for_each_other, r"waiting at test_process_patches.py:\d+, test_process_patches.py:\d+; locks.py:\d+$"),
+        (block_the_loop, "It's waiting at a call that blocks the event loop$"),
+        (turn_for_ever, "stuck in a busy loop"),
     ],
 )
-def test_a_program_that_does_not_end(
+def test_a_program_that_never_finishes(
     act: Callable[[], Coroutine[Any, Any, object]], message: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def main(_: VirtualCluster) -> None:
@@ -324,5 +324,5 @@ def test_a_lock_from_outside_that_another_thread_holds(monkeypatch: pytest.Monke
         await asyncio.gather(asyncio.to_thread(hold), asyncio.to_thread(hold))
 
     monkeypatch.setattr("raftsim.testing.virtual.threads.TURN_TIMEOUT_S", 0.1)
-    with pytest.raises(StandsStill, match="a lock that was made before the simulation"):
+    with pytest.raises(StandsStill, match="a lock that was created before the simulation"):
         simulate(main)

@@ -1,4 +1,4 @@
-"""The simulated cluster has the names of the real one, and its faults reach the program."""
+"""The simulated cluster has the same interface as the live one, and its faults affect the program."""
 
 from __future__ import annotations
 
@@ -26,20 +26,20 @@ def public(kind: type) -> set[str]:
     return {name for name in dir(kind) if not name.startswith("_")}
 
 
-def test_it_has_every_name_of_the_cluster_with_real_servers() -> None:
+def test_the_interface_matches_the_live_cluster() -> None:
     assert public(VirtualCluster) - public(RaftsimCluster) == {"after", "link"}
-    # The environment is for other processes, which virtual time refuses.
+    # `environment` is for other processes, which aren't allowed in virtual time.
     assert public(RaftsimCluster) - public(VirtualCluster) == {"environment"}
 
 
 async def leader_of(cluster: VirtualCluster, name: str) -> str:
-    """The address of the leader, as this server answers."""
+    """Return the leader's address, as reported by this server."""
     url = f"{cluster.http_address(name)}/v1/status/leader"
     async with aiohttp.ClientSession(timeout=BRIEF) as session, session.get(url) as response:
         return str(await response.json())
 
 
-def test_the_next_leader_answers() -> None:
+def test_the_next_leader_responds() -> None:
     async def main(cluster: VirtualCluster) -> None:
         killed = cluster.kill("leader")
         leader = await cluster.wait_for_leader(other_than=killed)
@@ -59,7 +59,7 @@ def test_the_next_leader_answers() -> None:
 
 
 @pytest.mark.parametrize("fault", ["isolate", "pause"])
-def test_a_leader_without_a_majority_is_no_leader_to_wait_for(fault: str) -> None:
+def test_wait_for_leader_ignores_a_leader_without_quorum(fault: str) -> None:
     async def main(cluster: VirtualCluster) -> None:
         old = getattr(cluster, fault)("leader")
         assert await cluster.wait_for_leader() != old
@@ -89,7 +89,7 @@ def test_a_partition_with_and_without_the_program() -> None:
     simulate(main)
 
 
-def test_a_paused_server_answers_when_it_goes_on() -> None:
+def test_a_paused_server_responds_after_it_resumes() -> None:
     async def main(cluster: VirtualCluster) -> None:
         paused = cluster.pause("follower")
         with pytest.raises(TimeoutError):
@@ -102,7 +102,7 @@ def test_a_paused_server_answers_when_it_goes_on() -> None:
     simulate(main)
 
 
-def test_a_slow_and_bad_link() -> None:
+def test_a_slow_and_lossy_link() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.link("client", "n1", delay_s=0.3)
         began = time.monotonic()
@@ -117,7 +117,7 @@ def test_a_slow_and_bad_link() -> None:
     simulate(main)
 
 
-def test_disks_and_clocks_can_be_wrong() -> None:
+def test_disk_and_clock_faults() -> None:
     async def main(cluster: VirtualCluster) -> None:
         broken = cluster.disk("leader", fail="sync")
         async with aiohttp.ClientSession() as session:
@@ -129,7 +129,7 @@ def test_disks_and_clocks_can_be_wrong() -> None:
         cluster.disk(broken, slow=3)
         cluster.clock(broken, rate=2.0, jump_s=3600)
         assert await leader_of(cluster, broken)
-        with pytest.raises(ClusterError, match="one fault at a time"):
+        with pytest.raises(ClusterError, match="exactly one disk fault"):
             cluster.disk(broken, scratch=True)
 
     simulate(main)
@@ -146,12 +146,12 @@ def test_a_wiped_server_comes_back_empty() -> None:
     simulate(main, servers=5)
 
 
-def test_mistakes_are_one_sentence() -> None:
+def test_usage_errors_have_short_messages() -> None:
     async def main(cluster: VirtualCluster) -> None:
-        with pytest.raises(ClusterError, match="no node 'n9'"):
+        with pytest.raises(ClusterError, match="unknown server 'n9'"):
             cluster.kill("n9")
         cluster.kill("leader")
-        with pytest.raises(ClusterError, match="there is no leader now"):
+        with pytest.raises(ClusterError, match="the cluster currently has no leader"):
             _ = cluster.address
         cluster.kill("follower")
         with pytest.raises(ClusterError, match="there is no leader after 3 s"):
@@ -166,11 +166,11 @@ def test_an_action_that_fails_ends_the_run(wait_s: float) -> None:
         cluster.after(1, cluster.kill, "n9")
         await asyncio.sleep(wait_s)
 
-    with pytest.raises(ClusterError, match="no node 'n9'"):
+    with pytest.raises(ClusterError, match="unknown server 'n9'"):
         simulate(main)
 
 
-# Traces have the messages of the program beside those of the servers.
+# Traces include the program's messages along with the servers' messages.
 
 PATH = "/v1/var/app/db"
 
@@ -197,7 +197,7 @@ def records(trace: Path) -> list[Record]:
         return list(reader)
 
 
-def test_a_request_without_an_answer_is_a_highlight(trace: Path, records: list[Record]) -> None:
+def test_an_unanswered_request_is_a_highlight(trace: Path, records: list[Record]) -> None:
     names = Names({"n1": "127.0.1.1:24647", "n2": "127.0.1.2:24647", "n3": "127.0.1.3:24647"})
     story = [sentence(record, names) for record in highlights(records)]
     [lost] = [line for line in story if line.startswith("client")]
@@ -205,7 +205,7 @@ def test_a_request_without_an_answer_is_a_highlight(trace: Path, records: list[R
     assert lost in page_output("story", trace)
 
 
-def test_an_answer_goes_back_to_its_request(records: list[Record]) -> None:
+def test_a_response_is_traced_back_to_its_request(records: list[Record]) -> None:
     answer = next(r for r in records if r.kind == DELIVER and r.node == "client" and r.fields["kind"] == "data")
     causes = [answer]
     while causes[-1].cause:
@@ -215,13 +215,13 @@ def test_an_answer_goes_back_to_its_request(records: list[Record]) -> None:
     assert steps[-1] == ("n1", "request")
 
 
-def test_the_history_of_the_program_can_be_judged(records: list[Record]) -> None:
-    """As that of simulated clients: `raftsim export porcupine` and others have its operations."""
+def test_the_program_history_can_be_checked(records: list[Record]) -> None:
+    """As with simulated clients, `raftsim export porcupine` and the other exports include the program's operations."""
     history = [(one.function, one.value, one.ended) for one in operations(records, decode_command)]
     assert history == [("write", {"n": "1"}, "ok"), ("write", {"n": "2"}, "unknown")]
 
 
-def test_the_file_of_the_program_is_named(trace: Path) -> None:
+def test_the_trace_records_the_program_filename(trace: Path) -> None:
     with TraceReader(str(trace)) as reader:
         assert reader.header.file == __file__
         assert "write_and_lose_an_answer" in reader.header.scenario
@@ -239,6 +239,6 @@ def test_a_failure_is_the_verdict(tmp_path: Path) -> None:
         assert (reader.ending.verdict, reader.ending.reason) == ("violated", "AssertionError: 2 is not 1")
 
 
-async def test_an_event_loop_has_no_room_for_a_simulation() -> None:
-    with pytest.raises(RuntimeError, match="call simulate in a plain function"):
+async def test_simulate_fails_inside_a_running_event_loop() -> None:
+    with pytest.raises(RuntimeError, match="call simulate from a regular function"):
         simulate(write_and_lose_an_answer)
