@@ -91,7 +91,7 @@ class _Thread:
 
 
 class Threads:
-    """All of the threads that the program has started, in the order that they began waiting.
+    """All of the threads that the program has started, in the order that they started waiting.
 
     `block` runs them while the current thread, which is the event loop's thread, is waiting.
     """

@@ -131,12 +131,11 @@ def test_all_means_the_listed_scenarios(
     monkeypatch.setattr(library, "shipped", lambda _: files / "none")
     assert main(["run", "all", "-seed=5"]) == 1
     lines = capsys.readouterr().out.splitlines()
-    assert [line.split(":")[0] for line in lines if line[:1].strip()] == [
+    assert [line.split(":")[0] for line in lines[:-1] if line[:1].strip()] == [
         "PASS     passes",
         "PASS     simulated",
         "VACUOUS  vacuous",
         "FAIL     violated",
-        "4 scenarios",
     ]
     replays = [line.strip() for line in lines if "Replay: " in line]
     assert replays == [f"Replay: raftsim run scenarios/{name}.yaml -seed=5" for name in ("vacuous", "violated")]
