@@ -1,17 +1,20 @@
 /**
- * The faults of servers and links that are in force, computed from `fault` events. Pure; `trace/active_faults.py` does the
- * same.
+ * Tracks the active server and link faults, based on `fault` events. This module has no side effects, and it mirrors
+ * `trace/active_faults.py`.
  */
 
 /**
- * `target`: the kind of the fault, and its server or link. `values`: its settings.
+ * `target` is the kind of fault followed by the affected server or link. `values` holds the fault's settings.
  * @typedef {{target: readonly string[], since: number, values: readonly string[]}} Fault
  */
 /** @typedef {ReadonlyMap<string, Fault>} Faults */
 
-/** The number of words that form the target of a fault; the others are its values. @type {Record<string, number>} */
+/**
+ * For each lasting fault, how many leading words make up its target. The remaining words are its values.
+ * @type {Record<string, number>}
+ */
 const LASTING = { link: 3, clog: 3, disk: 3, "slow apply": 2 };
-const MOMENTS = ["misdirected write", "power cut", "rot"]; // disk faults that last for one moment only
+const MOMENTS = ["misdirected write", "power cut", "rot"]; // disk faults with no duration
 
 /** @param {Faults} faults @param {readonly string[]} words @param {number} time @returns {Faults} */
 export function withFault(faults, words, time) {
@@ -30,11 +33,11 @@ export function withFault(faults, words, time) {
   return added(faults, { target: words.slice(0, count), since: time, values: words.slice(count) });
 }
 
-/** Faults that have not ended at `time`. @param {Faults} faults @param {number} time */
+/** Return the faults that are still active at `time`. @param {Faults} faults @param {number} time */
 export const activeFaults = (faults, time) => [...faults.values()].filter((fault) => !ends(fault) || time < end(fault));
 
 /**
- * How many seconds the clock of a server is ahead of true time.
+ * Return how many seconds a server's clock is ahead of true time.
  * @param {Faults} faults @param {string} server @param {number} time
  */
 export function clockOffset(faults, server, time) {
@@ -45,12 +48,12 @@ export function clockOffset(faults, server, time) {
 /** @param {Fault} fault */
 const ends = ({ target }) => target[0] === "clog" || (target[0] === "disk" && target[2] === "stall");
 
-/** The trace has `inf` for a fault without an end. @param {Fault} fault */
+/** Return when a fault ends. Traces record an indefinite duration as `inf`. @param {Fault} fault */
 const end = ({ since, values }) => (values[0] === "inf" ? Infinity : since + Number(values[0]));
 
 /** @param {Faults} faults @param {Fault} fault */
 const added = (faults, fault) => new Map(faults).set(String(fault.target), fault);
 
-/** @param {Faults} faults @param {readonly string[]} of */
+/** @param {Faults} faults @param {readonly string[]} prefix */
 const without = (faults, of) =>
   new Map([...faults].filter(([, { target }]) => of.some((word, place) => target[place] !== word)));

@@ -1,4 +1,4 @@
-/** Computes the state of a cluster after the next event of a trace. Pure: no clock, no page. */
+/** Updates the cluster state for each event in a trace. This module doesn't read the clock or touch the DOM. */
 
 import { clockOffset, withFault } from "./active_faults.js";
 import { newServer } from "./cluster_state.js";
@@ -11,7 +11,7 @@ import { at, CONFIG, replaced, startingAfter, upTo } from "./log.js";
 /** @typedef {import("./log.js").EntryVariants} EntryVariants */
 
 /**
- * Applies the next event. Changes `state`. Throws if the fields do not fit the kind of the event.
+ * Apply the next event to `state` in place. Throws if the event's fields don't match its kind.
  * @param {State} state @param {TraceEvent} event @param {EntryVariants} variants
  */
 export function applyEvent(state, event, variants) {
@@ -28,11 +28,11 @@ export function applyEvent(state, event, variants) {
   rule(server, event.fields, event, state, variants);
 }
 
-/** Whether this is the packet of a client, whose id is its name. @param {TraceEvent} event */
+/** Return whether this is a client's packet event. A client's ID is the same as its name. @param {TraceEvent} event */
 const isOfClient = ({ kind, node, fields }) =>
   fields?.type === "Packet" && node === (kind === "deliver" ? fields.dst : fields.src);
 
-/** Whether a candidate counts this vote: not a pre-vote that arrives when the election has begun. */
+/** Return whether a candidate counts this vote. A pre-vote doesn't count once the real election has started. */
 const counts = (/** @type {any} */ { granted, pre, term }, /** @type {Server} */ server) =>
   granted && (pre ? server.role === "pre-candidate" : term === server.term);
 
@@ -56,7 +56,8 @@ const RULES = {
       if (first_index <= server.log.last) server.cut = { time: event.time, log: server.log };
       server.log = replaced(server.log, first_index, tail);
     }
-    if (chunk) server.incoming = { index: chunk.meta.index, bytes: chunk.offset + chunk.data.length / 2 }; // hex digits
+    // Two hex digits per byte.
+    if (chunk) server.incoming = { index: chunk.meta.index, bytes: chunk.offset + chunk.data.length / 2 };
     server.pending = [...server.pending, { seq, first: first_index, tail, snapshot: chunk?.last ? chunk.meta : null }];
   },
   synced: (server, seq, _, state) => settle(server, seq, state),
@@ -121,23 +122,23 @@ const RULES = {
   fault(_, words, { time }, state) {
     const [verb, src, dst] = words;
     const killed = verb === "crash" && state.servers.get(src);
-    if (killed) killed.up = false; // its own event follows
+    if (killed) killed.up = false; // the server's own crash event comes next
     if (verb === "cut") state.cuts = new Set(state.cuts).add(`${src} ${dst}`);
     else if (verb === "heal") state.cuts = new Set();
     else state.faults = withFault(state.faults, words, time);
   },
 };
 
-const MAX_FLYING = 2000; // messages in flight; the trace of a live server may not show where they end
+const MAX_FLYING = 2000; // limit on messages in flight, since a live server's trace may not record their arrival
 
-/** One copy of a message has arrived or is lost. @param {State} state @param {number | null} cause */
+/** Record that one copy of a message was delivered or dropped. @param {State} state @param {number | null} cause */
 function land(state, cause) {
   const sent = cause === null ? undefined : state.flying.get(cause);
   if (sent && sent.copies > 1) state.flying.set(sent.seq, { ...sent, copies: sent.copies - 1 });
   else if (sent) state.flying.delete(sent.seq);
 }
 
-/** Makes the writes up to `seq` durable. @param {Server} server @param {number} seq @param {State} state */
+/** Mark the writes up to `seq` as durable. @param {Server} server @param {number} seq @param {State} state */
 function settle(server, seq, state) {
   const done = server.pending.filter((write) => write.seq <= seq);
   server.pending = server.pending.slice(done.length);
@@ -148,7 +149,7 @@ function settle(server, seq, state) {
 }
 
 /**
- * Installs a received snapshot. A log that contradicts it is replaced.
+ * Install a received snapshot, replacing the log if the two conflict.
  * @param {Server} server @param {any} meta @param {State} state
  */
 function install(server, meta, state) {

@@ -1,31 +1,34 @@
 /**
- * The state of a cluster after an event: every server, the messages in flight and the faults.
+ * The state of a cluster after an event, including every server, the messages in flight, and the active faults.
  *
- * Servers are known by name. Votes, leaders and configurations have ids, as in messages.
+ * Servers are keyed by name. Votes, leaders, and configurations refer to servers by ID, as messages do.
  */
 
 import { EMPTY } from "./log.js";
 
 /** @typedef {import("./log.js").Log} Log */
 /**
- * @typedef {{seq: number, first: number, tail: import("./log.js").Place[], snapshot: any}} Pending a write that is not
- *   durable yet
+ * A write that isn't durable yet.
+ * @typedef {{seq: number, first: number, tail: import("./log.js").Place[], snapshot: any}} Pending
  */
 /**
- * @typedef {{round: number, incarnation: number, at: number}} Proof a server followed the leader when this round began
+ * Proof that a server was still following the leader when this round started.
+ * @typedef {{round: number, incarnation: number, at: number}} Proof
  */
 /**
- * A leader's lease. `begun`: when its latest rounds began. `proven`: the newest round that each other server has
- * answered, by id.
+ * A leader's lease. `begun` holds the start times of the leader's most recent rounds. `proven` holds the latest round
+ * that each peer has acknowledged, keyed by ID.
  * @typedef {{begun: readonly {round: number, at: number}[], proven: Readonly<Record<string, Proof>>}} Lease
  */
 /**
- * One server.
+ * The state of one server.
  *
- * `log` is the log in memory, `disk` its durable part. `heard`: when the server last reset its election timer. `cut`:
- * the log before the last truncation. `incoming`: the received part of a snapshot. `votes`: the votes it was given, and
- * `match`: up to where other logs are known to agree; both last as long as its role.
- *
+ * - `log` is the in-memory log, and `disk` is the durable log.
+ * - `heard` is when the server last reset its election timer.
+ * - `cut` is the log as it was before the last truncation.
+ * - `incoming` is how much of a snapshot has been received.
+ * - `votes` lists the servers that voted for it, and `match` holds each peer's match index. Both are reset when its
+ *   role changes.
  * @typedef {{
  *   up: boolean, paused: boolean, trouble: string, role: string, term: number, vote: string | null,
  *   leader: string | null, configIndex: number, config: any, log: Log, disk: Log, pending: readonly Pending[],
@@ -36,7 +39,8 @@ import { EMPTY } from "./log.js";
  */
 /** @typedef {{seq: number, time: number, src: string, dst: string, message: any, copies: number}} InFlight */
 /**
- * `lease_s`: the duration of a leader's lease; 0 without leases. `clients`: machines with programs that talk to servers.
+ * `lease_s` is the leader's lease duration, or 0 if leases are disabled. `clients` names the hosts that run client
+ * programs.
  * @typedef {{
  *   time: number, seq: number, lease_s: number, servers: Map<string, Server>, clients: ReadonlySet<string>,
  *   flying: Map<number, InFlight>,
@@ -82,10 +86,10 @@ export const initialState = (names, lease_s) => ({
   committed: EMPTY,
 });
 
-/** The names of all machines. @param {State} state */
+/** Return the names of all servers and clients. @param {State} state */
 export const machines = ({ servers, clients }) => [...servers.keys(), ...clients];
 
-/** Copies the state, so that later events leave the copy unchanged. @param {State} state @returns {State} */
+/** Return a copy of the state that later events won't affect. @param {State} state @returns {State} */
 export const copyState = (state) => ({
   ...state,
   servers: new Map([...state.servers].map(([name, server]) => [name, { ...server }])),

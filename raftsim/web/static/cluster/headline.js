@@ -1,14 +1,16 @@
 /**
- * The state of a cluster in one short sentence. `raftsim why` starts with the same sentence (`headline` in `ops/why/`),
- * with one exception. Only the web UI says "No new leader yet", for a leader that is cut off and has no successor: it
- * reads the network faults from the trace, and `raftsim why` can't see them.
+ * Summarizes the cluster's status in one short line.
+ *
+ * `raftsim why` distinguishes the same cases (see `headline` in `ops/why/`), with one exception. Only the web UI
+ * reports "No new leader yet" when the leader is isolated and has no successor. The UI reads network faults from the
+ * trace, whereas `raftsim why` can't see them.
  */
 
 import { newestConfig } from "./quorum.js";
 
 /** @typedef {import("./cluster_state.js").State} State */
 /** @typedef {import("../trace/names.js").Names} Names */
-/** `health`: `good`; `weak`: it works, or will soon; `bad`: it cannot work. */
+/** `health` is `good`, `weak` if the cluster is degraded or about to recover, or `bad` if it can't make progress. */
 /** @typedef {{text: string, health: "good" | "weak" | "bad"}} Headline */
 
 /** @param {State} state @param {Names} names @returns {Headline} */
@@ -32,9 +34,11 @@ export function headline(state, names) {
 }
 
 /**
- * Counts the voters that the leader reaches, and itself. Without a leader, or if it is cut off from a majority that will
- * elect another one, the largest number that one voter reaches.
- * @param {State} state @param {Names} names @param {string} [newest] the newest leader
+ * Count the voters that the leader can reach, including itself.
+ *
+ * If there's no leader, or the leader is isolated from a majority that will elect a new one, use the highest count that
+ * any voter can reach instead.
+ * @param {State} state @param {Names} names @param {string} [newest] the leader with the highest term
  */
 function counted(state, names, newest) {
   const config = newestConfig([...state.servers.values()]);
@@ -54,5 +58,5 @@ function counted(state, names, newest) {
   return { leader, answering, needed, voters: voters.length, count };
 }
 
-/** Whether messages pass in both directions. @param {State} state @param {string} one @param {string} other */
+/** Return whether messages can travel in both directions. @param {State} state @param {string} a @param {string} b */
 const reaches = ({ cuts }, one, other) => !cuts.has(`${one} ${other}`) && !cuts.has(`${other} ${one}`);

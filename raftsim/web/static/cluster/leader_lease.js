@@ -1,9 +1,10 @@
 /**
- * Follows the lease of a leader: the time in which no other server can be elected, so that the leader may answer reads
- * alone. Uses the rules of the servers and the leader's own clock. Pure.
+ * Tracks a leader's lease. While the lease lasts, no other server can be elected, so the leader can serve reads without
+ * contacting its peers. This module applies the same rules as the servers, uses the leader's own clock, and has no side
+ * effects.
  *
- * Only leaders whose election is in the trace have a lease here. Before that, a leader may have ended its lease for
- * good.
+ * A lease is tracked only if the leader's election is in the trace. Otherwise, the leader might have permanently given
+ * up its lease before the trace started.
  */
 
 import { clockOffset } from "./active_faults.js";
@@ -11,13 +12,13 @@ import { at } from "./log.js";
 
 /** @typedef {import("./cluster_state.js").Lease} Lease */
 
-const ROUNDS = 64; // remembered rounds; replies to older ones prove too little
+const ROUNDS = 64; // how many rounds to remember; replies to older rounds are too stale to be useful
 
-/** The lease of a new leader. @type {Lease} */
+/** The initial lease of a newly elected leader. @type {Lease} */
 export const NEW_LEASE = { begun: [], proven: {} };
 
 /**
- * The lease after a leader sent a message. TimeoutNow ends the lease for the rest of the term.
+ * Return the lease after the leader sends a message. TimeoutNow ends the lease for the rest of the term.
  * @param {Lease} lease @param {any} message @param {number} now
  */
 export function withSent(lease, { type, round }, now) {
@@ -26,7 +27,7 @@ export function withSent(lease, { type, round }, now) {
   return { ...lease, begun: [...lease.begun.slice(1 - ROUNDS), { round, at: now }] };
 }
 
-/** The lease after a reply in the leader's term. @param {Lease} lease @param {any} message */
+/** Return the lease after a reply arrives in the leader's term. @param {Lease} lease @param {any} message */
 export function withReply(lease, { src, round, incarnation }) {
   const known = lease.proven[src];
   if (!(round > (known?.incarnation === incarnation ? known.round : 0))) return lease;
@@ -35,7 +36,7 @@ export function withReply(lease, { src, round, incarnation }) {
 }
 
 /**
- * The lease after a change of the configuration. Servers that were removed lose their proofs.
+ * Return the lease after a configuration change, dropping the proofs from removed servers.
  * @param {Lease} lease @param {any} config
  */
 export function withMembers(lease, { servers }) {
@@ -44,7 +45,7 @@ export function withMembers(lease, { servers }) {
 }
 
 /**
- * The remaining seconds of a server's lease, by its own clock; 0 without a lease.
+ * Return the seconds left on a server's lease according to its own clock, or 0 if it has no lease.
  * @param {string} name @param {import("./cluster_state.js").State} state @param {number} time
  * @param {import("../trace/names.js").Names} names
  */
@@ -64,5 +65,5 @@ export function leaseLeft(name, { servers, faults, lease_s }, time, names) {
   return Math.max(0, Math.min(...since) + lease_s - now);
 }
 
-/** @param {number} one @param {number} other */
+/** @param {number} a @param {number} b */
 const descending = (one, other) => (one === other ? 0 : other - one);

@@ -1,38 +1,38 @@
 /**
- * A server's log as an immutable value. Consecutive entries of one term are one part, so 100,000 entries take a few
- * numbers.
+ * Represents a server's log as an immutable value. Consecutive entries from the same term are stored as one part, so a
+ * log with 100,000 entries takes only a few numbers.
  *
- * In Raft, entries with the same index and term are equal. Where a bug breaks this, `EntryVariants` numbers the
- * different entries.
+ * Raft guarantees that entries with the same index and term are identical. If a bug violates that guarantee,
+ * `EntryVariants` assigns a number to each distinct entry.
  */
 
 import { assignment } from "../trace/commands.js";
 
-/** @typedef {{from: number, term: number, variant: number}} Part the entries from index `from` up to the next part */
+/** @typedef {{from: number, term: number, variant: number}} Part the entries from index `from` to the next part */
 /**
- * @typedef {{base: number, baseTerm: number, last: number, parts: readonly Part[]}} Log its entries after `base` are
- *   known
+ * Only the entries after `base` are known.
+ * @typedef {{base: number, baseTerm: number, last: number, parts: readonly Part[]}} Log
  */
 /** @typedef {{term: number, variant: number}} Place */
 
-const MAX_ENTRIES = 1_000_000; // remembered entries; the oldest are forgotten
-const MAX_WRITES = 2000; // the same for the texts of writes
-const WRITE = 1; // kind of an entry
+const MAX_ENTRIES = 1_000_000; // how many entries to remember before evicting the oldest
+const MAX_WRITES = 2000; // how many write commands to remember
+const WRITE = 1; // entry kind
 export const CONFIG = 2;
-const SHORT = 400; // hexadecimal digits
-const LOOKED = 30; // entries among which the last write is looked for
+const SHORT = 400; // longest write to remember, in hex digits
+const LOOKED = 30; // how many entries to search for the last write
 
 /** @type {Log} */
 export const EMPTY = Object.freeze({ base: 0, baseTerm: 0, last: 0, parts: Object.freeze([]) });
 
 /**
- * A log whose entries up to `base` are unknown, as after a snapshot.
+ * Return a log whose entries up to `base` are unknown, as they are after a snapshot.
  * @param {number} base @param {number} baseTerm @returns {Log}
  */
 export const startingAfter = (base, baseTerm) => ({ base, baseTerm, last: base, parts: [] });
 
 /**
- * The term and variant at `index`; null if the log ends before it or the entry is unknown.
+ * Return the term and variant at `index`, or null if the entry is unknown or past the end of the log.
  * @param {Log} log @param {number} index @returns {Place | null}
  */
 export function at(log, index) {
@@ -41,7 +41,7 @@ export function at(log, index) {
   return null;
 }
 
-/** The log up to `last`. @param {Log} log @param {number} last @returns {Log} */
+/** Return the log truncated after index `last`. @param {Log} log @param {number} last @returns {Log} */
 export function upTo(log, last) {
   if (last >= log.last) return log;
   if (last < log.base) return EMPTY;
@@ -49,7 +49,7 @@ export function upTo(log, last) {
 }
 
 /**
- * The log with `tail` in place of all entries from `first` on.
+ * Return the log with all entries from `first` onward replaced by `tail`.
  * @param {Log} log @param {number} first @param {readonly Place[]} tail @returns {Log}
  */
 export function replaced(log, first, tail) {
@@ -64,23 +64,23 @@ export function replaced(log, first, tail) {
 }
 
 /**
- * Whether both logs have the same entry at `index`. Unknown entries are never equal.
- * @param {Log} one @param {Log} other @param {number} index
+ * Return whether two logs have the same entry at `index`. Unknown entries never match.
+ * @param {Log} a @param {Log} b @param {number} index
  */
 export function agree(one, other, index) {
   const [here, there] = [at(one, index), at(other, index)];
   return here !== null && there !== null && here.term === there.term && here.variant === there.variant;
 }
 
-/** Numbers the different entries that were written with the same index and term, and knows the newest short writes. */
+/** Numbers the distinct entries that share an index and term, and remembers the most recent short writes. */
 export class EntryVariants {
-  /** By index, term and variant, in hexadecimal. @type {Map<string, string>} */
+  /** Hex-encoded writes, keyed by index, term, and variant. @type {Map<string, string>} */
   #writes = new Map();
-  /** Fingerprints of the variants, by index and term. @type {Map<string, string[]>} */
+  /** Each variant's fingerprint, keyed by index and term. @type {Map<string, string[]>} */
   #entries = new Map();
 
   /**
-   * Returns the variant of an entry: 0, unless a bug made several.
+   * Record an entry and return its variant number, which is 0 unless a bug produced conflicting entries.
    * @param {number} index @param {{term: number, kind: number, data: unknown}} entry
    */
   note(index, entry) {
@@ -100,21 +100,24 @@ export class EntryVariants {
     return place >= 0 ? place : known.push(print) - 1;
   }
 
-  /** The write in an entry, such as "x = 5"; empty for other entries. @param {number} index @param {Place} place */
+  /**
+   * Return an entry's write, such as "x = 5", or an empty string for any other entry.
+   * @param {number} index @param {Place} place
+   */
   text(index, { term, variant }) {
     return assignment(this.#writes.get(`${index} ${term} ${variant}`) ?? "");
   }
 
-  /** Whether an entry is a list of members. @param {number} index @param {Place} place */
+  /** Return whether an entry is a configuration entry. @param {number} index @param {Place} place */
   isConfig(index, { term, variant }) {
     return !!this.#entries.get(`${index} ${term}`)?.[variant]?.startsWith(`${CONFIG} `);
   }
 
-  /** The value that a server shows: that of the last write it applied. @param {Log} log @param {number} applied */
+  /** Return the last write that a server applied, for display. @param {Log} log @param {number} applied */
   value(log, applied) {
     for (let index = applied; index > Math.max(log.base, applied - LOOKED); index--) {
       const place = at(log, index);
-      const text = place && this.text(index, place); // a trace may show applied entries and no log
+      const text = place && this.text(index, place); // a trace may record applied entries but not the log
       if (text) return text;
     }
     return "";

@@ -1,4 +1,4 @@
-/** Quorums: the voters, the number of votes needed, and the number of further servers that may fail. */
+/** Describes the quorum: who the voters are, how many votes are required, and how many failures are tolerated. */
 
 import { activeFaults } from "./active_faults.js";
 import { agree, at, EMPTY } from "./log.js";
@@ -7,10 +7,11 @@ import { agree, at, EMPTY } from "./log.js";
 /** @typedef {import("./cluster_state.js").Server} Server */
 /** @typedef {import("../trace/names.js").Names} Names */
 
-const MANY = 7; // more servers are counted instead of listed
+const MANY = 7; // longer lists of servers are shown as a count
 
 /**
- * The configuration in force that was appended last. Configurations of running servers come before those of dead ones.
+ * Return the most recently appended configuration that a server is using. Running servers take precedence over dead
+ * ones.
  * @param {Server[]} servers
  */
 export function newestConfig(servers) {
@@ -22,7 +23,7 @@ export function newestConfig(servers) {
   return known[0]?.config ?? null;
 }
 
-/** @param {any} config in force @param {State} state @param {Names} names */
+/** @param {any} config the active configuration @param {State} state @param {Names} names */
 export function quorumText({ voters, outgoing, learners }, state, names) {
   const named = (/** @type {string[]} */ ids) => ids.map((id) => names.of(id)).sort();
   const halves = [voters, outgoing].filter((half) => half.length).map(named);
@@ -41,8 +42,9 @@ export function quorumText({ voters, outgoing, learners }, state, names) {
 }
 
 /**
- * While the voters change: how many of the old and of the new ones have the newest entry of the leader on disk, in a line
- * each. Empty at other times.
+ * During a membership change, describe how many old and new voters have the leader's latest entry on disk.
+ *
+ * Returns one line for each group, or an empty list if no change is in progress.
  * @param {Server[]} servers @param {State} state @param {Names} names
  */
 export function quorumParts(servers, state, names) {
@@ -58,10 +60,13 @@ export function quorumParts(servers, state, names) {
   return [part("Old members", config.outgoing), part("New members", config.voters)];
 }
 
-/** The votes of a candidate, as in "2 votes, needs 3"; empty for other servers. @param {Server} server */
+/**
+ * Describe a candidate's votes, such as "2 votes, needs 3". Returns an empty string for other servers.
+ * @param {Server} server
+ */
 export function votesText({ up, role, votes, config }) {
   if (!up || !role.endsWith("candidate")) return "";
-  const given = votes.length + 1; // with its own
+  const given = votes.length + 1; // including its own vote
   const kind = role === "pre-candidate" ? "pre-vote" : "vote";
   return `${given} ${kind}${given > 1 ? "s" : ""}${config ? `, needs ${majority(config.voters)}` : ""}`;
 }
@@ -70,12 +75,13 @@ export function votesText({ up, role, votes, config }) {
 const majority = (voters) => (voters.length >> 1) + 1;
 
 /**
- * How many more servers may fail, seen from the voter that reaches most of the others. Less than 0 without a quorum.
+ * Return how many more failures the cluster can tolerate, as seen from the best-connected voter. The result is negative
+ * if there's no quorum.
  * @param {string[][]} halves @param {State} state
  */
 function spare(halves, { servers, cuts, faults, time }) {
   const hangs = activeFaults(faults, time).filter(({ target }) => target[0] === "disk" && target[2] === "stall");
-  const stuck = new Set(hangs.map(({ target }) => target[1])); // a disk that hangs makes nothing durable
+  const stuck = new Set(hangs.map(({ target }) => target[1])); // a stalled disk can't make anything durable
   const up = [...servers]
     .filter(([name, server]) => server.up && !server.paused && !stuck.has(name))
     .map(([name]) => name);

@@ -1,7 +1,7 @@
-/** Groups of servers: partitions and zones. Pure. */
+/** Groups servers by partition or by zone. This module has no side effects. */
 
 /**
- * Groups of servers that can reach each other, also through others, and also if only one direction works.
+ * Return the groups of servers that are connected, even if only indirectly or in one direction.
  * @param {Iterable<string>} names @param {ReadonlySet<string>} cuts @returns {string[][]}
  */
 export function groups(names, cuts) {
@@ -13,7 +13,7 @@ export function groups(names, cuts) {
     for (const one of group) {
       for (const other of left) {
         if (cuts.has(`${one} ${other}`) && cuts.has(`${other} ${one}`)) continue;
-        group.push(other); // the loop visits it later
+        group.push(other); // the outer loop will visit this server too
         left.delete(other);
       }
     }
@@ -25,14 +25,14 @@ export function groups(names, cuts) {
 const IN_ZONE = /\bid:\s*["']?([\w.-]+)["']?\s*,?\s*zone:\s*["']?([\w.-]+)/g;
 
 /**
- * The zone of each server, read from the text of a scenario.
+ * Extract each server's zone from a scenario's source text.
  * @param {string} scenario @returns {Map<string, string>}
  */
 export const zonesOf = (scenario) => new Map([...scenario.matchAll(IN_ZONE)].map(([, name, zone]) => [name, zone]));
 
 /**
- * The names of the servers in each zone.
- * @param {Iterable<string>} names @param {Map<string, string>} zones by server
+ * Return the names of the servers in each zone.
+ * @param {Iterable<string>} names @param {Map<string, string>} zones each server's zone
  */
 export function byZone(names, zones) {
   /** @type {Map<string, string[]>} */

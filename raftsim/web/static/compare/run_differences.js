@@ -1,11 +1,11 @@
-/** Finds the first difference of two runs, and the interesting events after it. */
+/** Finds the first difference between two runs and the interesting events that follow it. */
 
 /** @typedef {import("../run/run.js").Run} Run */
-/** @typedef {{run: Run, seq: number}} Found an event of one of the runs; 0: that run has ended */
+/** @typedef {{run: Run, seq: number}} RunEvent an event in either run; `seq` is 0 if that run has ended */
 
 /**
- * The first event that differs, as `raftsim diff` finds it; 0 if the runs are equal.
- * @param {Run} one @param {Run} other
+ * Return the number of the first event that differs, or 0 if the runs are identical. This matches `raftsim diff`.
+ * @param {Run} a @param {Run} b
  */
 export function firstDifference(one, other) {
   const both = Math.min(one.count, other.count);
@@ -14,8 +14,8 @@ export function firstDifference(one, other) {
 }
 
 /**
- * The first difference in both runs, then their interesting events in order of time.
- * @param {readonly Run[]} runs @param {number} seq the first difference @returns {Found[]}
+ * Return each run's first differing event, followed by the interesting events from both runs in time order.
+ * @param {readonly Run[]} runs @param {number} seq the first difference @returns {RunEvent[]}
  */
 export function eventsAfter(runs, seq) {
   const begin = runs.map((run) => ({ run, seq: seq > run.count ? 0 : seq }));

@@ -1,4 +1,4 @@
-/** Replays a run with a planted bug that breaks one rule of Raft, and compares both runs. */
+/** Reruns a scenario with a mutant injected and compares the result with the original run. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
 import { canSearch, playRun, search } from "../page/server_requests.js";
@@ -10,7 +10,7 @@ import { BUGS } from "./mutants.js";
 const STORIES = new Map(BUGS.flatMap(({ bugs }) => bugs.map(({ id, story }) => [id, story])));
 
 export class RunWithMutant {
-  /** The run for which the bugs are offered. @type {Run | undefined} */
+  /** The run that the list of mutants applies to. @type {Run | undefined} */
   #run;
 
   /** @param {import("./second_run.js").SecondRun} pair */
@@ -34,7 +34,7 @@ export class RunWithMutant {
     });
   }
 
-  /** Offers the bugs that can be planted into the first run. */
+  /** Show the mutants that can be injected into the first run. */
   draw() {
     const { first } = this.pair;
     const run = first?.complete ? first : undefined;
@@ -50,7 +50,7 @@ export class RunWithMutant {
     this.#describeBug();
   }
 
-  /** Describes the chosen bug. */
+  /** Describe the selected mutant. */
   #describeBug() {
     const mutant = byId("rule").value;
     setText(byId("rule-story"), STORIES.get(mutant) ?? "");
@@ -63,7 +63,7 @@ export class RunWithMutant {
     const stop = h("button", { type: "button", click: () => search({ search: "stop" }) }, "Stop");
     place.replaceChildren("The run is played again … ", stop);
     const { trace, error = "" } = await playRun(scenario, seed, byId("rule").value);
-    if (!place.contains(stop)) return; // the page shows another run by now
+    if (!place.contains(stop)) return; // the UI has since switched to a different run
     place.replaceChildren(error);
     if (trace && !byId("pair").hidden) await this.pair.add(trace, { shows: 1 });
   }

@@ -1,4 +1,4 @@
-/** Compares the run with a second one: their common part, the first difference, and the same moment in either. */
+/** Compares two runs. Shows where they first differ and lets the user switch between them at any point in time. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
 import { count, duration } from "../page/number_format.js";
@@ -11,43 +11,43 @@ import { eventsAfter, firstDifference } from "./run_differences.js";
 /** @typedef {import("../panels/run_view.js").RunView} RunView */
 
 const NAMES = ["A", "B"];
-const TOLD = 40; // events shown from the first difference on
+const TOLD = 40; // how many events to list, starting at the first difference
 
 export class SecondRun {
-  /** Both runs; empty until there are two. @type {Run[]} */
+  /** The two runs, or an empty list until the second one is loaded. @type {Run[]} */
   #runs = [];
 
-  /** @param {() => RunView | null} viewer @param {(run: Run) => RunView} watch shows a run on the page */
+  /** @param {() => RunView | null} viewer @param {(run: Run) => RunView} watch displays a run */
   constructor(viewer, watch) {
     this.viewer = viewer;
     this.watch = watch;
     for (const id of ["compare", "pair-swap"]) byId(id).addEventListener("click", () => this.handle("compare"));
     byId("pair-leave").addEventListener("click", () => this.leave());
     byId("pair-choose").addEventListener("click", () => {
-      byId("other").value = ""; // allows choosing the same file again
+      byId("other").value = ""; // lets the user choose the same file again
       byId("other").click();
     });
     byId("other").addEventListener("change", () => this.add(byId("other").files[0].stream()));
   }
 
-  /** Whether the next dropped file is the second run. */
+  /** Whether the next dropped file should be treated as the second run. */
   get waits() {
     return !byId("pair").hidden && !this.#runs.length;
   }
 
-  /** The run that a second one is compared with. */
+  /** The run that the second run is compared with. */
   get first() {
     return this.#runs[0] ?? this.viewer()?.run;
   }
 
-  /** Asks for the second run. */
+  /** Prompt for the second run. */
   begin() {
     if (!byId("pair").hidden) return;
     this.#setMessage("Which run shall this one be compared with? Drop its trace here, or choose it.");
     byId("pair-choose").focus();
   }
 
-  /** Shows the same moment of the other run, or asks for one. @param {string} command */
+  /** Switch to the other run at the same point in time, or prompt for a second run. @param {string} command */
   handle(command) {
     const viewer = this.viewer();
     if (command !== "compare") return false;
@@ -61,9 +61,9 @@ export class SecondRun {
   }
 
   /**
-   * Compares the first run with this trace and jumps to the first difference, unless `stays` is set.
+   * Compare the first run with this trace. Then jump to the first difference, unless `stays` is set.
    * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes
-   * @param {{stays?: boolean, shows?: 0 | 1}} [how] `shows`: the run to show there
+   * @param {{stays?: boolean, shows?: 0 | 1}} [options] `shows` selects which run to display at the difference
    */
   async add(bytes, { stays = false, shows = 0 } = {}) {
     const run = this.first;
@@ -71,7 +71,8 @@ export class SecondRun {
     this.#setMessage("Reading the other trace.");
     try {
       const other = await readTrace(bytes, () => {});
-      if (run !== this.first || byId("pair").hidden) return; // the user has opened another run or closed the comparison
+      // The user has since opened a different run or closed the comparison.
+      if (run !== this.first || byId("pair").hidden) return;
       this.#runs = [run, other];
       const seq = firstDifference(run, other);
       this.#drawDifference(seq);
@@ -83,7 +84,7 @@ export class SecondRun {
     }
   }
 
-  /** Ends the comparison, unless `shown` is one of the two runs. @param {Run} [shown] */
+  /** End the comparison, unless `shown` is one of the two runs. @param {Run} [shown] */
   leave(shown) {
     if (shown && this.#runs.includes(shown)) return;
     this.#runs = [];
@@ -100,7 +101,7 @@ export class SecondRun {
     setAttributes(byId("pair-events"), { hidden: !isPair });
   }
 
-  /** @param {number} seq the first difference; 0: none */
+  /** @param {number} seq the first differing event, or 0 if the runs match */
   #drawDifference(seq) {
     const [a, b] = this.#runs;
     const needless = !seq && a.header.mutant !== b.header.mutant ? " That rule made no difference here." : "";
@@ -109,7 +110,7 @@ export class SecondRun {
     byId("pair-events").replaceChildren(...events.map(({ run, seq }) => this.#event(run, seq)));
   }
 
-  /** @param {Run} run @param {number} seq 0: the run has ended */
+  /** @param {Run} run @param {number} seq an event number, or 0 if the run has ended */
   #event(run, seq) {
     const name = NAMES[this.#runs.indexOf(run)];
     const place = seq || run.count;
@@ -118,7 +119,7 @@ export class SecondRun {
     return h("li", { class: name }, h("button", { type: "button", click: () => this.#show(run).go(place) }, ...parts));
   }
 
-  /** Shows one of the two runs. @param {Run} run @returns {import("../run/player.js").Player} */
+  /** Display one of the two runs. @param {Run} run @returns {import("../run/player.js").Player} */
   #show(run) {
     const viewer = this.viewer();
     this.#labelSwap(run);
@@ -136,8 +137,8 @@ const described = ({ title, header: { seed, mutant } }) =>
   `${title}, seed ${seed}${mutant && `, planted bug ${mutant}`}`;
 
 /**
- * Describes the common part of two runs that differ from event `seq` on.
- * @param {Run} run one of the runs @param {number} seq
+ * Describe where two runs first differ.
+ * @param {Run} run either run @param {number} seq the first differing event, or 0 if the runs match
  */
 function common(run, seq) {
   if (!seq) return `All ${count(run.count, "event")} are the same.`;

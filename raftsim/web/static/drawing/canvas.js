@@ -1,4 +1,4 @@
-/** Prepares a canvas at the resolution of the screen, and reads the colours of the page for it. */
+/** Sets up a canvas at the screen's resolution and reads the theme colors for drawing on it. */
 
 /** @typedef {Record<string, string>} Colours */
 
@@ -20,7 +20,7 @@ const NAMES = [
 ];
 
 /**
- * Clears a canvas and returns its context, scaled to CSS pixels. Null while the canvas has no size.
+ * Clear a canvas and return its context, scaled to CSS pixels. Returns null if the canvas has no size.
  * @param {HTMLCanvasElement} canvas
  */
 export function clean(canvas) {
@@ -36,7 +36,7 @@ export function clean(canvas) {
 }
 
 /**
- * Draws a line with the present style of the context.
+ * Draw a line in the context's current style.
  * @param {CanvasRenderingContext2D} context @param {{x: number, y: number}} start @param {{x: number, y: number}} end
  */
 export function drawLine(context, start, end) {
@@ -46,7 +46,7 @@ export function drawLine(context, start, end) {
   context.stroke();
 }
 
-/** The kind of lesson that fills the screen: `plain`, `lesson` or `lecture`; empty if there is none. */
+/** Return the kind of lesson being presented (`plain`, `lesson`, or `lecture`), or an empty string if there is none. */
 export const lessonKind = () => (document.body.hasAttribute("data-presents") && document.body.dataset.tour) || "";
 
 /** @type {Colours | null} */
@@ -55,7 +55,7 @@ for (const query of ["(prefers-color-scheme: dark)", "(forced-colors: active)"])
   matchMedia(query).addEventListener("change", () => (known = null));
 }
 
-/** The present colours of the page, by name. @returns {Colours} */
+/** Return the current theme colors, keyed by name. @returns {Colours} */
 export function colours() {
   if (!known) {
     const style = getComputedStyle(document.documentElement);

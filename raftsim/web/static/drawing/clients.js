@@ -1,6 +1,9 @@
 /**
- * Draws one or two clients in the upper corners, with their requests on the way, and the value that each server shows. A
- * trace has the moments at which a server receives a request and answers it, so the way of both is drawn around them.
+ * Draws up to two clients in the top corners of the diagram, along with their requests in flight and each server's
+ * current value.
+ *
+ * A trace records only when a server receives a request and when it responds, so the request is animated just before
+ * the first event and the response just after the second.
  */
 
 import { colours, drawLine } from "./canvas.js";
@@ -12,17 +15,20 @@ import { pointBetween } from "./moving_messages.js";
 /** @typedef {import("./geometry.js").Place} Place */
 /** @typedef {import("./geometry.js").Point} Point */
 
-const HALF = { width: 54, height: 18 }; // of a client
+const HALF = { width: 54, height: 18 }; // half the size of a client's box
 const FONT = 16;
 const BOLD = `650 ${FONT}px system-ui, sans-serif`;
 const PILL = { height: 11, margin: 5 };
-const TAG = RADIUS + 19; // from the middle of a server to its value
-const MANY = 100; // requests; more of them are no scene, but load
+const TAG = RADIUS + 19; // distance from a server's center to its value
+const MANY = 100; // a run with more requests than this is generating load, so its clients aren't drawn
 
-/** "x = 5" without spaces. @param {string} write */
+/** Remove the spaces from a write such as "x = 5". @param {string} write */
 export const short = (write) => write.replace(" = ", "=");
 
-/** The requests to draw: those of a lecture, without those of the final checks. @param {import("../run/run.js").Run} run */
+/**
+ * Return the requests to draw. In a lecture, this excludes the requests made by the final checks.
+ * @param {import("../run/run.js").Run} run
+ */
 export function sceneCalls({ history: { staged }, markers }) {
   const end = markers.violation ? 0 : markers.by.caption.at(-1);
   return end ? staged.filter(({ from }) => from < end) : staged;
@@ -30,7 +36,7 @@ export function sceneCalls({ history: { staged }, markers }) {
 
 /**
  * @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points
- * @param {number} top of the diagram
+ * @param {number} top the diagram's top edge
  */
 export function drawClients(context, moment, points, top) {
   const { run, axis, seq, place, state } = moment;
@@ -56,8 +62,9 @@ export function drawClients(context, moment, points, top) {
 }
 
 /**
- * Whether a request is on its way or further. Several events can have the same time, so a stop right before the request
- * does not show it. @param {Call} call @param {Moment} moment
+ * Return whether a request is in flight or has already arrived. Several events can share a timestamp, so the request
+ * stays hidden when playback stops on the event just before it.
+ * @param {Call} call @param {Moment} moment
  */
 function hasBegun({ from }, { axis, seq, place }) {
   const arrival = axis.of(from);
@@ -68,8 +75,9 @@ function hasBegun({ from }, { axis, seq, place }) {
 const isAnswered = ({ to }, seq) => to > 0 && to <= seq;
 
 /**
- * @param {CanvasRenderingContext2D} context @param {Point} middle @param {Call | undefined} call its last request
- * @param {boolean} isOver the answer has arrived, or never will
+ * @param {CanvasRenderingContext2D} context @param {Point} center
+ * @param {Call | undefined} call the client's latest request
+ * @param {boolean} isOver whether the response has arrived or will never arrive
  */
 function drawClient(context, { x, y }, call, isOver) {
   const { ink, card, quiet } = colours();
@@ -96,7 +104,7 @@ function drawRequest(context, client, server, call, { run, axis, seq, place }) {
   const isAnswer = isAnswered(call, seq);
   const part = isAnswer ? 1 - (place - axis.of(call.to)) : Math.min(1, 1 + place - axis.of(call.from));
   const text = isAnswer ? call.answer : call.says;
-  const room = context.measureText(text).width / 2 + PILL.height - 4; // beside the server
+  const room = context.measureText(text).width / 2 + PILL.height - 4; // keeps the label clear of the server
   const edge = { ...server, size: server.size + room / RADIUS };
   const [start, end, point] = [0, 1, part].map((gone) => pointBetween(client, edge, gone, 0));
   const answerColour = isWrong ? "violation" : call.outcome === "ok" ? "committed" : "fault";
@@ -110,7 +118,8 @@ function drawRequest(context, client, server, call, { run, axis, seq, place }) {
 }
 
 /**
- * A text in a frame with round ends. `side`: it begins (1) or ends (-1) at the point, or stands in the middle (0).
+ * Draw text in a pill-shaped frame. Depending on `side`, the pill starts at the point (1), ends at it (-1), or is
+ * centered on it (0).
  * @param {CanvasRenderingContext2D} context @param {Point} point @param {string} text @param {-1 | 0 | 1} side
  * @param {string} colour @param {boolean} isFilled
  */

@@ -1,4 +1,4 @@
-/** Draws the servers on a ring: role, term, election timer, faults, and the messages between them. */
+/** Draws the servers in a ring, with their roles, terms, election timers, faults, and messages. */
 
 import { newServer } from "../cluster/cluster_state.js";
 import { leaseLeft } from "../cluster/leader_lease.js";
@@ -22,14 +22,16 @@ import { EDGE, ZoneAreas } from "./zone_areas.js";
 const SILENCE = RADIUS + 6;
 const LEASE = RADIUS + 10;
 const GAUGE = 30;
-const ROOMY = 6; // servers; with more of them there is no room for text beside the icons
+const ROOMY = 6; // with more servers than this, there's no space for text next to the icons
 const PROGRAM = { ...newServer(), up: true, role: "program" };
-const MARGIN = 6; // above and below the diagram
-const PLAIN_MARGIN = 14; // the labels of the first minute stand further out
-const AROUND = 70; // room beside and above the middle of a server that has no label there
+const MARGIN = 6; // space above and below the diagram
+const PLAIN_MARGIN = 14; // labels sit farther out in the introductory lesson
+const AROUND = 70; // space to leave to the side of and above a server's center when it has no label there
 
 export class ClusterDiagram {
-  /** Three layers, each redrawn only when it changes: zones and links, moving messages, servers. */
+  /**
+   * The diagram has three layers: zones and links, moving messages, and servers. Each is redrawn only when it changes.
+   */
   #background = svg("svg", { "aria-hidden": "true" });
   #canvas = h("canvas", { "aria-hidden": "true" });
   #foreground = svg("svg", { role: "group", "aria-label": "Servers on a ring" });
@@ -37,7 +39,7 @@ export class ClusterDiagram {
   #zoneAreas;
   #links = svg("g");
   #linkTexts = svg("g", { "aria-hidden": "true" });
-  #drawnFaults = ""; // text of the links that are drawn now
+  #drawnFaults = ""; // describes the link faults that are currently drawn
   /** @type {Map<string, ReturnType<typeof glyph>>} */
   #servers = new Map();
 
@@ -55,7 +57,7 @@ export class ClusterDiagram {
     places.ring.replaceChildren(this.#background, this.#canvas, this.#foreground);
   }
 
-  /** Draws messages, election timers and leases. Called for every frame. @param {Moment} moment */
+  /** Draw the messages, election timers, and leases. This is called on every frame. @param {Moment} moment */
   move(moment) {
     const canvas = clean(this.#canvas);
     if (!canvas) return;
@@ -76,7 +78,7 @@ export class ClusterDiagram {
     if (lessonKind() !== "plain") drawClients(context, moment, points, sight(moment, points).top);
   }
 
-  /** The whole diagram as one picture. @param {Moment} moment */
+  /** Return the whole diagram as a single SVG element. @param {Moment} moment */
   picture(moment) {
     const points = serverPoints(moment);
     const { left, top, wide, high } = sight(moment, points);
@@ -93,14 +95,15 @@ export class ClusterDiagram {
   #drawElectionTimers(context, moment, points) {
     const { state, time, run } = moment;
     const votes = voters(newestConfig([...state.servers.values()]), run);
-    context.strokeStyle = colours()[lessonKind() === "plain" ? "ink" : "follower"]; // the visitor compares them
+    // In the introductory lesson, the user has to compare the timers, so draw them with more contrast.
+    context.strokeStyle = colours()[lessonKind() === "plain" ? "ink" : "follower"];
     const isLarge = document.body.hasAttribute("data-presents");
     context.lineWidth = isLarge ? 5 : 3;
     context.lineCap = "round";
     context.globalAlpha = isLarge ? 0.8 : 0.55;
     for (const [name, { up, role, heard }] of state.servers) {
       const ends = timerEnd(name, moment);
-      if (ends === null && lessonKind()) continue; // a lesson draws no arc whose length is a guess
+      if (ends === null && lessonKind()) continue; // lessons only show timers whose exact length is known
       const left = ((ends ?? heard + this.patience_s) - time) / this.patience_s;
       if (!up || role === "leader" || left <= 0 || !votes(name)) continue;
       const { x, y, size } = /** @type {Place} */ (points.get(name));
@@ -187,7 +190,7 @@ export class ClusterDiagram {
 }
 
 /**
- * Draws the remaining lease of each leader as an arc.
+ * Draw the time left on each leader's lease as an arc.
  * @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points
  */
 function leases(context, { state, time, run }, points) {
@@ -205,7 +208,7 @@ function leases(context, { state, time, run }, points) {
   }
 }
 
-/** The visible part of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
+/** Return the visible area of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
 function sight({ run }, points) {
   const middles = [CENTRE.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
   const margin = LABEL.height / 2 + (run.zones.size ? EDGE : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
@@ -216,8 +219,8 @@ function sight({ run }, points) {
 }
 
 /**
- * Returns a function that tells whether a server has a vote.
- * @param {any} config in force @param {import("../run/run.js").Run} run
+ * Return a function that checks whether a server is a voter.
+ * @param {any} config the active configuration @param {import("../run/run.js").Run} run
  */
 function voters(config, { names }) {
   const ids = new Set(config && [...config.voters, ...config.outgoing]);
@@ -225,15 +228,15 @@ function voters(config, { names }) {
 }
 
 /**
- * The role of a server, or the votes of a candidate. A crowd has room for "2 votes" only.
- * @param {Server} server @param {boolean} isCrowd
+ * Return a server's role, or a candidate's vote count. A crowded diagram only has space for text like "2 votes".
+ * @param {Server} server @param {boolean} isCrowded
  */
 function roleText(server, isCrowd) {
   const text = votesText(server) || statusText(server);
   return isCrowd ? text.replace(/^follower(, )?|, .*/, "").replace("pre-", "") : text;
 }
 
-/** Creates the elements of a server. @param {string} name @param {() => void} choose */
+/** Create the SVG elements for a server. @param {string} name @param {() => void} choose */
 function glyph(name, choose) {
   const gauge = { x: -GAUGE / 2, y: 17, height: 4, rx: 2 };
   const parts = {

@@ -1,4 +1,4 @@
-/** Saves the cluster diagram as one SVG file, for slides. Its moving parts are drawn again, as elements. */
+/** Exports the cluster diagram as an SVG file for slides. The animated parts are redrawn as SVG elements. */
 
 import { saveFile, svg } from "../page/dom.js";
 
@@ -7,13 +7,13 @@ const SHOWN = [
   ...["font-family", "font-size", "font-weight", "text-anchor", "text-decoration", "paint-order", "opacity", "display"],
 ];
 
-/** Lets the browser save a picture. @param {SVGSVGElement} picture @param {string} name */
+/** Download an SVG element as a file. @param {SVGSVGElement} picture @param {string} name */
 export function saveSvg(picture, name) {
   const file = new Blob([new XMLSerializer().serializeToString(picture)], { type: "image/svg+xml" });
   saveFile(file, `${name}.svg`);
 }
 
-/** A copy of an element whose look does not depend on the style sheets of the page. @param {SVGElement} element */
+/** Return a copy of an element that looks the same without the page's stylesheets. @param {SVGElement} element */
 export function styledCopy(element) {
   const copy = /** @type {SVGElement} */ (element.cloneNode(true));
   const copies = [copy, ...copy.querySelectorAll("*")];
@@ -25,7 +25,7 @@ export function styledCopy(element) {
   return copy;
 }
 
-/** Has the methods of a canvas that the diagram uses, and makes SVG elements. */
+/** Implements the canvas methods that the diagram uses, but produces SVG elements. */
 export class SvgContext {
   layer = svg("g");
   strokeStyle = "";
@@ -57,14 +57,14 @@ export class SvgContext {
     this.#path += `L${x} ${y}`;
   }
 
-  /** @param {number} x @param {number} y @param {number} wide @param {number} high */
+  /** @param {number} x @param {number} y @param {number} width @param {number} height */
   rect(x, y, wide, high) {
     this.#path += `M${x} ${y}h${wide}v${high}h${-wide}Z`;
   }
 
   /** @param {number} x @param {number} y @param {number} radius @param {number} from @param {number} to */
   arc(x, y, radius, from, to) {
-    const end = Math.min(to, from + 2 * Math.PI - 1e-3); // an arc that ends where it begins would be nothing
+    const end = Math.min(to, from + 2 * Math.PI - 1e-3); // SVG doesn't draw an arc that ends at its starting point
     const at = (/** @type {number} */ angle) => `${x + radius * Math.cos(angle)} ${y + radius * Math.sin(angle)}`;
     this.#path += `${this.#path ? "L" : "M"}${at(from)}A${radius} ${radius} 0 ${Number(end - from > Math.PI)} 1 ${at(end)}`;
   }

@@ -1,26 +1,27 @@
-/** Positions of the servers and their labels in the diagram, and the shapes of their roles. */
+/** Positions the servers and their labels in the diagram, and defines the shape for each role. */
 
 import { machines } from "../cluster/cluster_state.js";
 import { byZone } from "../cluster/server_groups.js";
 
 /** @typedef {{x: number, y: number}} Point */
 /**
- * A server in the diagram. `size`: the factor of its shape. `label`: the middle of its label, relative to the server;
- * `side` is 1 for text that begins there, -1 for text that ends there, 0 for centred text.
+ * A server's position in the diagram. `size` is the scale factor for its shape. `label` is the label's anchor point,
+ * relative to the server. `side` is 1 if the text starts at the anchor, -1 if it ends there, and 0 if it's centered.
  * @typedef {Point & {size: number, label: Point & {side: -1 | 0 | 1}}} Place
  */
 
 export const WIDTH = 510;
 export const CENTRE = { x: WIDTH / 2, y: 180 };
-export const RADIUS = 31; // of a server
-export const LABEL = { width: 96, height: 32 }; // of the longest label
+export const RADIUS = 31; // server radius
+export const LABEL = { width: 96, height: 32 }; // size of the longest label
 const RING = { x: 158, height: 224 };
-export const CROWD = 7; // servers; with more of them the ring is higher, the servers smaller, and labels stand beside it
+// With more servers than this, the ring is taller, the servers are smaller, and the labels move to the sides.
+export const CROWD = 7;
 const CROWDED_RING = { x: 148, height: 300 };
-const TIMER = 11; // from the edge of a server to the outside of its election timer
-const GAP = 4; // from there to the label
-const TRAFFIC = 19; // messages are drawn up to this distance from the line between two servers
-const STEEP = 0.75; // sine of the angle from which labels of a crowd stand above or below the ring
+const TIMER = 11; // distance from a server's edge to the outer edge of its election timer
+const GAP = 4; // distance from the timer to the label
+const TRAFFIC = 19; // how far messages can extend from the line between two servers
+const STEEP = 0.75; // in a crowded ring, labels go above or below once the sine of the angle exceeds this
 
 /** @type {Record<string, string>} */
 export const SHAPES = {
@@ -32,7 +33,7 @@ export const SHAPES = {
 };
 
 /**
- * The position of each server, by name. Servers of one zone are neighbours.
+ * Return each server's position, keyed by name. Servers in the same zone are placed next to each other.
  * @param {import("../run/player.js").Moment} moment @returns {Map<string, Place>}
  */
 export function serverPoints({ state, run: { zones } }) {
@@ -45,7 +46,7 @@ export function serverPoints({ state, run: { zones } }) {
 /** @param {number} place @param {number} count @returns {Place} */
 function onRing(place, count) {
   const ring = count > CROWD ? CROWDED_RING : RING;
-  const lowest = count % 2 ? Math.cos(Math.PI / count) : 1; // an odd number of servers has two at the bottom
+  const lowest = count % 2 ? Math.cos(Math.PI / count) : 1; // with an odd count, two servers share the bottom
   const radius = count > 1 ? ring.height / (1 + lowest) : 0;
   const at = (/** @type {number} */ number) => {
     const turn = (2 * Math.PI * number) / count - Math.PI / 2;
@@ -61,9 +62,11 @@ function onRing(place, count) {
 }
 
 /**
- * The place of a label above or below its server. All messages of the server pass between the lines to its neighbours,
- * so the label is moved sideways until it is beyond one of them.
- * @param {Point} point @param {Point[]} neighbours
+ * Position a label above or below its server.
+ *
+ * All of a server's messages travel between the lines to its two neighbors, so the label is shifted sideways until it
+ * clears one of those lines.
+ * @param {Point} point @param {Point[]} neighbors
  */
 function outside({ x, y }, neighbours) {
   const down = (y < CENTRE.y - 1 ? -1 : 1) * (RADIUS + TIMER + GAP + LABEL.height / 2);
@@ -81,7 +84,7 @@ function outside({ x, y }, neighbours) {
   return { x: shift, y: down, side: /** @type {const} */ (0) };
 }
 
-/** The place of a label in a crowd: away from the centre. @param {Point} point @param {number} size */
+/** Position a label in a crowded ring, facing away from the center. @param {Point} point @param {number} size */
 function beside({ x, y }, size) {
   const far = RADIUS * size + TIMER + GAP;
   const steep = (2 * (y - CENTRE.y)) / CROWDED_RING.height;
@@ -107,7 +110,7 @@ function polygon(radius, corners, turn) {
 }
 
 /**
- * The servers on either side of the infinite line through two points.
+ * Split the servers by which side of the infinite line through `from` and `to` they're on.
  * @param {Map<string, Point>} points @param {Point} from @param {Point} to @returns {[string[], string[]]}
  */
 export function sidesOfLine(points, from, to) {

@@ -1,4 +1,4 @@
-/** Faults of links, as lines in the diagram and as sentences. */
+/** Draws link faults as lines in the diagram and describes them in text. */
 
 import { activeFaults } from "../cluster/active_faults.js";
 import { classNames, svg } from "../page/dom.js";
@@ -7,19 +7,23 @@ import { RADIUS } from "./geometry.js";
 
 /** @typedef {import("./geometry.js").Place} Place */
 /**
- * A fault in one direction, or in `both`: its CSS classes, a short text for the diagram, and a text for sentences.
+ * A fault in one direction, or in both if `both` is set. `looks` holds its CSS classes, `text` is its short label in
+ * the diagram, and `says` describes it in a sentence.
  * @typedef {{src: string, dst: string, both: boolean, looks: string, text: string, says: string}} LinkFault
  */
 /** @typedef {Pick<LinkFault, "looks" | "text" | "says">} Look */
 
-const ASIDE = 6; // a fault in one direction is drawn to the right of the sender
-const EARLY = 0.36; // the text of such a fault is in this part of the way, apart from that of the other direction
-const GAP = 15; // half of the gap in a line that is cut
-const HEAD = "M-4-5L5 0L-4 5z"; // arrow head
+const ASIDE = 6; // a one-way fault is offset this far to the sender's right
+const EARLY = 0.36; // its label is this far along the link, to avoid overlapping the opposite direction's label
+const GAP = 15; // half the width of the gap in a cut link
+const HEAD = "M-4-5L5 0L-4 5z"; // arrowhead
 /** @type {Look} */
 const CUT = { looks: "cut", text: "✕", says: "is cut" };
 
-/** Describes the settings of a link, by their name in the trace. @type {Record<string, (numbers: number[]) => Look>} */
+/**
+ * Formatters for link settings, keyed by the setting's name in the trace.
+ * @type {Record<string, (numbers: number[]) => Look>}
+ */
 const FIGURES = {
   delay: ([first, second]) => {
     const text = second ? `${duration(first)}…` : duration(first);
@@ -30,19 +34,19 @@ const FIGURES = {
   bytes_per_s: ([rate]) => ({ looks: "thin", text: bandwidth(rate), says: `carries ${bandwidth(rate)}` }),
 };
 
-/** @param {number} part */
+/** @param {number} fraction */
 const percent = (part) => `${Number((100 * part).toPrecision(2))} %`;
 
-/** The same unit as in scenarios. @param {number} rate bytes a second */
+/** Format a bandwidth in the units that scenarios use. @param {number} rate bytes per second */
 const bandwidth = (rate) =>
   rate < 125_000 ? `${Math.round(rate / 125)} kbit/s` : `${Math.round(rate / 12_500) / 10} Mbit/s`;
 
 /**
- * The faults of all links. The same fault in both directions is listed once.
+ * Return all link faults. A fault that's the same in both directions is listed only once.
  * @param {import("../cluster/cluster_state.js").State} state @param {number} time
  */
 export function linkFaults({ cuts, faults }, time) {
-  /** By source and target. @type {Map<string, Look>} */
+  /** Keyed by source and destination. @type {Map<string, Look>} */
   const lookOf = new Map();
   for (const { target, values } of activeFaults(faults, time)) {
     if (target[0] === "link") lookOf.set(`${target[1]} ${target[2]}`, look(values[0]));
@@ -61,7 +65,7 @@ export function linkFaults({ cuts, faults }, time) {
 }
 
 /**
- * Describes the settings of a link in a trace, such as `delay 0.3 s, loss 0.1`.
+ * Describe a link's settings from the trace, such as `delay 0.3 s, loss 0.1`.
  * @param {string} changes @returns {Look}
  */
 function look(changes) {
@@ -75,7 +79,7 @@ function look(changes) {
   return { looks: all("looks", " "), text: all("text", ", "), says: all("says", ", ") };
 }
 
-/** Describes the faults in sentences. @param {LinkFault[]} flaws */
+/** Describe each fault in a sentence. @param {LinkFault[]} faults */
 export const linkSentences = (flaws) =>
   flaws
     .map(
@@ -84,14 +88,17 @@ export const linkSentences = (flaws) =>
     )
     .join(" ");
 
-/** The lines of a fault, and its text, which is drawn above the messages. @param {LinkFault} flaw @param {Map<string, Place>} points */
+/**
+ * Return the lines for a fault, and its label, which is drawn on top of the messages.
+ * @param {LinkFault} fault @param {Map<string, Place>} points
+ */
 export function linkLine({ src, dst, both, looks, text }, points) {
   const [from, to] = [points.get(src), points.get(dst)];
   if (!from || !to) return { lines: [], texts: [] };
   const [x, y] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(x, y) || 1;
   const aside = both ? 0 : ASIDE;
-  /** @param {number} far from the source */
+  /** @param {number} distance the distance from the source */
   const at = (far) => `${from.x + (x * far - y * aside) / length} ${from.y + (y * far + x * aside) / length}`;
   const middle = length * (both ? 0.5 : EARLY);
   const [begin, end] = [from, to].map(({ size }) => RADIUS * size);

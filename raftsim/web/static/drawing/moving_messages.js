@@ -1,6 +1,8 @@
 /**
- * Draws messages between servers. With many messages, each link has one dot with a number. Heartbeats are no letters:
- * while time passes quickly, one soft pulse a second goes from the leader to each follower that hears it.
+ * Draws the messages between servers. When there are many, each link gets a single dot with a count.
+ *
+ * Heartbeats aren't drawn as letters. At higher playback speeds, they appear as one soft pulse per second from the
+ * leader to each follower that's receiving them.
  */
 
 import { assignment } from "../trace/commands.js";
@@ -11,26 +13,29 @@ import { RADIUS } from "./geometry.js";
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("./geometry.js").Point} Point */
 /** @typedef {import("./geometry.js").Place} Place */
-/** `count`: the number of messages for which this one is drawn. @typedef {{seq: number, src: string, dst: string, count: number}} Dot */
+/**
+ * `count` is the number of messages that the dot represents.
+ * @typedef {{seq: number, src: string, dst: string, count: number}} Dot
+ */
 
-const CROWD = 40; // messages; with more of them each link has one dot
-const ASIDE = 10; // keeps the two directions of a link apart
-const WORDS_ASIDE = 15; // the same for the words of a lesson
-const HELD = 3; // a message that takes this many times as long as others waits in the middle of its way
-const PULSES = 3; // a pulse takes this many times as long as a message
-const BEAT = 0.7; // part of that time in which the pulse is on its way
-const LARGE = 2; // factor of the letters in presentation mode
+const CROWD = 40; // with more messages than this, each link gets a single dot
+const ASIDE = 10; // separates the two directions of a link
+const WORDS_ASIDE = 15; // a wider offset for lessons, which show words
+const HELD = 3; // a message that takes this many times longer than usual pauses halfway
+const PULSES = 3; // a pulse's period, as a multiple of a message's display time
+const BEAT = 0.7; // the fraction of that period during which the pulse is moving
+const LARGE = 2; // scale factor for letters in presentation mode
 const LARGE_WORD = 1.5;
-const FAST_S = 0.05; // if messages are shown for longer than this, heartbeats would overlap
+const FAST_S = 0.05; // heartbeats would overlap if messages were shown for longer than this
 
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 
-/** By type of message. @type {Record<string, string>} */
+/** Keyed by message type. @type {Record<string, string>} */
 const COLOURS = { Vote: "candidate", Append: "leader", Install: "committed", TimeoutNow: "accent" };
 
 /**
- * @param {CanvasRenderingContext2D} context in units of the diagram @param {Moment} moment
- * @param {Map<string, Place>} points by name
+ * @param {CanvasRenderingContext2D} context scaled to diagram units @param {Moment} moment
+ * @param {Map<string, Place>} points keyed by name
  */
 export function draw(context, moment, points) {
   const { run } = moment;
@@ -50,7 +55,7 @@ export function draw(context, moment, points) {
 }
 
 /**
- * The letter of a message. The guided tour has words instead, which need no legend.
+ * Return a message's label. This is normally a letter, but the guided tour uses words so that it doesn't need a legend.
  * @param {import("../run/run.js").Run} run @param {number} seq
  */
 function messageText(run, seq) {
@@ -62,7 +67,7 @@ function messageText(run, seq) {
   if (fields.type === "Vote") return "vote?";
   if (fields.type === "VoteReply") return fields.granted ? "yes" : "no";
   const write = fields.type === "Append" && assignment(String(fields.entries.at(-1).data));
-  if (write || kind === "plain") return write || HEARTBEAT; // the first minute knows no other entries
+  if (write || kind === "plain") return write || HEARTBEAT; // the introductory lesson only shows writes
   return fields.type === "Append" ? "entry" : { "+": "ok", "−": "no", "": letter }[result];
 }
 
@@ -85,7 +90,7 @@ function drawLetter(context, start, point, run, seq, text) {
   context.setLineDash([]);
   const large = text.length > 2 ? LARGE_WORD : LARGE;
   const size = document.body.hasAttribute("data-presents") ? large : 1;
-  const half = Math.max(0, context.measureText(text).width / 2 - 5); // of the straight part
+  const half = Math.max(0, context.measureText(text).width / 2 - 5); // half the straight section's length
   context.save();
   context.translate(point.x, point.y);
   context.scale(size, size);
@@ -101,7 +106,10 @@ function drawLetter(context, start, point, run, seq, text) {
   context.restore();
 }
 
-/** A single heartbeat, or the reply to one. @param {CanvasRenderingContext2D} context @param {Point} point @param {boolean} asks */
+/**
+ * Draw a single heartbeat or heartbeat reply.
+ * @param {CanvasRenderingContext2D} context @param {Point} point @param {boolean} isRequest
+ */
 function drawBeat(context, point, asks) {
   context.globalAlpha = 1;
   context.beginPath();
@@ -137,7 +145,7 @@ function drawPulses(context, { state, run, time, seen_s }, points) {
 }
 
 /**
- * The messages to draw: one for each, or one for each link if there are many.
+ * Return the dots to draw: one per message, or one per link if there are many messages.
  * @param {Moment} moment @returns {Iterable<Dot>}
  */
 export function dots(moment) {
@@ -155,14 +163,15 @@ export function dots(moment) {
 }
 
 /**
- * The messages on their way, and those that arrived a moment ago but are still shown.
+ * Yield the messages that are in flight, plus those that just arrived and are still displayed.
  * @param {Moment} moment @returns {Iterable<Dot>}
  */
 function* visible({ run, state, seq, time, seen_s, since, real }) {
   for (const { seq: sent, src, dst } of state.flying.values()) {
-    if (sent <= run.first) continue; // the run has forgotten the message
+    if (sent <= run.first) continue; // the send event has been discarded
     if (seen_s > FAST_S && run.letter(sent) === HEARTBEAT) continue;
-    if (real && !run.arrival(sent) && time - run.time(sent) >= seen_s) continue; // lost, or the page has not heard of it
+    // The message was lost, or the UI hasn't received its delivery event.
+    if (real && !run.arrival(sent) && time - run.time(sent) >= seen_s) continue;
     yield { seq: sent, src: run.names.of(src), dst: run.names.of(dst), count: 1 };
   }
   const from = Math.max(since, time - seen_s);
@@ -175,7 +184,7 @@ function* visible({ run, state, seq, time, seen_s, since, real }) {
 }
 
 /**
- * The position of a message; null if one of its servers is not drawn, or if the run has forgotten when it was sent.
+ * Return a message's position, or null if either server isn't drawn or the send event has been discarded.
  * @param {Moment} moment @param {import("../cluster/cluster_state.js").InFlight} flying
  * @param {Map<string, Place>} points
  */
@@ -186,7 +195,10 @@ export function messagePoint(moment, flying, points) {
   return isDrawn ? pointBetween(from, to, progress(moment, flying.seq)) : null;
 }
 
-/** The part of its way that a message has behind it. A lost one ends in the middle. @param {Moment} moment @param {number} seq */
+/**
+ * Return the fraction of its path that a message has traveled. A dropped message stops halfway.
+ * @param {Moment} moment @param {number} seq
+ */
 function progress({ run, time, seen_s, since, flight_s }, seq) {
   if (still.matches) return 0.5;
   const arrival = run.arrival(seq);
@@ -201,8 +213,8 @@ function progress({ run, time, seen_s, since, flight_s }, seq) {
 }
 
 /**
- * @param {Point & {size?: number}} from @param {Point & {size?: number}} to @param {number} part
- * @param {number} [aside] to the right of the sender
+ * @param {Point & {size?: number}} from @param {Point & {size?: number}} to @param {number} fraction
+ * @param {number} [offset] distance to the sender's right
  */
 export function pointBetween(from, to, part, aside = ASIDE) {
   const [x, y] = [to.x - from.x, to.y - from.y];

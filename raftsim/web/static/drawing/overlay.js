@@ -1,4 +1,4 @@
-/** Draws marks of the user's actions over the cluster diagram. */
+/** Draws markers for the user's actions on top of the cluster diagram. */
 
 import { byId, svg } from "../page/dom.js";
 
@@ -12,14 +12,14 @@ export class Overlay {
 
   /** @param {Element[]} marks */
   draw(marks) {
-    const picture = byId("ring").lastElementChild; // each run has a new element
+    const picture = byId("ring").lastElementChild; // this element is recreated for each run
     if (this.#layer.parentNode !== picture) picture?.append(this.#layer);
     this.#layer.replaceChildren(...marks);
   }
 }
 
 /**
- * The position of the pointer in units of the diagram.
+ * Return the pointer's position in diagram units.
  * @param {MouseEvent} event @returns {import("./geometry.js").Point}
  */
 export function pointAt({ clientX, clientY }) {

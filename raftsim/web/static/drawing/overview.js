@@ -1,4 +1,4 @@
-/** Draws the whole run as one strip: leaders, numbers of commits, faults and violations. */
+/** Draws the whole run as a single strip that shows leaders, commit counts, faults, and invariant violations. */
 
 import { clean, colours } from "./canvas.js";
 
@@ -10,9 +10,9 @@ const MARKS = /** @type {const} */ ([
   ["fault", 2],
   ["violation", 5],
 ]);
-const FOOT = 10; // for marks
-const HILLS = 12; // above the marks, for the number of commits
-const STRETCH = 4; // pixels for which commits are counted together
+const FOOT = 10; // height reserved for markers
+const HILLS = 12; // height of the commit chart, which sits above the markers
+const STRETCH = 4; // commits are counted in buckets this many pixels wide
 
 export class Overview {
   /** @param {HTMLCanvasElement} canvas */
@@ -21,8 +21,8 @@ export class Overview {
   }
 
   /**
-   * @param {Moment} moment @param {[number, number]} sight the part that the timeline shows
-   * @param {import("./timeline.js").Bookmark[]} notes
+   * @param {Moment} moment @param {[number, number]} visibleRange the range that the timeline shows
+   * @param {import("./timeline.js").Bookmark[]} bookmarks
    */
   draw({ run, axis, place }, [from, to], notes) {
     const canvas = clean(this.canvas);
@@ -62,12 +62,12 @@ export class Overview {
   }
 }
 
-/** The outline of a bar chart. @param {readonly number[]} counts @param {number} ground */
+/** Return the outline of a bar chart. @param {readonly number[]} counts @param {number} baseline */
 function hills(counts, ground) {
   const most = Math.max(1, ...counts);
   const area = new Path2D(`M0 ${ground}`);
   for (const [place, count] of counts.entries()) {
-    const y = ground - Math.sqrt(count / most) * (HILLS - 1); // keeps small counts visible beside a burst
+    const y = ground - Math.sqrt(count / most) * (HILLS - 1); // keeps small counts visible next to a burst
     area.lineTo(place * STRETCH, y);
     area.lineTo((place + 1) * STRETCH, y);
   }

@@ -1,4 +1,4 @@
-/** The status of a server besides its role: a lease, a snapshot in transfer, and faults of disk and clock. */
+/** Describes a server's status other than its role: its lease, an incoming snapshot, and disk or clock faults. */
 
 import { activeFaults, clockOffset } from "../cluster/active_faults.js";
 import { leaseLeft } from "../cluster/leader_lease.js";
@@ -6,11 +6,11 @@ import { duration } from "../page/number_format.js";
 import { diskText } from "../trace/sentences.js";
 
 /**
- * `text` is shown beside the icon of this `kind`. `says` is the text for screen readers.
+ * `text` appears next to the icon for this `kind`. `says` is the description for screen readers.
  * @typedef {{kind: string, text: string, says: string}} Status
  */
 
-const RIGHT_S = 0.001; // smaller errors of a clock are not shown
+const RIGHT_S = 0.001; // smaller clock offsets aren't shown
 /** @type {Record<string, string>} */
 const DISKS = {
   stall: "hangs",
@@ -60,8 +60,8 @@ export function serverStatus(name, { state, time, place, axis, run }) {
 const bytes = (size) => (size < 1e6 ? `${(size / 1e3).toPrecision(2)} kB` : `${(size / 1e6).toFixed(1)} MB`);
 
 /**
- * Describes a server: down, frozen or its role, and its status.
- * @param {import("../cluster/cluster_state.js").Server} server @param {Status[]} [signs]
+ * Describe a server's role (or that it's down), whether it's paused, and any other statuses.
+ * @param {import("../cluster/cluster_state.js").Server} server @param {Status[]} [statuses]
  */
 export function statusText({ up, paused, role, trouble }, signs = []) {
   const down = trouble ? "stopped" : "down";

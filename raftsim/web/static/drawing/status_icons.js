@@ -1,9 +1,9 @@
-/** Icons with a short text at the corners of a server. */
+/** Draws status icons with short labels around a server. */
 
 import { setAttributes, setText, svg } from "../page/dom.js";
 
 /**
- * By kind of status: the position of the icon, the side of its text, and its path.
+ * Each icon's position, which side its label goes on, and its SVG path, keyed by status kind.
  * @type {Record<string, {x: number, y: number, side: 1 | -1, d: string}>}
  */
 const PLACES = {
@@ -13,16 +13,16 @@ const PLACES = {
   busy: { x: -44, y: 0, side: -1, d: "M-4.5-6h9L-4.5 6h9z" },
 };
 
-/** An icon without text. @param {string} kind */
+/** Return an icon without a label. @param {string} kind */
 export const sign = (kind) =>
   svg("svg", { class: "badge", viewBox: "-8 -8 16 16", width: 16, height: 16 }, svg("path", { d: PLACES[kind].d }));
 
 export class StatusIcons {
   group = svg("g");
-  /** The icons that were created so far. @type {Map<string, {sign: SVGGElement, word: SVGTextElement}>} */
+  /** The icons created so far. @type {Map<string, {icon: SVGGElement, label: SVGTextElement}>} */
   #made = new Map();
 
-  /** @param {import("./server_status.js").Status[]} signs */
+  /** @param {import("./server_status.js").Status[]} statuses */
   draw(signs) {
     for (const { kind } of signs) if (kind in PLACES && !this.#made.has(kind)) this.#make(kind);
     for (const [kind, { sign, word }] of this.#made) {

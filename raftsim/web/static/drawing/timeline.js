@@ -1,4 +1,4 @@
-/** Draws the timeline: a lane for every server, time from left to right, messages as slanted lines. */
+/** Draws the timeline, with one lane per server, time running left to right, and messages as diagonal lines. */
 
 import { machines } from "../cluster/cluster_state.js";
 import { duration } from "../page/number_format.js";
@@ -7,30 +7,31 @@ import { TimelineMessages } from "./timeline_messages.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /**
- * A marked moment. `seq` tells events at the same time apart.
+ * A bookmarked point in the run. `seq` distinguishes between events with the same timestamp.
  * @typedef {{time: number, seq: number, word: string}} Bookmark
  */
 /** @typedef {{context: CanvasRenderingContext2D, width: number, height: number}} Canvas */
 
-const LEFT = 34; // room for names
-const FOOT = 20; // room for times
-const AHEAD = 0.35; // part of the width for the future
-const NEAR = 12; // pixels
+const LEFT = 34; // space for server names
+const FOOT = 20; // space for time labels
+const AHEAD = 0.35; // fraction of the width that shows upcoming events
+const NEAR = 12; // how close a click must be to an event, in pixels
 
 export class Timeline {
   beats = false;
-  /** The visible units of the axis. */
+  /** The visible width, in axis units. */
   width = 40;
   #from = 0;
-  /** Pixels per unit when it was last drawn. */
+  /** Pixels per axis unit, as of the last redraw. */
   #scale = 1;
   /**
-   * The pointer drags the timeline. With `marks` it selects an interval up to `now` instead.
+   * The drag in progress. Dragging pans the timeline, unless `marks` is set, in which case it selects the interval from
+   * `x` to `now`.
    * @type {{x: number, now: number, from: number, moved: boolean, marks: boolean} | null}
    */
   #drag = null;
   #seq = -1;
-  /** The values on which the drawing depends. @type {unknown[]} */
+  /** The inputs to the last redraw, for detecting changes. @type {unknown[]} */
   #drawn = [];
   #traffic = new TimelineMessages();
   /** @type {Moment | null} */
@@ -38,7 +39,7 @@ export class Timeline {
 
   /**
    * @param {HTMLCanvasElement} canvas @param {(seq: number) => void} go
-   * @param {(from_s: number, to_s: number) => void} measure called with an interval that was selected with shift
+   * @param {(from_s: number, to_s: number) => void} measure called when the user shift-drags to select an interval
    * @param {() => void} changed @param {AbortSignal} signal removes the listeners
    */
   constructor(canvas, go, measure, changed, signal) {
@@ -67,7 +68,7 @@ export class Timeline {
       "wheel",
       (event) => {
         const scrolls = !event.ctrlKey && !event.shiftKey && Math.abs(event.deltaX) < Math.abs(event.deltaY);
-        if (scrolls) return; // the page scrolls
+        if (scrolls) return; // let the page scroll
         event.preventDefault();
         if (event.ctrlKey)
           this.zoom(Math.exp(event.deltaY / 200), (event.offsetX - LEFT) / (canvas.clientWidth - LEFT));
@@ -78,14 +79,14 @@ export class Timeline {
     );
   }
 
-  /** The visible part of the axis. @returns {[number, number]} */
+  /** The visible range of the axis. @returns {[number, number]} */
   get sight() {
     return [this.#from, this.#from + this.width];
   }
 
   /**
-   * Changes the visible width by a factor. The place at `part` of the width stays where it is.
-   * @param {number} factor @param {number} [part]
+   * Scale the visible width by `factor`. The point at `anchor`, a fraction of the width, stays fixed.
+   * @param {number} factor @param {number} [anchor]
    */
   zoom(factor, part = 1 - AHEAD) {
     const width = Math.max(4, Math.min(100_000, this.width * factor));
@@ -94,8 +95,8 @@ export class Timeline {
   }
 
   /**
-   * @param {Moment} moment @param {[number, number] | null} marked seconds
-   * @param {Bookmark[]} notes
+   * @param {Moment} moment @param {[number, number] | null} selection the selected interval, in seconds
+   * @param {Bookmark[]} bookmarks
    */
   draw(moment, marked, notes) {
     const { axis, place, seq } = moment;
@@ -139,8 +140,9 @@ export class Timeline {
   }
 
   /**
-   * Whether the drawing differs from the last one by at least one pixel. In slow motion, most frames are the same.
-   * @param {number[] | null} band @param {Bookmark[]} notes
+   * Return whether anything has moved by at least a pixel since the last redraw. In slow motion, most frames are
+   * identical.
+   * @param {number[] | null} band @param {Bookmark[]} bookmarks
    */
   #isOutdated(band, notes) {
     const { run, axis, place, state, chosen } = /** @type {Moment} */ (this.#moment);
@@ -160,13 +162,13 @@ export class Timeline {
     return LEFT + (place - this.#from) * this.#scale;
   }
 
-  /** The time at a pixel. @param {number} x */
+  /** Return the time at an x coordinate. @param {number} x */
   #time(x) {
     const { axis } = /** @type {Moment} */ (this.#moment);
     return axis.time(Math.max(axis.begin, Math.min(this.#from + (x - LEFT) / this.#scale, axis.end)));
   }
 
-  /** @param {Canvas} canvas @param {number[]} marked seconds */
+  /** @param {Canvas} canvas @param {number[]} selection the selected interval, in seconds */
   #drawInterval({ context, height }, marked) {
     const { axis } = /** @type {Moment} */ (this.#moment);
     const [from, to] = marked.map((time) => this.#x(axis.at(time)));
@@ -182,7 +184,7 @@ export class Timeline {
   }
 
   /**
-   * Draws the roles of a server as bars, with the term where a new one begins.
+   * Draw a server's roles as bars, labeling the start of each new term.
    * @param {Canvas} canvas @param {string} name @param {number} lane @param {number} count
    */
   #drawLane(canvas, name, lane, count) {
@@ -211,7 +213,7 @@ export class Timeline {
     }
   }
 
-  /** Draws the times below the lanes. @param {Canvas} canvas */
+  /** Draw the time labels below the lanes. @param {Canvas} canvas */
   #drawTimes({ context, width, height }) {
     const { axis } = /** @type {Moment} */ (this.#moment);
     context.fillStyle = colours().quiet;
@@ -225,7 +227,8 @@ export class Timeline {
   }
 
   /**
-   * The event nearest to the pointer in its lane, or else the last event before it.
+   * Return the event closest to the pointer in its lane. If none is close enough, return the last event before the
+   * pointer.
    * @param {number} x @param {number} y
    */
   #nearest(x, y) {

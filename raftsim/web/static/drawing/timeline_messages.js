@@ -1,7 +1,8 @@
 /**
- * Draws the messages and requests of the timeline.
+ * Draws the messages and requests on the timeline.
  *
- * There may be thousands. So they are drawn once, for twice the visible width, and playing only moves that picture.
+ * There can be thousands of them, so they're rendered once to an offscreen canvas twice as wide as the visible area.
+ * Playback then just scrolls that image.
  */
 
 import { machines } from "../cluster/cluster_state.js";
@@ -10,28 +11,28 @@ import { colours } from "./canvas.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /**
- * The visible part of the axis: `from` a place on, with `scale` pixels per unit.
+ * The visible part of the axis, which starts at `from` and has `scale` pixels per unit.
  * @typedef {{from: number, scale: number, width: number, height: number}} Sight
  */
 /** @typedef {{x: number, end: number, node: string, outcome: string}} Bar */
 
-const CROWD = 3000; // visible events; with more of them only messages of elections and snapshots are drawn
-const BEFORE = 4; // units; a message sent this long ago may still be visible
-const MORE = 2; // width of the picture, as a factor of the visible width
-const BELOW = 9; // pixels from a lane to the bars of its requests
-const HIGH = 3; // height of such a bar
-const DOT = 2.5; // radius
+const CROWD = 3000; // with more visible events than this, only election and snapshot messages are drawn
+const BEFORE = 4; // a message sent this many axis units before the visible range may still extend into it
+const MORE = 2; // the offscreen image's width, as a multiple of the visible width
+const BELOW = 9; // distance from a lane to its request bars, in pixels
+const HIGH = 3; // height of a request bar
+const DOT = 2.5; // radius of the dot that marks when a request took effect
 
 export class TimelineMessages {
   #picture = document.createElement("canvas");
-  /** The place at which the picture begins. */
+  /** The axis position where the image starts. */
   #from = 0;
-  /** The values on which the picture depends. @type {unknown[]} */
+  /** The inputs to the last render, for detecting changes. @type {unknown[]} */
   #drawn = [];
 
   /**
-   * @param {CanvasRenderingContext2D} context @param {number} left where `sight` begins @param {Moment} moment
-   * @param {Sight} sight @param {boolean} beats show heartbeats
+   * @param {CanvasRenderingContext2D} context @param {number} left the x coordinate where `viewport` starts
+   * @param {Moment} moment @param {Sight} viewport @param {boolean} showHeartbeats
    */
   draw(context, left, moment, sight, beats) {
     const { run, axis, state } = moment;
@@ -39,7 +40,7 @@ export class TimelineMessages {
     const sharp = devicePixelRatio;
     const wide = MORE * width;
     if (from < this.#from || (from - this.#from) * scale > wide - width) this.#from = from;
-    const isOver = axis.end > this.#from + wide / scale + BEFORE; // new events are not in the picture
+    const isOver = axis.end > this.#from + wide / scale + BEFORE; // if so, new events fall outside the image
     const names = machines(state);
     const drawn = [this.#from, scale, width, height, sharp, beats, axis, colours(), String(names), isOver || run.count];
     if (drawn.some((part, place) => part !== this.#drawn[place])) {
@@ -58,7 +59,7 @@ export class TimelineMessages {
   }
 }
 
-/** Draws one picture. */
+/** Renders one offscreen image. */
 class Picture {
   #first;
   #last;
@@ -85,10 +86,10 @@ class Picture {
     return (this.axis.of(seq) - this.sight.from) * this.sight.scale;
   }
 
-  /** Draws requests as bars. Overlapping requests with the same outcome share a bar. */
+  /** Draw requests as bars. Overlapping requests with the same outcome are merged into one bar. */
   calls() {
     const { run } = this;
-    /** By server and outcome. @type {Map<string, Bar>} */
+    /** Keyed by server and outcome. @type {Map<string, Bar>} */
     const bars = new Map();
     for (const { node, from, to, outcome } of run.history.calls) {
       if (from > this.#last) break;
@@ -113,7 +114,7 @@ class Picture {
     context.fillRect(x, (this.#lanes.get(node) ?? 0) + BELOW, Math.max(2, end - x), HIGH);
   }
 
-  /** Draws a mark where a write became durable, and where the commit index of a server rose. */
+  /** Draw a marker wherever a write became durable or a server's commit index advanced. */
   signs() {
     const { context, run } = this;
     if (this.#isCrowded) return;
@@ -127,7 +128,7 @@ class Picture {
     }
   }
 
-  /** @param {boolean} beats */
+  /** @param {boolean} showHeartbeats */
   messages(beats) {
     const { context, run, axis, sight } = this;
     const first = Math.max(run.first + 1, axis.seqAt(sight.from - BEFORE));
@@ -157,7 +158,7 @@ class Picture {
     }
   }
 
-  /** Draws the moments at which requests took effect, if there is room. */
+  /** Mark the points where requests took effect, if there's enough space. */
   effects() {
     const { context, run } = this;
     if (this.#isCrowded) return;

@@ -1,4 +1,4 @@
-/** Draws areas behind the servers: zones with an outline and a name, partitions with a pattern. */
+/** Draws the areas behind the servers. Zones get an outline and a name, and partitions get a fill pattern. */
 
 import { byZone, groups } from "../cluster/server_groups.js";
 import { setText, svg } from "../page/dom.js";
@@ -6,11 +6,11 @@ import { CENTRE, LABEL } from "./geometry.js";
 
 /** @typedef {import("./geometry.js").Place} Place */
 
-const WIDE = 44; // from the centre of a server or of its label to the edge of its area
-const LINE = 2; // width of the outline
-const NAME = 12; // height of the name of a zone
-const PATTERNS = ["M0 10L10 0", "M0 0L10 10", "M0 5H10", "M5 0V10", "M5 4V6"]; // one for each partition, in turn
-export const EDGE = WIDE - LABEL.height / 2 + NAME; // room outside of the labels for areas and their names
+const WIDE = 44; // distance from the center of a server or label to the edge of its area
+const LINE = 2; // outline width
+const NAME = 12; // height of a zone's name
+const PATTERNS = ["M0 10L10 0", "M0 0L10 10", "M0 5H10", "M5 0V10", "M5 4V6"]; // partitions cycle through these
+export const EDGE = WIDE - LABEL.height / 2 + NAME; // space outside the labels for areas and their names
 
 export class ZoneAreas {
   layer = svg("g", { class: "grounds", "aria-hidden": "true" });
@@ -19,7 +19,7 @@ export class ZoneAreas {
   /** @type {ReadonlySet<string> | undefined} */
   #cuts;
 
-  /** @param {Element} text the element for the same in words */
+  /** @param {Element} text the element that describes the areas in text */
   constructor(text) {
     this.text = text;
   }
@@ -46,8 +46,9 @@ export class ZoneAreas {
 }
 
 /**
- * The places of some servers, in groups of neighbours on the ring: an area across the ring would cover its messages.
- * @param {string[]} some @param {Map<string, Place>} points @returns {Place[][]}
+ * Return the servers' positions, split into groups that are adjacent on the ring. An area that spanned the ring would
+ * cover the messages.
+ * @param {string[]} members @param {Map<string, Place>} points @returns {Place[][]}
  */
 function neighbours(some, points) {
   const all = [...points];
@@ -80,7 +81,7 @@ function group(number, places) {
   return svg("path", { class: "group", d: ground(places), fill: paint, stroke: paint, "stroke-width": wide });
 }
 
-/** A path around servers and labels. A broad stroke makes it an area. @param {Place[][]} places */
+/** Return a path around servers and their labels. A thick stroke turns it into an area. @param {Place[][]} places */
 const ground = (places) =>
   places
     .map((group) => {
