@@ -23,14 +23,14 @@ export function headline(state, names) {
   if (deposed && answering >= needed) {
     const [name, { term }] = deposed;
     const lead = leader ? "Two leaders" : "No new leader yet";
-    return { text: `${lead}: ${name} (term ${term}) is cut off and does not know it`, health: "weak" };
+    return { text: `${lead}: ${name} (term ${term}) is isolated but doesn't know it`, health: "weak" };
   }
   if (answering < needed) {
-    const lead = leader ? `${leader} leads without a majority` : "No leader";
-    return { text: `${lead}: ${count}, ${needed} needed`, health: "bad" };
+    const lead = leader ? `Leader ${leader} has no quorum` : "No leader: quorum lost";
+    return { text: `${lead} (${count}, ${needed} required)`, health: "bad" };
   }
-  if (!leader) return { text: `No leader yet, ${count}`, health: "weak" };
-  return { text: `${leader} leads, ${count}`, health: answering < voters ? "weak" : "good" };
+  if (!leader) return { text: `No leader yet (${count})`, health: "weak" };
+  return { text: `Leader: ${leader} (${count})`, health: answering < voters ? "weak" : "good" };
 }
 
 /**
@@ -52,9 +52,9 @@ function counted(state, names, newest) {
   const most = Math.max(0, ...awake.map(heard));
   const leader = newest && (heard(newest) >= needed || most < needed) ? newest : undefined;
   const answering = leader ? heard(leader) : most;
-  const verb = answering === running.length ? "run" : "answer";
-  const noun = config?.learners.length ? " voters" : "";
-  const count = `${answering} of ${voters.length}${noun} ${verb}${answering === 1 ? "s" : ""}`;
+  const status = answering === running.length ? "up" : "reachable";
+  const noun = config?.learners.length ? "voters" : "servers";
+  const count = `${answering}/${voters.length} ${noun} ${status}`;
   return { leader, answering, needed, voters: voters.length, count };
 }
 

@@ -32,13 +32,13 @@ export function quorumText({ voters, outgoing, learners }, state, names) {
   const left = spare(halves, state);
   const more =
     left < 0
-      ? "too few reach each other: nothing can be committed"
+      ? "Too few voters can reach each other to commit anything"
       : left
-        ? `${left} more may fail`
-        : "no more may fail";
-  const others = `${all(named(learners))} ${learners.length > 1 ? "have" : "has"} no vote.`;
-  const now = outgoing.length ? "While the voters change, a" : "A";
-  return `${now} quorum needs ${needs}; ${more}.${learners.length ? ` ${others}` : ""}`;
+        ? `Tolerates ${left} failure${left > 1 ? "s" : ""}`
+        : "No fault tolerance";
+  const others = `Non-voter${learners.length > 1 ? "s" : ""}: ${all(named(learners))}.`;
+  const now = outgoing.length ? "Quorum during the membership change" : "Quorum";
+  return `${now}: ${needs}. ${more}.${learners.length ? ` ${others}` : ""}`;
 }
 
 /**
@@ -55,7 +55,7 @@ export function quorumParts(servers, state, names) {
   const part = (/** @type {string} */ which, /** @type {string[]} */ ids) => {
     const voters = ids.map((id) => names.of(id)).sort();
     const have = voters.filter((name) => agree(state.servers.get(name)?.disk ?? EMPTY, leader.log, last));
-    return `${which}: entry ${last} is on ${have.length} of ${voters.join(", ")}; needs ${majority(ids)}`;
+    return `${which}: entry ${last} is on ${have.length} of ${voters.join(", ")} (needs ${majority(ids)})`;
   };
   return [part("Old members", config.outgoing), part("New members", config.voters)];
 }

@@ -61,7 +61,7 @@ export class RunWithMutant {
   async #play({ header: { scenario, seed } }) {
     const place = byId("replayed");
     const stop = h("button", { type: "button", click: () => search({ search: "stop" }) }, "Stop");
-    place.replaceChildren("The run is played again … ", stop);
+    place.replaceChildren("Rerunning… ", stop);
     const { trace, error = "" } = await playRun(scenario, seed, byId("rule").value);
     if (!place.contains(stop)) return; // the UI has since switched to a different run
     place.replaceChildren(error);

@@ -1,7 +1,7 @@
 /** Compares two runs. Shows where they first differ and lets the user switch between them at any point in time. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
-import { count, duration } from "../page/number_format.js";
+import { digits, duration } from "../page/number_format.js";
 import { eventText } from "../run/event_text.js";
 import { readTrace } from "../run/read_trace.js";
 import { BadTrace } from "../trace/trace_format.js";
@@ -43,7 +43,7 @@ export class SecondRun {
   /** Prompt for the second run. */
   begin() {
     if (!byId("pair").hidden) return;
-    this.#setMessage("Which run shall this one be compared with? Drop its trace here, or choose it.");
+    this.#setMessage("To compare this run with another, drop the other trace here or choose a file.");
     byId("pair-choose").focus();
   }
 
@@ -52,7 +52,7 @@ export class SecondRun {
     const viewer = this.viewer();
     if (command !== "compare") return false;
     if (viewer?.run.header.so_far)
-      this.#setMessage("This is a part of a long run. Read the whole run, then compare it.");
+      this.#setMessage("This is only part of a long run. Load the full run to compare it.");
     if (!viewer?.run.complete) return true;
     const { time } = viewer.player;
     if (this.#runs.length) this.#show(this.#runs[1 - this.#runs.indexOf(viewer.run)]).seek(time);
@@ -68,7 +68,7 @@ export class SecondRun {
   async add(bytes, { stays = false, shows = 0 } = {}) {
     const run = this.first;
     if (!run?.complete) return;
-    this.#setMessage("Reading the other trace.");
+    this.#setMessage("Loading the second trace…");
     try {
       const other = await readTrace(bytes, () => {});
       // The user has since opened a different run or closed the comparison.
@@ -80,7 +80,7 @@ export class SecondRun {
       if (seq && !stays) player.go(seq);
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
-      this.#setMessage(`The other trace cannot be shown. ${error.message}`);
+      this.#setMessage(`Can't open the second trace. ${error.message}`);
     }
   }
 
@@ -104,8 +104,8 @@ export class SecondRun {
   /** @param {number} seq the first differing event, or 0 if the runs match */
   #drawDifference(seq) {
     const [a, b] = this.#runs;
-    const needless = !seq && a.header.mutant !== b.header.mutant ? " That rule made no difference here." : "";
-    this.#setMessage(`A is ${described(a)}; B is ${described(b)}. ${common(a, seq)}${needless}`);
+    const needless = !seq && a.header.mutant !== b.header.mutant ? " The mutant made no difference in this run." : "";
+    this.#setMessage(`A: ${described(a)}. B: ${described(b)}. ${common(a, seq)}${needless}`);
     const events = seq ? eventsAfter(this.#runs, seq).slice(0, TOLD) : [];
     byId("pair-events").replaceChildren(...events.map(({ run, seq }) => this.#event(run, seq)));
   }
@@ -114,7 +114,7 @@ export class SecondRun {
   #event(run, seq) {
     const name = NAMES[this.#runs.indexOf(run)];
     const place = seq || run.count;
-    const text = seq ? eventText(run, seq) : "the trace has ended";
+    const text = seq ? eventText(run, seq) : "(end of trace)";
     const parts = [h("b", {}, name), h("time", {}, duration(run.time(place))), h("span", {}, text)];
     return h("li", { class: name }, h("button", { type: "button", click: () => this.#show(run).go(place) }, ...parts));
   }
@@ -133,15 +133,14 @@ export class SecondRun {
 }
 
 /** @param {Run} run */
-const described = ({ title, header: { seed, mutant } }) =>
-  `${title}, seed ${seed}${mutant && `, planted bug ${mutant}`}`;
+const described = ({ title, header: { seed, mutant } }) => `${title}, seed ${seed}${mutant && `, mutant ${mutant}`}`;
 
 /**
  * Describe where two runs first differ.
  * @param {Run} run either run @param {number} seq the first differing event, or 0 if the runs match
  */
 function common(run, seq) {
-  if (!seq) return `All ${count(run.count, "event")} are the same.`;
-  if (seq === 1) return "They differ from the first event on:";
-  return `${count(seq - 1, "event")} in common, until ${duration(run.time(seq - 1))}; then they part:`;
+  if (!seq) return `All ${digits(run.count)} events match.`;
+  if (seq === 1) return "The runs differ at event 1:";
+  return `The runs match up to ${duration(run.time(seq - 1))} and differ at event ${digits(seq)}:`;
 }

@@ -93,7 +93,7 @@ function drawClient(context, { x, y }, call, isOver) {
   context.fillText("client", x, y - HALF.height - 6);
   context.fillStyle = ink;
   context.font = BOLD;
-  if (call) context.fillText(isOver ? call.answer || "no answer" : call.says, x, y + 6);
+  if (call) context.fillText(isOver ? call.answer || "no reply" : call.says, x, y + 6);
 }
 
 /** @param {CanvasRenderingContext2D} context @param {Point} client @param {Place} server @param {Call} call @param {Moment} moment */

@@ -34,7 +34,7 @@ export class ClusterDiagram {
    */
   #background = svg("svg", { "aria-hidden": "true" });
   #canvas = h("canvas", { "aria-hidden": "true" });
-  #foreground = svg("svg", { role: "group", "aria-label": "Servers on a ring" });
+  #foreground = svg("svg", { role: "group", "aria-label": "Cluster diagram" });
   /** @type {ZoneAreas} */
   #zoneAreas;
   #links = svg("g");

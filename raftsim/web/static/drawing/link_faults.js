@@ -27,15 +27,15 @@ const CUT = { looks: "cut", text: "✕", says: "is cut" };
 const FIGURES = {
   delay: ([first, second]) => {
     const text = second ? `${duration(first)}…` : duration(first);
-    return { looks: "slow", text, says: `takes ${text}` };
+    return { looks: "slow", text, says: `delays messages by ${text}` };
   },
-  loss: ([part]) => ({ looks: "lossy", text: percent(part), says: `loses ${percent(part)}` }),
-  duplicate: ([part]) => ({ looks: "", text: `2 × ${percent(part)}`, says: `doubles ${percent(part)}` }),
-  bytes_per_s: ([rate]) => ({ looks: "thin", text: bandwidth(rate), says: `carries ${bandwidth(rate)}` }),
+  loss: ([part]) => ({ looks: "lossy", text: percent(part), says: `drops ${percent(part)} of messages` }),
+  duplicate: ([part]) => ({ looks: "", text: `2 × ${percent(part)}`, says: `duplicates ${percent(part)} of messages` }),
+  bytes_per_s: ([rate]) => ({ looks: "thin", text: bandwidth(rate), says: `is limited to ${bandwidth(rate)}` }),
 };
 
 /** @param {number} fraction */
-const percent = (part) => `${Number((100 * part).toPrecision(2))} %`;
+const percent = (part) => `${Number((100 * part).toPrecision(2))}%`;
 
 /** Format a bandwidth in the units that scenarios use. @param {number} rate bytes per second */
 const bandwidth = (rate) =>
@@ -51,7 +51,7 @@ export function linkFaults({ cuts, faults }, time) {
   for (const { target, values } of activeFaults(faults, time)) {
     if (target[0] === "link") lookOf.set(`${target[1]} ${target[2]}`, look(values[0]));
     if (target[0] === "clog")
-      lookOf.set(`${target[1]} ${target[2]}`, { looks: "cut", text: "❚❚", says: "lets nothing through" });
+      lookOf.set(`${target[1]} ${target[2]}`, { looks: "cut", text: "❚❚", says: "holds all messages" });
   }
   for (const pair of cuts) lookOf.set(pair, CUT);
   /** @type {LinkFault[]} */
@@ -73,10 +73,10 @@ function look(changes) {
     const [name, ...numbers] = part.split(" ");
     return Object.hasOwn(FIGURES, name) ? FIGURES[name](numbers.map(Number).filter((number) => number >= 0)) : [];
   });
-  if (!parts.length) return { looks: "slow", text: "≈", says: "is changed" };
+  if (!parts.length) return { looks: "slow", text: "≈", says: "has custom settings" };
   const all = (/** @type {keyof Look} */ key, /** @type {string} */ between) =>
     parts.map((one) => one[key]).join(between);
-  return { looks: all("looks", " "), text: all("text", ", "), says: all("says", ", ") };
+  return { looks: all("looks", " "), text: all("text", ", "), says: all("says", " and ") };
 }
 
 /** Describe each fault in a sentence. @param {LinkFault[]} faults */

@@ -35,10 +35,10 @@ export class Overview {
     const high = (height - FOOT - HILLS - 6) / run.history.spans.size;
     let y = 6;
     for (const spans of run.history.spans.values()) {
-      for (const [place, { seq, role }] of spans.entries()) {
+      for (const [index, { seq, role }] of spans.entries()) {
         if (!Object.hasOwn(ROLES, role)) continue;
         const [colour, alpha] = ROLES[role];
-        const [start, end] = [x(axis.of(seq)), x(place + 1 < spans.length ? axis.of(spans[place + 1].seq) : axis.end)];
+        const [start, end] = [x(axis.of(seq)), x(index + 1 < spans.length ? axis.of(spans[index + 1].seq) : axis.end)];
         context.fillStyle = colours()[colour];
         context.globalAlpha = alpha;
         context.fillRect(start, y, Math.max(1.5, end - start), Math.max(1, high - 1));

@@ -13,12 +13,12 @@ import { diskText } from "../trace/sentences.js";
 const RIGHT_S = 0.001; // smaller clock offsets aren't shown
 /** @type {Record<string, string>} */
 const DISKS = {
-  stall: "hangs",
+  stall: "hung",
   slow: "slow",
-  fail: "fails",
+  fail: "failing",
   "read-only": "read-only",
   full: "full",
-  "lying syncs": "lies",
+  "lying syncs": "lying",
 };
 
 /** @param {string} name @param {import("../run/player.js").Moment} moment @returns {Status[]} */
@@ -33,26 +33,26 @@ export function serverStatus(name, { state, time, place, axis, run }) {
   const signs = [];
   if (disk.length) {
     const says = disk.map(({ target, values }) => diskText([...target, ...values])).join(" and ");
-    signs.push({ kind: "disk", text: DISKS[disk[0].target[2]] ?? "", says: `its disk ${says}` });
+    signs.push({ kind: "disk", text: DISKS[disk[0].target[2]] ?? "", says: `disk ${says}` });
   }
-  if (rate !== 1) signs.push({ kind: "clock", text: `${rate}×`, says: `its clock runs ${rate} times as fast` });
+  if (rate !== 1) signs.push({ kind: "clock", text: `${rate}×`, says: `clock runs at ${rate}x speed` });
   else if (clock && ahead_s > RIGHT_S && axis.isNews(clock.since, place)) {
     signs.push({
       kind: "clock",
       text: `+${duration(ahead_s)}`,
-      says: `its clock is ${duration(ahead_s)} ahead`,
+      says: `clock is ${duration(ahead_s)} ahead`,
     });
   }
   if (busy) {
     const each = duration(Number(busy.values[0]));
-    signs.push({ kind: "busy", text: "busy", says: `it takes ${each} to apply an entry` });
+    signs.push({ kind: "busy", text: "busy", says: `takes ${each} to apply each entry` });
   }
   const { incoming, up } = /** @type {import("../cluster/cluster_state.js").Server} */ (state.servers.get(name));
   if (incoming && up) {
     const got = bytes(incoming.bytes);
-    signs.push({ kind: "snapshot", text: got, says: `it has ${got} of the snapshot at ${incoming.index}` });
+    signs.push({ kind: "snapshot", text: got, says: `has received ${got} of the snapshot at index ${incoming.index}` });
   }
-  if (leaseLeft(name, state, time, run.names)) signs.push({ kind: "lease", text: "", says: "it has a lease" });
+  if (leaseLeft(name, state, time, run.names)) signs.push({ kind: "lease", text: "", says: "holds a lease" });
   return signs;
 }
 
@@ -66,5 +66,5 @@ const bytes = (size) => (size < 1e6 ? `${(size / 1e3).toPrecision(2)} kB` : `${(
 export function statusText({ up, paused, role, trouble }, signs = []) {
   const down = trouble ? "stopped" : "down";
   const is = up ? role : down;
-  return [is, up && paused && "frozen", ...signs.map(({ says }) => says)].filter(Boolean).join(", ");
+  return [is, up && paused && "paused", ...signs.map(({ says }) => says)].filter(Boolean).join(", ");
 }

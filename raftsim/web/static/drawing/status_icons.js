@@ -25,19 +25,19 @@ export class StatusIcons {
   /** @param {import("./server_status.js").Status[]} statuses */
   draw(signs) {
     for (const { kind } of signs) if (kind in PLACES && !this.#made.has(kind)) this.#make(kind);
-    for (const [kind, { sign, word }] of this.#made) {
-      const status = signs.find((one) => one.kind === kind);
-      setAttributes(sign, { display: status ? null : "none" });
-      if (status) setText(word, status.text);
+    for (const [kind, { icon, label }] of this.#made) {
+      const status = signs.find((other) => other.kind === kind);
+      setAttributes(icon, { display: status ? null : "none" });
+      if (status) setText(label, status.text);
     }
   }
 
   /** @param {string} kind */
   #make(kind) {
     const { x, y, side, d } = PLACES[kind];
-    const word = svg("text", { x: 9 * side, y: 4, class: side > 0 ? "after" : "before" });
-    const sign = svg("g", { class: `badge ${kind}`, transform: `translate(${x} ${y})` }, svg("path", { d }), word);
-    this.#made.set(kind, { sign, word });
-    this.group.append(sign);
+    const label = svg("text", { x: 9 * side, y: 4, class: side > 0 ? "after" : "before" });
+    const icon = svg("g", { class: `badge ${kind}`, transform: `translate(${x} ${y})` }, svg("path", { d }), label);
+    this.#made.set(kind, { icon, label });
+    this.group.append(icon);
   }
 }

@@ -40,7 +40,7 @@ export class ZoneAreas {
       ...parted.map((some, number) => group(number, stand(some))),
     );
     const sentences = [...zones].map(([zone, some]) => `Zone ${zone}: ${some.join(", ")}.`);
-    if (parted.length) sentences.push(`Parted: ${parted.map((some) => some.join(", ")).join(" | ")}.`);
+    if (parted.length) sentences.push(`Partitioned: ${parted.map((some) => some.join(", ")).join(" | ")}.`);
     setText(this.text, sentences.join(" "));
   }
 }
