@@ -13,28 +13,29 @@
  * For each lasting fault, how many leading words make up its target. The remaining words are its values.
  * @type {Record<string, number>}
  */
-const LASTING = { link: 3, clog: 3, disk: 3, "slow apply": 2 };
-const MOMENTS = ["misdirected write", "power cut", "rot"]; // disk faults with no duration
+const TARGET_LENGTHS = { link: 3, clog: 3, disk: 3, "slow apply": 2 };
+const INSTANT_DISK_FAULTS = ["misdirected write", "power cut", "rot"]; // disk faults with no duration
 
 /** @param {Faults} faults @param {readonly string[]} words @param {number} time @returns {Faults} */
 export function withFault(faults, words, time) {
-  const [verb, of, fault] = words;
+  const [verb, subject, fault] = words;
   const diskReplaced = verb === "wipe" || verb === "stale data";
-  if (diskReplaced || (verb === "disk" && fault === "mend")) return without(faults, ["disk", of]);
+  if (diskReplaced || (verb === "disk" && fault === "mend")) return without(faults, ["disk", subject]);
   if ((verb === "link" && words[3] === "None") || (verb === "slow apply" && Number(fault) === 0)) {
     return without(faults, words.slice(0, -1));
   }
   if (verb === "clock") {
-    const ahead_s = clockOffset(faults, of, time) + Number(words[3]);
-    return added(faults, { target: words.slice(0, 2), since: time, values: [fault, String(ahead_s)] });
+    const ahead_s = clockOffset(faults, subject, time) + Number(words[3]);
+    return withAdded(faults, { target: words.slice(0, 2), since: time, values: [fault, String(ahead_s)] });
   }
-  if (!Object.hasOwn(LASTING, verb) || (verb === "disk" && MOMENTS.includes(fault))) return faults;
-  const count = LASTING[verb] + Number(verb === "disk" && fault === "fail");
-  return added(faults, { target: words.slice(0, count), since: time, values: words.slice(count) });
+  if (!Object.hasOwn(TARGET_LENGTHS, verb) || (verb === "disk" && INSTANT_DISK_FAULTS.includes(fault))) return faults;
+  const count = TARGET_LENGTHS[verb] + Number(verb === "disk" && fault === "fail");
+  return withAdded(faults, { target: words.slice(0, count), since: time, values: words.slice(count) });
 }
 
 /** Return the faults that are still active at `time`. @param {Faults} faults @param {number} time */
-export const activeFaults = (faults, time) => [...faults.values()].filter((fault) => !ends(fault) || time < end(fault));
+export const activeFaults = (faults, time) =>
+  [...faults.values()].filter((fault) => !expires(fault) || time < endTime(fault));
 
 /**
  * Return how many seconds a server's clock is ahead of true time.
@@ -46,14 +47,14 @@ export function clockOffset(faults, server, time) {
 }
 
 /** @param {Fault} fault */
-const ends = ({ target }) => target[0] === "clog" || (target[0] === "disk" && target[2] === "stall");
+const expires = ({ target }) => target[0] === "clog" || (target[0] === "disk" && target[2] === "stall");
 
 /** Return when a fault ends. Traces record an indefinite duration as `inf`. @param {Fault} fault */
-const end = ({ since, values }) => (values[0] === "inf" ? Infinity : since + Number(values[0]));
+const endTime = ({ since, values }) => (values[0] === "inf" ? Infinity : since + Number(values[0]));
 
 /** @param {Faults} faults @param {Fault} fault */
-const added = (faults, fault) => new Map(faults).set(String(fault.target), fault);
+const withAdded = (faults, fault) => new Map(faults).set(String(fault.target), fault);
 
 /** @param {Faults} faults @param {readonly string[]} prefix */
-const without = (faults, of) =>
-  new Map([...faults].filter(([, { target }]) => of.some((word, place) => target[place] !== word)));
+const without = (faults, prefix) =>
+  new Map([...faults].filter(([, { target }]) => prefix.some((word, index) => target[index] !== word)));

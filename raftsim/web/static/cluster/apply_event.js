@@ -17,41 +17,41 @@ import { at, CONFIG, replaced, startingAfter, upTo } from "./log.js";
 export function applyEvent(state, event, variants) {
   state.time = event.time;
   state.seq = event.seq;
-  const rule = RULES[event.kind];
-  if (!rule) return;
+  const handler = HANDLERS[event.kind];
+  if (!handler) return;
   let server = state.servers.get(event.node);
   if (!server) {
     server = newServer();
-    if (isOfClient(event)) state.clients = new Set(state.clients).add(event.node);
+    if (isClientPacket(event)) state.clients = new Set(state.clients).add(event.node);
     else if (event.node && !state.clients.has(event.node)) state.servers.set(event.node, server);
   }
-  rule(server, event.fields, event, state, variants);
+  handler(server, event.fields, event, state, variants);
 }
 
 /** Return whether this is a client's packet event. A client's ID is the same as its name. @param {TraceEvent} event */
-const isOfClient = ({ kind, node, fields }) =>
+const isClientPacket = ({ kind, node, fields }) =>
   fields?.type === "Packet" && node === (kind === "deliver" ? fields.dst : fields.src);
 
 /** Return whether a candidate counts this vote. A pre-vote doesn't count once the real election has started. */
-const counts = (/** @type {any} */ { granted, pre, term }, /** @type {Server} */ server) =>
+const isCountedVote = (/** @type {any} */ { granted, pre, term }, /** @type {Server} */ server) =>
   granted && (pre ? server.role === "pre-candidate" : term === server.term);
 
 /** @type {Record<string, (server: Server, fields: any, event: TraceEvent, state: State, variants: EntryVariants) => void>} */
-const RULES = {
+const HANDLERS = {
   start(server, { hard, entries, base_index, base_term, snapshot }, event, state, variants) {
-    const known = at(server.disk, base_index)?.term === base_term ? server.disk : state.committed;
-    const before = at(known, base_index) ? upTo(known, base_index) : startingAfter(base_index, base_term);
-    const log = replaced(before, base_index + 1, places(base_index + 1, entries, variants));
+    const source = at(server.disk, base_index)?.term === base_term ? server.disk : state.committed;
+    const prefix = at(source, base_index) ? upTo(source, base_index) : startingAfter(base_index, base_term);
+    const log = replaced(prefix, base_index + 1, toPlaces(base_index + 1, entries, variants));
     Object.assign(server, newServer(), { up: true, term: hard.term, vote: hard.vote, log, disk: log });
     server.snapshot = server.commit = snapshot?.index ?? 0;
     server.heard = event.time;
-    const place = entries.findLastIndex((/** @type {any} */ entry) => entry.kind === CONFIG);
-    server.config = entries[place]?.data ?? snapshot?.config ?? null;
-    server.configIndex = place < 0 ? (snapshot?.config_index ?? 0) : base_index + 1 + place;
+    const configOffset = entries.findLastIndex((/** @type {any} */ entry) => entry.kind === CONFIG);
+    server.config = entries[configOffset]?.data ?? snapshot?.config ?? null;
+    server.configIndex = configOffset < 0 ? (snapshot?.config_index ?? 0) : base_index + 1 + configOffset;
   },
   write(server, { seq, hard, first_index, entries, chunk }, event, _, variants) {
     if (hard) Object.assign(server, { term: Math.max(server.term, hard.term), vote: hard.vote });
-    const tail = places(first_index, entries, variants);
+    const tail = toPlaces(first_index, entries, variants);
     if (first_index) {
       if (first_index <= server.log.last) server.cut = { time: event.time, log: server.log };
       server.log = replaced(server.log, first_index, tail);
@@ -60,9 +60,9 @@ const RULES = {
     if (chunk) server.incoming = { index: chunk.meta.index, bytes: chunk.offset + chunk.data.length / 2 };
     server.pending = [...server.pending, { seq, first: first_index, tail, snapshot: chunk?.last ? chunk.meta : null }];
   },
-  synced: (server, seq, _, state) => settle(server, seq, state),
+  synced: (server, seq, _, state) => markDurable(server, seq, state),
   crash(server, seq, _, state) {
-    settle(server, seq, state);
+    markDurable(server, seq, state);
     const { disk: log } = server;
     Object.assign(server, { up: false, paused: false, role: "follower", leader: null, pending: [], log, lease: null });
   },
@@ -93,23 +93,23 @@ const RULES = {
   send(server, message, event, state) {
     const { src, dst } = message;
     state.flying.set(event.seq, { seq: event.seq, time: event.time, src, dst, message, copies: 1 });
-    if (state.flying.size > MAX_FLYING) state.flying.delete(state.flying.keys().next().value ?? 0);
+    if (state.flying.size > MAX_IN_FLIGHT) state.flying.delete(state.flying.keys().next().value ?? 0);
     if (message.type === "VoteReply" && message.granted && !message.pre) server.heard = event.time;
     if (server.lease)
       server.lease = withSent(server.lease, message, event.time + clockOffset(state.faults, event.node, event.time));
   },
   deliver(server, message, event, state) {
-    land(state, event.cause);
+    removeCopy(state, event.cause);
     const { type, src, term } = message;
     if (type === "Append" || type === "Install") server.heard = event.time;
-    if (type === "VoteReply" && counts(message, server) && !server.votes.includes(src))
+    if (type === "VoteReply" && isCountedVote(message, server) && !server.votes.includes(src))
       server.votes = [...server.votes, src];
     if (type === "AppendReply" && message.ok && message.index > (server.match[src] ?? 0)) {
       server.match = { ...server.match, [src]: message.index };
     }
     if (server.lease && term === server.term) server.lease = withReply(server.lease, message);
   },
-  drop: (_, __, event, state) => land(state, event.cause),
+  drop: (_, __, event, state) => removeCopy(state, event.cause),
   duplicate(_, __, { cause }, state) {
     const sent = cause === null ? undefined : state.flying.get(cause);
     if (sent) state.flying.set(sent.seq, { ...sent, copies: sent.copies + 1 });
@@ -129,20 +129,20 @@ const RULES = {
   },
 };
 
-const MAX_FLYING = 2000; // limit on messages in flight, since a live server's trace may not record their arrival
+const MAX_IN_FLIGHT = 2000; // limit on messages in flight, since a live server's trace may not record their arrival
 
 /** Record that one copy of a message was delivered or dropped. @param {State} state @param {number | null} cause */
-function land(state, cause) {
+function removeCopy(state, cause) {
   const sent = cause === null ? undefined : state.flying.get(cause);
   if (sent && sent.copies > 1) state.flying.set(sent.seq, { ...sent, copies: sent.copies - 1 });
   else if (sent) state.flying.delete(sent.seq);
 }
 
 /** Mark the writes up to `seq` as durable. @param {Server} server @param {number} seq @param {State} state */
-function settle(server, seq, state) {
-  const done = server.pending.filter((write) => write.seq <= seq);
-  server.pending = server.pending.slice(done.length);
-  for (const { first, tail, snapshot } of done) {
+function markDurable(server, seq, state) {
+  const durable = server.pending.filter((write) => write.seq <= seq);
+  server.pending = server.pending.slice(durable.length);
+  for (const { first, tail, snapshot } of durable) {
     if (first) server.disk = replaced(server.disk, first, tail);
     if (snapshot) install(server, snapshot, state);
   }
@@ -155,12 +155,12 @@ function settle(server, seq, state) {
 function install(server, meta, state) {
   server.incoming = null;
   server.snapshot = Math.max(server.snapshot, meta.index);
-  const past = at(state.committed, meta.index) ? upTo(state.committed, meta.index) : null;
-  const begun = past ?? startingAfter(meta.index, meta.term);
-  if (meta.index > server.commit && at(server.log, meta.index)?.term !== meta.term) server.log = begun;
-  if (at(server.disk, meta.index)?.term !== meta.term) server.disk = begun;
+  const committedPrefix = at(state.committed, meta.index) ? upTo(state.committed, meta.index) : null;
+  const newLog = committedPrefix ?? startingAfter(meta.index, meta.term);
+  if (meta.index > server.commit && at(server.log, meta.index)?.term !== meta.term) server.log = newLog;
+  if (at(server.disk, meta.index)?.term !== meta.term) server.disk = newLog;
 }
 
 /** @param {number} first @param {any[]} entries @param {EntryVariants} variants */
-const places = (first, entries, variants) =>
+const toPlaces = (first, entries, variants) =>
   entries.map((entry, offset) => ({ term: entry.term, variant: variants.note(first + offset, entry) }));

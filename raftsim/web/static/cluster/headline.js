@@ -17,17 +17,17 @@ import { newestConfig } from "./quorum.js";
 export function headline(state, names) {
   const { servers } = state;
   const leaders = [...servers].filter(([, { up, paused, role }]) => up && !paused && role === "leader");
-  leaders.sort(([, one], [, other]) => other.term - one.term);
-  const { leader, answering, needed, voters, count } = counted(state, names, leaders[0]?.[0]);
+  leaders.sort(([, a], [, b]) => b.term - a.term);
+  const { leader, answering, needed, voters, count } = countVoters(state, names, leaders[0]?.[0]);
   const deposed = leader ? leaders.find(([name]) => !reaches(state, leader, name)) : leaders[0];
   if (deposed && answering >= needed) {
     const [name, { term }] = deposed;
-    const lead = leader ? "Two leaders" : "No new leader yet";
-    return { text: `${lead}: ${name} (term ${term}) is isolated but doesn't know it`, health: "weak" };
+    const summary = leader ? "Two leaders" : "No new leader yet";
+    return { text: `${summary}: ${name} (term ${term}) is isolated but doesn't know it`, health: "weak" };
   }
   if (answering < needed) {
-    const lead = leader ? `Leader ${leader} has no quorum` : "No leader: quorum lost";
-    return { text: `${lead} (${count}, ${needed} required)`, health: "bad" };
+    const summary = leader ? `Leader ${leader} has no quorum` : "No leader: quorum lost";
+    return { text: `${summary} (${count}, ${needed} required)`, health: "bad" };
   }
   if (!leader) return { text: `No leader yet (${count})`, health: "weak" };
   return { text: `Leader: ${leader} (${count})`, health: answering < voters ? "weak" : "good" };
@@ -40,18 +40,18 @@ export function headline(state, names) {
  * any voter can reach instead.
  * @param {State} state @param {Names} names @param {string} [newest] the leader with the highest term
  */
-function counted(state, names, newest) {
+function countVoters(state, names, newest) {
   const config = newestConfig([...state.servers.values()]);
   const ids = config?.voters ?? [...names.ids.values()];
   const voters = ids.map((/** @type {string} */ id) => names.of(id));
   const running = voters.filter((/** @type {string} */ name) => state.servers.get(name)?.up);
-  const awake = running.filter((/** @type {string} */ name) => !state.servers.get(name)?.paused);
-  const heard = (/** @type {string} */ by) =>
-    awake.filter((/** @type {string} */ name) => reaches(state, by, name)).length;
+  const unpaused = running.filter((/** @type {string} */ name) => !state.servers.get(name)?.paused);
+  const countReachable = (/** @type {string} */ from) =>
+    unpaused.filter((/** @type {string} */ name) => reaches(state, from, name)).length;
   const needed = (voters.length >> 1) + 1;
-  const most = Math.max(0, ...awake.map(heard));
-  const leader = newest && (heard(newest) >= needed || most < needed) ? newest : undefined;
-  const answering = leader ? heard(leader) : most;
+  const highestCount = Math.max(0, ...unpaused.map(countReachable));
+  const leader = newest && (countReachable(newest) >= needed || highestCount < needed) ? newest : undefined;
+  const answering = leader ? countReachable(leader) : highestCount;
   const status = answering === running.length ? "up" : "reachable";
   const noun = config?.learners.length ? "voters" : "servers";
   const count = `${answering}/${voters.length} ${noun} ${status}`;
@@ -59,4 +59,4 @@ function counted(state, names, newest) {
 }
 
 /** Return whether messages can travel in both directions. @param {State} state @param {string} a @param {string} b */
-const reaches = ({ cuts }, one, other) => !cuts.has(`${one} ${other}`) && !cuts.has(`${other} ${one}`);
+const reaches = ({ cuts }, a, b) => !cuts.has(`${a} ${b}`) && !cuts.has(`${b} ${a}`);

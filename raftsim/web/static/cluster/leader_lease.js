@@ -29,10 +29,10 @@ export function withSent(lease, { type, round }, now) {
 
 /** Return the lease after a reply arrives in the leader's term. @param {Lease} lease @param {any} message */
 export function withReply(lease, { src, round, incarnation }) {
-  const known = lease.proven[src];
-  if (!(round > (known?.incarnation === incarnation ? known.round : 0))) return lease;
-  const began = lease.begun.find((one) => one.round === round)?.at ?? -Infinity;
-  return { ...lease, proven: { ...lease.proven, [src]: { round, incarnation, at: began } } };
+  const previous = lease.proven[src];
+  if (!(round > (previous?.incarnation === incarnation ? previous.round : 0))) return lease;
+  const startedAt = lease.begun.find((start) => start.round === round)?.at ?? -Infinity;
+  return { ...lease, proven: { ...lease.proven, [src]: { round, incarnation, at: startedAt } } };
 }
 
 /**
@@ -54,16 +54,16 @@ export function leaseLeft(name, { servers, faults, lease_s }, time, names) {
   if (!server?.lease || !server.config || at(server.log, server.commit)?.term !== server.term) return 0;
   const { lease, config } = server;
   const now = time + clockOffset(faults, name, time);
-  const votes = new Map(config.servers.map((/** @type {any} */ one) => [one.id, one.incarnation]));
-  const proven = (/** @type {string} */ id) => {
+  const incarnations = new Map(config.servers.map((/** @type {any} */ member) => [member.id, member.incarnation]));
+  const provenAt = (/** @type {string} */ id) => {
     if (id === names.ids.get(name)) return now;
     const proof = lease.proven[id];
-    return proof && proof.incarnation === votes.get(id) ? proof.at : -Infinity;
+    return proof && proof.incarnation === incarnations.get(id) ? proof.at : -Infinity;
   };
   const halves = [config.voters, config.outgoing].filter((half) => half.length);
-  const since = halves.map((half) => half.map(proven).sort(descending)[half.length >> 1]);
+  const since = halves.map((half) => half.map(provenAt).sort(descending)[half.length >> 1]);
   return Math.max(0, Math.min(...since) + lease_s - now);
 }
 
 /** @param {number} a @param {number} b */
-const descending = (one, other) => (one === other ? 0 : other - one);
+const descending = (a, b) => (a === b ? 0 : b - a);

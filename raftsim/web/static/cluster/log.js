@@ -19,8 +19,8 @@ const MAX_ENTRIES = 1_000_000; // how many entries to remember before evicting t
 const MAX_WRITES = 2000; // how many write commands to remember
 const WRITE = 1; // entry kind
 export const CONFIG = 2;
-const SHORT = 400; // longest write to remember, in hex digits
-const LOOKED = 30; // how many entries to search for the last write
+const MAX_WRITE_DIGITS = 400; // longest write to remember, in hex digits
+const SEARCH_DEPTH = 30; // how many entries to search for the last write
 
 /** @type {Log} */
 export const EMPTY = Object.freeze({ base: 0, baseTerm: 0, last: 0, parts: Object.freeze([]) });
@@ -53,13 +53,15 @@ export function upTo(log, last) {
  * @param {Log} log @param {number} first @param {readonly Place[]} tail @returns {Log}
  */
 export function replaced(log, first, tail) {
-  const kept = upTo(log, first - 1);
-  const parts = [...kept.parts];
+  const prefix = upTo(log, first - 1);
+  const parts = [...prefix.parts];
   tail.forEach(({ term, variant }, offset) => {
-    const end = parts[parts.length - 1];
-    if (!end || end.term !== term || end.variant !== variant) parts.push({ from: first + offset, term, variant });
+    const lastPart = parts[parts.length - 1];
+    if (!lastPart || lastPart.term !== term || lastPart.variant !== variant)
+      parts.push({ from: first + offset, term, variant });
   });
-  const start = kept.last < first - 1 ? { base: first - 1, baseTerm: 0 } : { base: kept.base, baseTerm: kept.baseTerm };
+  const start =
+    prefix.last < first - 1 ? { base: first - 1, baseTerm: 0 } : { base: prefix.base, baseTerm: prefix.baseTerm };
   return { ...start, last: first - 1 + tail.length, parts };
 }
 
@@ -67,9 +69,9 @@ export function replaced(log, first, tail) {
  * Return whether two logs have the same entry at `index`. Unknown entries never match.
  * @param {Log} a @param {Log} b @param {number} index
  */
-export function agree(one, other, index) {
-  const [here, there] = [at(one, index), at(other, index)];
-  return here !== null && there !== null && here.term === there.term && here.variant === there.variant;
+export function agree(a, b, index) {
+  const [entryA, entryB] = [at(a, index), at(b, index)];
+  return entryA !== null && entryB !== null && entryA.term === entryB.term && entryA.variant === entryB.variant;
 }
 
 /** Numbers the distinct entries that share an index and term, and remembers the most recent short writes. */
@@ -85,19 +87,19 @@ export class EntryVariants {
    */
   note(index, entry) {
     const key = `${index} ${entry.term}`;
-    const print = `${entry.kind} ${fingerprint(entry.data)}`;
-    const known = this.#entries.get(key);
-    if (!known?.includes(print) && entry.kind === WRITE && String(entry.data).length <= SHORT) {
-      this.#writes.set(`${key} ${known?.length ?? 0}`, String(entry.data));
+    const digest = `${entry.kind} ${fingerprint(entry.data)}`;
+    const variants = this.#entries.get(key);
+    if (!variants?.includes(digest) && entry.kind === WRITE && String(entry.data).length <= MAX_WRITE_DIGITS) {
+      this.#writes.set(`${key} ${variants?.length ?? 0}`, String(entry.data));
       if (this.#writes.size > MAX_WRITES) this.#writes.delete(this.#writes.keys().next().value ?? "");
     }
-    if (!known) {
-      this.#entries.set(key, [print]);
+    if (!variants) {
+      this.#entries.set(key, [digest]);
       if (this.#entries.size > MAX_ENTRIES) this.#entries.delete(this.#entries.keys().next().value ?? "");
       return 0;
     }
-    const place = known.indexOf(print);
-    return place >= 0 ? place : known.push(print) - 1;
+    const variant = variants.indexOf(digest);
+    return variant >= 0 ? variant : variants.push(digest) - 1;
   }
 
   /**
@@ -115,7 +117,7 @@ export class EntryVariants {
 
   /** Return the last write that a server applied, for display. @param {Log} log @param {number} applied */
   value(log, applied) {
-    for (let index = applied; index > Math.max(log.base, applied - LOOKED); index--) {
+    for (let index = applied; index > Math.max(log.base, applied - SEARCH_DEPTH); index--) {
       const place = at(log, index);
       const text = place && this.text(index, place); // a trace may record applied entries but not the log
       if (text) return text;

@@ -7,7 +7,7 @@ import { agree, at, EMPTY } from "./log.js";
 /** @typedef {import("./cluster_state.js").Server} Server */
 /** @typedef {import("../trace/names.js").Names} Names */
 
-const MANY = 7; // longer lists of servers are shown as a count
+const MAX_LISTED = 7; // longer lists of servers are shown as a count
 
 /**
  * Return the most recently appended configuration that a server is using. Running servers take precedence over dead
@@ -15,30 +15,29 @@ const MANY = 7; // longer lists of servers are shown as a count
  * @param {Server[]} servers
  */
 export function newestConfig(servers) {
-  const known = servers.filter((server) => server.config);
+  const configured = servers.filter((server) => server.config);
   const term = (/** @type {Server} */ server) => at(server.log, server.configIndex)?.term ?? 0;
-  known.sort(
-    (one, other) => Number(other.up) - Number(one.up) || term(other) - term(one) || other.configIndex - one.configIndex,
-  );
-  return known[0]?.config ?? null;
+  configured.sort((a, b) => Number(b.up) - Number(a.up) || term(b) - term(a) || b.configIndex - a.configIndex);
+  return configured[0]?.config ?? null;
 }
 
 /** @param {any} config the active configuration @param {State} state @param {Names} names */
 export function quorumText({ voters, outgoing, learners }, state, names) {
-  const named = (/** @type {string[]} */ ids) => ids.map((id) => names.of(id)).sort();
-  const halves = [voters, outgoing].filter((half) => half.length).map(named);
-  const all = (/** @type {string[]} */ half) => (half.length > MANY ? `${half.length} servers` : half.join(", "));
-  const needs = halves.map((half) => `${majority(half)} of ${all(half)}`).join(", and ");
-  const left = spare(halves, state);
-  const more =
-    left < 0
+  const toNames = (/** @type {string[]} */ ids) => ids.map((id) => names.of(id)).sort();
+  const halves = [voters, outgoing].filter((half) => half.length).map(toNames);
+  const list = (/** @type {string[]} */ half) =>
+    half.length > MAX_LISTED ? `${half.length} servers` : half.join(", ");
+  const required = halves.map((half) => `${majority(half)} of ${list(half)}`).join(", and ");
+  const tolerated = failuresTolerated(halves, state);
+  const tolerance =
+    tolerated < 0
       ? "Too few voters can reach each other to commit anything"
-      : left
-        ? `Tolerates ${left} failure${left > 1 ? "s" : ""}`
+      : tolerated
+        ? `Tolerates ${tolerated} failure${tolerated > 1 ? "s" : ""}`
         : "No fault tolerance";
-  const others = `Non-voter${learners.length > 1 ? "s" : ""}: ${all(named(learners))}.`;
-  const now = outgoing.length ? "Quorum during the membership change" : "Quorum";
-  return `${now}: ${needs}. ${more}.${learners.length ? ` ${others}` : ""}`;
+  const nonVoters = `Non-voter${learners.length > 1 ? "s" : ""}: ${list(toNames(learners))}.`;
+  const label = outgoing.length ? "Quorum during the membership change" : "Quorum";
+  return `${label}: ${required}. ${tolerance}.${learners.length ? ` ${nonVoters}` : ""}`;
 }
 
 /**
@@ -52,12 +51,12 @@ export function quorumParts(servers, state, names) {
   const leader = servers.find(({ up, role }) => up && role === "leader");
   if (!config?.outgoing.length || !leader) return [];
   const { last } = leader.log;
-  const part = (/** @type {string} */ which, /** @type {string[]} */ ids) => {
+  const describe = (/** @type {string} */ label, /** @type {string[]} */ ids) => {
     const voters = ids.map((id) => names.of(id)).sort();
-    const have = voters.filter((name) => agree(state.servers.get(name)?.disk ?? EMPTY, leader.log, last));
-    return `${which}: entry ${last} is on ${have.length} of ${voters.join(", ")} (needs ${majority(ids)})`;
+    const replicated = voters.filter((name) => agree(state.servers.get(name)?.disk ?? EMPTY, leader.log, last));
+    return `${label}: entry ${last} is on ${replicated.length} of ${voters.join(", ")} (needs ${majority(ids)})`;
   };
-  return [part("Old members", config.outgoing), part("New members", config.voters)];
+  return [describe("Old members", config.outgoing), describe("New members", config.voters)];
 }
 
 /**
@@ -66,9 +65,9 @@ export function quorumParts(servers, state, names) {
  */
 export function votesText({ up, role, votes, config }) {
   if (!up || !role.endsWith("candidate")) return "";
-  const given = votes.length + 1; // including its own vote
+  const total = votes.length + 1; // including its own vote
   const kind = role === "pre-candidate" ? "pre-vote" : "vote";
-  return `${given} ${kind}${given > 1 ? "s" : ""}${config ? `, needs ${majority(config.voters)}` : ""}`;
+  return `${total} ${kind}${total > 1 ? "s" : ""}${config ? `, needs ${majority(config.voters)}` : ""}`;
 }
 
 /** @param {string[]} voters */
@@ -79,21 +78,21 @@ const majority = (voters) => (voters.length >> 1) + 1;
  * if there's no quorum.
  * @param {string[][]} halves @param {State} state
  */
-function spare(halves, { servers, cuts, faults, time }) {
-  const hangs = activeFaults(faults, time).filter(({ target }) => target[0] === "disk" && target[2] === "stall");
-  const stuck = new Set(hangs.map(({ target }) => target[1])); // a stalled disk can't make anything durable
+function failuresTolerated(halves, { servers, cuts, faults, time }) {
+  const stalls = activeFaults(faults, time).filter(({ target }) => target[0] === "disk" && target[2] === "stall");
+  const stalled = new Set(stalls.map(({ target }) => target[1])); // a stalled disk can't make anything durable
   const up = [...servers]
-    .filter(([name, server]) => server.up && !server.paused && !stuck.has(name))
+    .filter(([name, server]) => server.up && !server.paused && !stalled.has(name))
     .map(([name]) => name);
-  const talks = (/** @type {string} */ one, /** @type {string} */ other) =>
-    !cuts.has(`${one} ${other}`) && !cuts.has(`${other} ${one}`);
+  const isConnected = (/** @type {string} */ a, /** @type {string} */ b) =>
+    !cuts.has(`${a} ${b}`) && !cuts.has(`${b} ${a}`);
   const voters = up.filter((name) => halves.flat().includes(name));
-  const left = voters.map((server) =>
+  const margins = voters.map((server) =>
     Math.min(
       ...halves.map(
-        (half) => half.filter((name) => voters.includes(name) && talks(server, name)).length - majority(half),
+        (half) => half.filter((name) => voters.includes(name) && isConnected(server, name)).length - majority(half),
       ),
     ),
   );
-  return Math.max(-1, ...left);
+  return Math.max(-1, ...margins);
 }

@@ -5,16 +5,16 @@
  * @param {Iterable<string>} names @param {ReadonlySet<string>} cuts @returns {string[][]}
  */
 export function groups(names, cuts) {
-  const left = new Set(names);
+  const remaining = new Set(names);
   const groups = [];
-  for (const first of left) {
+  for (const first of remaining) {
     const group = [first];
-    left.delete(first);
-    for (const one of group) {
-      for (const other of left) {
-        if (cuts.has(`${one} ${other}`) && cuts.has(`${other} ${one}`)) continue;
+    remaining.delete(first);
+    for (const member of group) {
+      for (const other of remaining) {
+        if (cuts.has(`${member} ${other}`) && cuts.has(`${other} ${member}`)) continue;
         group.push(other); // the outer loop will visit this server too
-        left.delete(other);
+        remaining.delete(other);
       }
     }
     groups.push(group.sort());

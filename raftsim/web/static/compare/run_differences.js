@@ -7,10 +7,10 @@
  * Return the number of the first event that differs, or 0 if the runs are identical. This matches `raftsim diff`.
  * @param {Run} a @param {Run} b
  */
-export function firstDifference(one, other) {
-  const both = Math.min(one.count, other.count);
-  for (let seq = 1; seq <= both; seq++) if (one.line(seq) !== other.line(seq)) return seq;
-  return one.count === other.count ? 0 : both + 1;
+export function firstDifference(a, b) {
+  const shorterCount = Math.min(a.count, b.count);
+  for (let seq = 1; seq <= shorterCount; seq++) if (a.line(seq) !== b.line(seq)) return seq;
+  return a.count === b.count ? 0 : shorterCount + 1;
 }
 
 /**
@@ -18,9 +18,9 @@ export function firstDifference(one, other) {
  * @param {readonly Run[]} runs @param {number} seq the first difference @returns {RunEvent[]}
  */
 export function eventsAfter(runs, seq) {
-  const begin = runs.map((run) => ({ run, seq: seq > run.count ? 0 : seq }));
+  const differing = runs.map((run) => ({ run, seq: seq > run.count ? 0 : seq }));
   const rest = runs.flatMap((run) =>
-    run.markers.by.interesting.filter((due) => due > seq).map((due) => ({ run, seq: due })),
+    run.markers.by.interesting.filter((later) => later > seq).map((later) => ({ run, seq: later })),
   );
-  return [...begin, ...rest.sort((one, other) => one.run.time(one.seq) - other.run.time(other.seq))];
+  return [...differing, ...rest.sort((a, b) => a.run.time(a.seq) - b.run.time(b.seq))];
 }

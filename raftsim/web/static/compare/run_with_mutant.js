@@ -7,7 +7,7 @@ import { BUGS } from "./mutants.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
 
-const STORIES = new Map(BUGS.flatMap(({ bugs }) => bugs.map(({ id, story }) => [id, story])));
+const DESCRIPTIONS = new Map(BUGS.flatMap(({ bugs }) => bugs.map(({ id, story }) => [id, story])));
 
 export class RunWithMutant {
   /** The run that the list of mutants applies to. @type {Run | undefined} */
@@ -53,18 +53,18 @@ export class RunWithMutant {
   /** Describe the selected mutant. */
   #describeBug() {
     const mutant = byId("rule").value;
-    setText(byId("rule-story"), STORIES.get(mutant) ?? "");
+    setText(byId("rule-story"), DESCRIPTIONS.get(mutant) ?? "");
     if (!canSearch && this.#run) byId("replayed").replaceChildren(...terminalCommand("run", this.#run, mutant));
   }
 
   /** @param {Run} run */
   async #play({ header: { scenario, seed } }) {
-    const place = byId("replayed");
+    const status = byId("replayed");
     const stop = h("button", { type: "button", click: () => search({ search: "stop" }) }, "Stop");
-    place.replaceChildren("Rerunning… ", stop);
+    status.replaceChildren("Rerunning… ", stop);
     const { trace, error = "" } = await playRun(scenario, seed, byId("rule").value);
-    if (!place.contains(stop)) return; // the UI has since switched to a different run
-    place.replaceChildren(error);
+    if (!status.contains(stop)) return; // the UI has since switched to a different run
+    status.replaceChildren(error);
     if (trace && !byId("pair").hidden) await this.pair.add(trace, { shows: 1 });
   }
 }

@@ -11,7 +11,7 @@ import { eventsAfter, firstDifference } from "./run_differences.js";
 /** @typedef {import("../panels/run_view.js").RunView} RunView */
 
 const NAMES = ["A", "B"];
-const TOLD = 40; // how many events to list, starting at the first difference
+const MAX_EVENTS = 40; // how many events to list, starting at the first difference
 
 export class SecondRun {
   /** The two runs, or an empty list until the second one is loaded. @type {Run[]} */
@@ -104,19 +104,19 @@ export class SecondRun {
   /** @param {number} seq the first differing event, or 0 if the runs match */
   #drawDifference(seq) {
     const [a, b] = this.#runs;
-    const needless = !seq && a.header.mutant !== b.header.mutant ? " The mutant made no difference in this run." : "";
-    this.#setMessage(`A: ${described(a)}. B: ${described(b)}. ${common(a, seq)}${needless}`);
-    const events = seq ? eventsAfter(this.#runs, seq).slice(0, TOLD) : [];
+    const noEffect = !seq && a.header.mutant !== b.header.mutant ? " The mutant made no difference in this run." : "";
+    this.#setMessage(`A: ${describeRun(a)}. B: ${describeRun(b)}. ${describeDifference(a, seq)}${noEffect}`);
+    const events = seq ? eventsAfter(this.#runs, seq).slice(0, MAX_EVENTS) : [];
     byId("pair-events").replaceChildren(...events.map(({ run, seq }) => this.#event(run, seq)));
   }
 
   /** @param {Run} run @param {number} seq an event number, or 0 if the run has ended */
   #event(run, seq) {
     const name = NAMES[this.#runs.indexOf(run)];
-    const place = seq || run.count;
+    const target = seq || run.count;
     const text = seq ? eventText(run, seq) : "(end of trace)";
-    const parts = [h("b", {}, name), h("time", {}, duration(run.time(place))), h("span", {}, text)];
-    return h("li", { class: name }, h("button", { type: "button", click: () => this.#show(run).go(place) }, ...parts));
+    const parts = [h("b", {}, name), h("time", {}, duration(run.time(target))), h("span", {}, text)];
+    return h("li", { class: name }, h("button", { type: "button", click: () => this.#show(run).go(target) }, ...parts));
   }
 
   /** Display one of the two runs. @param {Run} run @returns {import("../run/player.js").Player} */
@@ -133,13 +133,13 @@ export class SecondRun {
 }
 
 /** @param {Run} run */
-const described = ({ title, header: { seed, mutant } }) => `${title}, seed ${seed}${mutant && `, mutant ${mutant}`}`;
+const describeRun = ({ title, header: { seed, mutant } }) => `${title}, seed ${seed}${mutant && `, mutant ${mutant}`}`;
 
 /**
  * Describe where two runs first differ.
  * @param {Run} run either run @param {number} seq the first differing event, or 0 if the runs match
  */
-function common(run, seq) {
+function describeDifference(run, seq) {
   if (!seq) return `All ${digits(run.count)} events match.`;
   if (seq === 1) return "The runs differ at event 1:";
   return `The runs match up to ${duration(run.time(seq - 1))} and differ at event ${digits(seq)}:`;

@@ -28,8 +28,9 @@ export function clean(canvas) {
   const context = canvas.getContext("2d");
   if (!width || !height || !context) return null;
   const scale = devicePixelRatio;
-  const [wide, high] = [Math.round(width * scale), Math.round(height * scale)];
-  if (canvas.width !== wide || canvas.height !== high) [canvas.width, canvas.height] = [wide, high];
+  const [pixelWidth, pixelHeight] = [Math.round(width * scale), Math.round(height * scale)];
+  if (canvas.width !== pixelWidth || canvas.height !== pixelHeight)
+    [canvas.width, canvas.height] = [pixelWidth, pixelHeight];
   context.setTransform(scale, 0, 0, scale, 0, 0);
   context.clearRect(0, 0, width, height);
   return { context, width, height };
@@ -50,16 +51,16 @@ export function drawLine(context, start, end) {
 export const lessonKind = () => (document.body.hasAttribute("data-presents") && document.body.dataset.tour) || "";
 
 /** @type {Colours | null} */
-let known = null;
+let cached = null;
 for (const query of ["(prefers-color-scheme: dark)", "(forced-colors: active)"]) {
-  matchMedia(query).addEventListener("change", () => (known = null));
+  matchMedia(query).addEventListener("change", () => (cached = null));
 }
 
 /** Return the current theme colors, keyed by name. @returns {Colours} */
 export function colours() {
-  if (!known) {
+  if (!cached) {
     const style = getComputedStyle(document.documentElement);
-    known = Object.fromEntries(NAMES.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
+    cached = Object.fromEntries(NAMES.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
   }
-  return known;
+  return cached;
 }

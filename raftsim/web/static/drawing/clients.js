@@ -19,8 +19,8 @@ const HALF = { width: 54, height: 18 }; // half the size of a client's box
 const FONT = 16;
 const BOLD = `650 ${FONT}px system-ui, sans-serif`;
 const PILL = { height: 11, margin: 5 };
-const TAG = RADIUS + 19; // distance from a server's center to its value
-const MANY = 100; // a run with more requests than this is generating load, so its clients aren't drawn
+const VALUE_OFFSET = RADIUS + 19; // distance from a server's center to its value
+const MAX_REQUESTS = 100; // a run with more requests than this is generating load, so its clients aren't drawn
 
 /** Remove the spaces from a write such as "x = 5". @param {string} write */
 export const short = (write) => write.replace(" = ", "=");
@@ -41,23 +41,23 @@ export function sceneCalls({ history: { staged }, markers }) {
 export function drawClients(context, moment, points, top) {
   const { run, axis, seq, place, state } = moment;
   const calls = sceneCalls(run);
-  if (!calls.length || calls.length > MANY || points.size > CROWD) return;
+  if (!calls.length || calls.length > MAX_REQUESTS || points.size > CROWD) return;
   context.textAlign = "center";
   context.globalAlpha = 1;
   for (const [name, { up, log, applied }] of state.servers) {
     const { x, y, size } = /** @type {Place} */ (points.get(name));
     const text = up && short(run.variants.value(log, applied));
     const side = x < CENTRE.x - 1 ? -1 : 1;
-    if (text) drawPill(context, { x: x + side * TAG * size, y: y - 14 }, text, side, "committed", false);
+    if (text) drawPill(context, { x: x + side * VALUE_OFFSET * size, y: y - 14 }, text, side, "committed", false);
   }
   for (const client of new Set(calls.map(({ client }) => client))) {
-    const call = calls.findLast((one) => one.client === client && hasBegun(one, moment));
+    const call = calls.findLast((request) => request.client === client && hasStarted(request, moment));
     const x = client ? WIDTH - HALF.width - 2 : HALF.width + 2;
-    const middle = { x, y: top + HALF.height + FONT + 6, size: 0.5 };
+    const center = { x, y: top + HALF.height + FONT + 6, size: 0.5 };
     const isOver = !!call && isAnswered(call, seq) && (!call.answer || axis.of(call.to) + 1 <= place);
-    drawClient(context, middle, call, isOver);
+    drawClient(context, center, call, isOver);
     const server = call && points.get(call.node);
-    if (server && !isOver) drawRequest(context, middle, server, call, moment);
+    if (server && !isOver) drawRequest(context, center, server, call, moment);
   }
 }
 
@@ -66,7 +66,7 @@ export function drawClients(context, moment, points, top) {
  * stays hidden when playback stops on the event just before it.
  * @param {Call} call @param {Moment} moment
  */
-function hasBegun({ from }, { axis, seq, place }) {
+function hasStarted({ from }, { axis, seq, place }) {
   const arrival = axis.of(from);
   return from <= seq || (arrival - 1 <= place && place < arrival);
 }
@@ -98,17 +98,17 @@ function drawClient(context, { x, y }, call, isOver) {
 
 /** @param {CanvasRenderingContext2D} context @param {Point} client @param {Place} server @param {Call} call @param {Moment} moment */
 function drawRequest(context, client, server, call, { run, axis, seq, place }) {
-  const broken = run.markers.violation;
+  const violation = run.markers.violation;
   const [from, to] = [call.from, call.to].map((seq) => run.time(seq));
-  const isWrong = broken && from <= broken.time && broken.time <= to && run.node(broken.seq) === call.node;
-  const isAnswer = isAnswered(call, seq);
-  const part = isAnswer ? 1 - (place - axis.of(call.to)) : Math.min(1, 1 + place - axis.of(call.from));
-  const text = isAnswer ? call.answer : call.says;
-  const room = context.measureText(text).width / 2 + PILL.height - 4; // keeps the label clear of the server
-  const edge = { ...server, size: server.size + room / RADIUS };
-  const [start, end, point] = [0, 1, part].map((gone) => pointBetween(client, edge, gone, 0));
-  const answerColour = isWrong ? "violation" : call.outcome === "ok" ? "committed" : "fault";
-  const colour = isAnswer ? answerColour : "accent";
+  const isWrong = violation && from <= violation.time && violation.time <= to && run.node(violation.seq) === call.node;
+  const isResponse = isAnswered(call, seq);
+  const progress = isResponse ? 1 - (place - axis.of(call.to)) : Math.min(1, 1 + place - axis.of(call.from));
+  const text = isResponse ? call.answer : call.says;
+  const clearance = context.measureText(text).width / 2 + PILL.height - 4; // keeps the label clear of the server
+  const edge = { ...server, size: server.size + clearance / RADIUS };
+  const [start, end, point] = [0, 1, progress].map((fraction) => pointBetween(client, edge, fraction, 0));
+  const responseColour = isWrong ? "violation" : call.outcome === "ok" ? "committed" : "fault";
+  const colour = isResponse ? responseColour : "accent";
   context.strokeStyle = colours()[colour];
   context.globalAlpha = 0.5;
   context.lineWidth = 1.5;
@@ -126,10 +126,10 @@ function drawRequest(context, client, server, call, { run, axis, seq, place }) {
 function drawPill(context, { x, y }, text, side, colour, isFilled) {
   context.font = BOLD;
   const half = context.measureText(text).width / 2;
-  const middle = x + side * (half + PILL.margin);
+  const center = x + side * (half + PILL.margin);
   context.beginPath();
-  context.arc(middle - half, y, PILL.height, Math.PI / 2, 1.5 * Math.PI);
-  context.arc(middle + half, y, PILL.height, -Math.PI / 2, Math.PI / 2);
+  context.arc(center - half, y, PILL.height, Math.PI / 2, 1.5 * Math.PI);
+  context.arc(center + half, y, PILL.height, -Math.PI / 2, Math.PI / 2);
   context.closePath();
   context.fillStyle = colours()[isFilled ? colour : "card"];
   context.strokeStyle = colours()[colour];
@@ -137,5 +137,5 @@ function drawPill(context, { x, y }, text, side, colour, isFilled) {
   context.fill();
   context.stroke();
   context.fillStyle = colours()[isFilled ? "on-role" : colour];
-  context.fillText(text, middle, y + 5.5);
+  context.fillText(text, center, y + 5.5);
 }

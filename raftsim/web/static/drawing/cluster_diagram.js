@@ -19,14 +19,14 @@ import { EDGE, ZoneAreas } from "./zone_areas.js";
 /** @typedef {import("../cluster/cluster_state.js").Server} Server */
 /** @typedef {import("./geometry.js").Place} Place */
 
-const SILENCE = RADIUS + 6;
-const LEASE = RADIUS + 10;
-const GAUGE = 30;
-const ROOMY = 6; // with more servers than this, there's no space for text next to the icons
+const TIMER_RADIUS = RADIUS + 6;
+const LEASE_RADIUS = RADIUS + 10;
+const GAUGE_WIDTH = 30;
+const MAX_WITH_ICON_TEXT = 6; // with more servers than this, there's no space for text next to the icons
 const PROGRAM = { ...newServer(), up: true, role: "program" };
 const MARGIN = 6; // space above and below the diagram
 const PLAIN_MARGIN = 14; // labels sit farther out in the introductory lesson
-const AROUND = 70; // space to leave to the side of and above a server's center when it has no label there
+const SERVER_CLEARANCE = 70; // space to leave to the side of and above a server's center when it has no label there
 
 export class ClusterDiagram {
   /**
@@ -40,7 +40,7 @@ export class ClusterDiagram {
   #links = svg("g");
   #linkTexts = svg("g", { "aria-hidden": "true" });
   #drawnFaults = ""; // describes the link faults that are currently drawn
-  /** @type {Map<string, ReturnType<typeof glyph>>} */
+  /** @type {Map<string, ReturnType<typeof serverElements>>} */
   #servers = new Map();
 
   /**
@@ -63,7 +63,7 @@ export class ClusterDiagram {
     if (!canvas) return;
     const points = serverPoints(moment);
     const { context, width, height } = canvas;
-    const { left, top, wide, high } = sight(moment, points);
+    const { left, top, wide, high } = visibleArea(moment, points);
     const scale = Math.min(width / wide, height / high);
     context.translate((width - scale * wide) / 2 - scale * left, (height - scale * high) / 2 - scale * top);
     context.scale(scale, scale);
@@ -73,15 +73,15 @@ export class ClusterDiagram {
   /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points */
   #drawMoving(context, moment, points) {
     this.#drawElectionTimers(context, moment, points);
-    leases(context, moment, points);
+    drawLeases(context, moment, points);
     drawDots(context, moment, points);
-    if (lessonKind() !== "plain") drawClients(context, moment, points, sight(moment, points).top);
+    if (lessonKind() !== "plain") drawClients(context, moment, points, visibleArea(moment, points).top);
   }
 
   /** Return the whole diagram as a single SVG element. @param {Moment} moment */
   picture(moment) {
     const points = serverPoints(moment);
-    const { left, top, wide, high } = sight(moment, points);
+    const { left, top, wide, high } = visibleArea(moment, points);
     const moving = new SvgContext();
     this.#drawMoving(/** @type {any} */ (moving), moment, points);
     const layers = [styledCopy(this.#background), moving.layer, styledCopy(this.#foreground)];
@@ -94,7 +94,7 @@ export class ClusterDiagram {
   /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points */
   #drawElectionTimers(context, moment, points) {
     const { state, time, run } = moment;
-    const votes = voters(newestConfig([...state.servers.values()]), run);
+    const isVoter = voterTest(newestConfig([...state.servers.values()]), run);
     // In the introductory lesson, the user has to compare the timers, so draw them with more contrast.
     context.strokeStyle = colours()[lessonKind() === "plain" ? "ink" : "follower"];
     const isLarge = document.body.hasAttribute("data-presents");
@@ -102,13 +102,13 @@ export class ClusterDiagram {
     context.lineCap = "round";
     context.globalAlpha = isLarge ? 0.8 : 0.55;
     for (const [name, { up, role, heard }] of state.servers) {
-      const ends = timerEnd(name, moment);
-      if (ends === null && lessonKind()) continue; // lessons only show timers whose exact length is known
-      const left = ((ends ?? heard + this.patience_s) - time) / this.patience_s;
-      if (!up || role === "leader" || left <= 0 || !votes(name)) continue;
+      const expiry = timerEnd(name, moment);
+      if (expiry === null && lessonKind()) continue; // lessons only show timers whose exact length is known
+      const remaining = ((expiry ?? heard + this.patience_s) - time) / this.patience_s;
+      if (!up || role === "leader" || remaining <= 0 || !isVoter(name)) continue;
       const { x, y, size } = /** @type {Place} */ (points.get(name));
       context.beginPath();
-      context.arc(x, y, SILENCE * size, -Math.PI / 2, (2 * Math.min(1, left) - 0.5) * Math.PI);
+      context.arc(x, y, TIMER_RADIUS * size, -Math.PI / 2, (2 * Math.min(1, remaining) - 0.5) * Math.PI);
       context.stroke();
     }
   }
@@ -117,18 +117,21 @@ export class ClusterDiagram {
   draw(moment) {
     const { state, run } = moment;
     const points = serverPoints(moment);
-    const { left, top, wide, high } = sight(moment, points);
-    const seen = { viewBox: `${left} ${top} ${wide} ${high}`, class: points.size > ROOMY && "crowded" };
-    for (const layer of [this.#background, this.#foreground]) setAttributes(layer, seen);
+    const { left, top, wide, high } = visibleArea(moment, points);
+    const attributes = {
+      viewBox: `${left} ${top} ${wide} ${high}`,
+      class: points.size > MAX_WITH_ICON_TEXT && "crowded",
+    };
+    for (const layer of [this.#background, this.#foreground]) setAttributes(layer, attributes);
     this.#zoneAreas.draw(moment, points);
     const config = newestConfig([...state.servers.values()]);
     const end = Math.max(1, ...[...state.servers.values()].map((server) => server.log.last));
-    const votes = voters(config, run);
+    const votes = voterTest(config, run);
     for (const [name, server] of state.servers) {
       const place = /** @type {Place} */ (points.get(name));
       const isPlain = lessonKind() === "plain";
-      const isUsual = isPlain && server.up && (server.role === "follower" || points.size === 1);
-      const text = isUsual ? "" : roleText(server, points.size > CROWD);
+      const hideRole = isPlain && server.up && (server.role === "follower" || points.size === 1);
+      const text = hideRole ? "" : roleText(server, points.size > CROWD);
       const inside = isPlain ? (server.up && run.variants.value(server.log, server.commit)) || "" : String(server.term);
       const around = { place, end, text, inside, votes: votes(name), signs: serverStatus(name, moment) };
       this.#drawServer(name, server, moment.chosen === name, around);
@@ -144,12 +147,12 @@ export class ClusterDiagram {
 
   /** @param {Moment} moment @param {Map<string, Place>} points */
   #drawLinkFaults({ state, time }, points) {
-    const flaws = linkFaults(state, time);
-    const text = linkSentences(flaws);
-    const linked = `${text} ${[...points.keys()]}`;
-    if (linked === this.#drawnFaults) return;
-    this.#drawnFaults = linked;
-    const drawn = flaws.map((flaw) => linkLine(flaw, points));
+    const faults = linkFaults(state, time);
+    const text = linkSentences(faults);
+    const key = `${text} ${[...points.keys()]}`;
+    if (key === this.#drawnFaults) return;
+    this.#drawnFaults = key;
+    const drawn = faults.map((fault) => linkLine(fault, points));
     this.#links.replaceChildren(...drawn.flatMap(({ lines }) => lines));
     this.#linkTexts.replaceChildren(...drawn.flatMap(({ texts }) => texts));
     setText(this.places.flaws, text);
@@ -163,7 +166,7 @@ export class ClusterDiagram {
   #drawServer(name, server, chosen, { place, end, text, inside, votes, signs }) {
     let parts = this.#servers.get(name);
     if (!parts) {
-      parts = glyph(name, () => this.choose(name));
+      parts = serverElements(name, () => this.choose(name));
       this.#servers.set(name, parts);
       this.#foreground.append(parts.group);
     }
@@ -181,8 +184,8 @@ export class ClusterDiagram {
     });
     setAttributes(parts.shape, { d: SHAPES[server.role] });
     setText(parts.term, inside);
-    setAttributes(parts.last, { width: (GAUGE * server.log.last) / end });
-    setAttributes(parts.commit, { width: (GAUGE * Math.min(server.commit, server.log.last)) / end });
+    setAttributes(parts.last, { width: (GAUGE_WIDTH * server.log.last) / end });
+    setAttributes(parts.commit, { width: (GAUGE_WIDTH * Math.min(server.commit, server.log.last)) / end });
     setText(parts.role, text);
     parts.badges.draw(signs);
     setText(parts.mark, !server.up ? "✕" : server.paused ? "❚❚" : "");
@@ -193,36 +196,36 @@ export class ClusterDiagram {
  * Draw the time left on each leader's lease as an arc.
  * @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points
  */
-function leases(context, { state, time, run }, points) {
+function drawLeases(context, { state, time, run }, points) {
   if (!state.lease_s) return;
   context.strokeStyle = colours().leader;
   context.lineWidth = 1.5;
   context.globalAlpha = 1;
   for (const name of state.servers.keys()) {
-    const left = leaseLeft(name, state, time, run.names) / state.lease_s;
-    if (!left) continue;
+    const remaining = leaseLeft(name, state, time, run.names) / state.lease_s;
+    if (!remaining) continue;
     const { x, y, size } = /** @type {Place} */ (points.get(name));
     context.beginPath();
-    context.arc(x, y, LEASE * size, -Math.PI / 2, (2 * left - 0.5) * Math.PI);
+    context.arc(x, y, LEASE_RADIUS * size, -Math.PI / 2, (2 * remaining - 0.5) * Math.PI);
     context.stroke();
   }
 }
 
 /** Return the visible area of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
-function sight({ run }, points) {
-  const middles = [CENTRE.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
+function visibleArea({ run }, points) {
+  const labelCenters = [CENTRE.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
   const margin = LABEL.height / 2 + (run.zones.size ? EDGE : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
-  const top = Math.min(Math.min(...middles) - margin, CENTRE.y - AROUND);
-  const reach = Math.max(AROUND, ...[...points.values()].map(({ x }) => x - CENTRE.x)) + AROUND;
+  const top = Math.min(Math.min(...labelCenters) - margin, CENTRE.y - SERVER_CLEARANCE);
+  const reach = Math.max(SERVER_CLEARANCE, ...[...points.values()].map(({ x }) => x - CENTRE.x)) + SERVER_CLEARANCE;
   const wide = lessonKind() === "plain" ? 2 * reach : WIDTH;
-  return { left: CENTRE.x - wide / 2, top, wide, high: Math.max(...middles) + margin - top };
+  return { left: CENTRE.x - wide / 2, top, wide, high: Math.max(...labelCenters) + margin - top };
 }
 
 /**
  * Return a function that checks whether a server is a voter.
  * @param {any} config the active configuration @param {import("../run/run.js").Run} run
  */
-function voters(config, { names }) {
+function voterTest(config, { names }) {
   const ids = new Set(config && [...config.voters, ...config.outgoing]);
   return (/** @type {string} */ name) => !config || ids.has(names.ids.get(name) ?? name);
 }
@@ -231,14 +234,14 @@ function voters(config, { names }) {
  * Return a server's role, or a candidate's vote count. A crowded diagram only has space for text like "2 votes".
  * @param {Server} server @param {boolean} isCrowded
  */
-function roleText(server, isCrowd) {
+function roleText(server, isCrowded) {
   const text = votesText(server) || statusText(server);
-  return isCrowd ? text.replace(/^follower(, )?|, .*/, "").replace("pre-", "") : text;
+  return isCrowded ? text.replace(/^follower(, )?|, .*/, "").replace("pre-", "") : text;
 }
 
 /** Create the SVG elements for a server. @param {string} name @param {() => void} choose */
-function glyph(name, choose) {
-  const gauge = { x: -GAUGE / 2, y: 17, height: 4, rx: 2 };
+function serverElements(name, choose) {
+  const gauge = { x: -GAUGE_WIDTH / 2, y: 17, height: 4, rx: 2 };
   const parts = {
     body: svg("g"),
     label: svg("g"),
@@ -260,9 +263,9 @@ function glyph(name, choose) {
       if (event.key === "Enter") choose();
     },
   });
-  const trough = svg("rect", { class: "trough", ...gauge, width: GAUGE });
+  const trough = svg("rect", { class: "trough", ...gauge, width: GAUGE_WIDTH });
   body.append(
-    svg("circle", { class: "target", r: LEASE + 4 }),
+    svg("circle", { class: "target", r: LEASE_RADIUS + 4 }),
     shape,
     svg("text", { class: "word", y: -10 }, "term"),
     term,

@@ -2,7 +2,7 @@
 
 import { saveFile, svg } from "../page/dom.js";
 
-const SHOWN = [
+const STYLE_PROPERTIES = [
   ...["fill", "fill-opacity", "stroke", "stroke-width", "stroke-dasharray", "stroke-linecap", "stroke-opacity"],
   ...["font-family", "font-size", "font-weight", "text-anchor", "text-decoration", "paint-order", "opacity", "display"],
 ];
@@ -17,10 +17,10 @@ export function saveSvg(picture, name) {
 export function styledCopy(element) {
   const copy = /** @type {SVGElement} */ (element.cloneNode(true));
   const copies = [copy, ...copy.querySelectorAll("*")];
-  for (const [place, original] of [element, ...element.querySelectorAll("*")].entries()) {
+  for (const [index, original] of [element, ...element.querySelectorAll("*")].entries()) {
     const style = getComputedStyle(original);
-    for (const name of SHOWN) copies[place].setAttribute(name, style.getPropertyValue(name));
-    for (const name of ["class", "role", "tabindex", "aria-label", "aria-pressed"]) copies[place].removeAttribute(name);
+    for (const name of STYLE_PROPERTIES) copies[index].setAttribute(name, style.getPropertyValue(name));
+    for (const name of ["class", "role", "tabindex", "aria-label", "aria-pressed"]) copies[index].removeAttribute(name);
   }
   return copy;
 }
@@ -58,8 +58,8 @@ export class SvgContext {
   }
 
   /** @param {number} x @param {number} y @param {number} width @param {number} height */
-  rect(x, y, wide, high) {
-    this.#path += `M${x} ${y}h${wide}v${high}h${-wide}Z`;
+  rect(x, y, width, height) {
+    this.#path += `M${x} ${y}h${width}v${height}h${-width}Z`;
   }
 
   /** @param {number} x @param {number} y @param {number} radius @param {number} from @param {number} to */
@@ -104,8 +104,8 @@ export class SvgContext {
   /** @param {string} text @param {number} x @param {number} y */
   fillText(text, x, y) {
     const [, weight = "400", size, family] = /^(?:(\d+) )?([\d.]+)px (.*)$/.exec(this.font) ?? [];
-    const look = { "font-weight": weight, "font-size": size, "font-family": family, "text-anchor": "middle" };
-    this.#add(svg("text", { x, y, fill: this.fillStyle, ...look }, text));
+    const font = { "font-weight": weight, "font-size": size, "font-family": family, "text-anchor": "middle" };
+    this.#add(svg("text", { x, y, fill: this.fillStyle, ...font }, text));
   }
 
   /** @param {string} text */

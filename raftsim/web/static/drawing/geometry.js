@@ -20,7 +20,7 @@ export const CROWD = 7;
 const CROWDED_RING = { x: 148, height: 300 };
 const TIMER = 11; // distance from a server's edge to the outer edge of its election timer
 const GAP = 4; // distance from the timer to the label
-const TRAFFIC = 19; // how far messages can extend from the line between two servers
+const MESSAGE_CLEARANCE = 19; // how far messages can extend from the line between two servers
 const STEEP = 0.75; // in a crowded ring, labels go above or below once the sine of the angle exceeds this
 
 /** @type {Record<string, string>} */
@@ -38,9 +38,9 @@ export const SHAPES = {
  */
 export function serverPoints({ state, run: { zones } }) {
   const names = machines(state);
-  const neighbours = [...byZone(names, zones).values()].flat();
-  const order = [...neighbours, ...names.filter((name) => !zones.has(name))];
-  return new Map(order.map((name, place) => [name, onRing(place, order.length)]));
+  const zoned = [...byZone(names, zones).values()].flat();
+  const order = [...zoned, ...names.filter((name) => !zones.has(name))];
+  return new Map(order.map((name, index) => [name, onRing(index, order.length)]));
 }
 
 /** @param {number} place @param {number} count @returns {Place} */
@@ -49,15 +49,15 @@ function onRing(place, count) {
   const lowest = count % 2 ? Math.cos(Math.PI / count) : 1; // with an odd count, two servers share the bottom
   const radius = count > 1 ? ring.height / (1 + lowest) : 0;
   const at = (/** @type {number} */ number) => {
-    const turn = (2 * Math.PI * number) / count - Math.PI / 2;
-    return { x: CENTRE.x + Math.cos(turn) * ring.x, y: CENTRE.y + Math.sin(turn) * radius };
+    const angle = (2 * Math.PI * number) / count - Math.PI / 2;
+    return { x: CENTRE.x + Math.cos(angle) * ring.x, y: CENTRE.y + Math.sin(angle) * radius };
   };
   const size = Math.min(1, 10.5 / count);
   const point = at(place);
   return {
     ...point,
     size,
-    label: count > CROWD ? beside(point, size) : outside(point, [at(place - 1), at(place + 1)]),
+    label: count > CROWD ? crowdedLabel(point, size) : outerLabel(point, [at(place - 1), at(place + 1)]),
   };
 }
 
@@ -68,31 +68,31 @@ function onRing(place, count) {
  * clears one of those lines.
  * @param {Point} point @param {Point[]} neighbors
  */
-function outside({ x, y }, neighbours) {
+function outerLabel({ x, y }, neighbours) {
   const down = (y < CENTRE.y - 1 ? -1 : 1) * (RADIUS + TIMER + GAP + LABEL.height / 2);
   const isFree = neighbours.every((other) => (other.y - y) * down <= 0);
   const shifts = neighbours.map((other) => {
     if (isFree) return 0;
     const length = Math.hypot(other.x - x, other.y - y) || 1;
-    const inwards = Math.sign((other.y - y) * (CENTRE.x - x) - (other.x - x) * (CENTRE.y - y));
-    const normal = { x: (-inwards * (other.y - y)) / length, y: (inwards * (other.x - x)) / length };
+    const inward = Math.sign((other.y - y) * (CENTRE.x - x) - (other.x - x) * (CENTRE.y - y));
+    const normal = { x: (-inward * (other.y - y)) / length, y: (inward * (other.x - x)) / length };
     const reach = (Math.abs(normal.x) * LABEL.width + Math.abs(normal.y) * LABEL.height) / 2;
-    const missing = TRAFFIC + reach - down * normal.y;
-    return missing > 0 ? missing / normal.x : 0;
+    const overlap = MESSAGE_CLEARANCE + reach - down * normal.y;
+    return overlap > 0 ? overlap / normal.x : 0;
   });
-  const shift = shifts.reduce((one, other) => (Math.abs(other) < Math.abs(one) ? other : one));
+  const shift = shifts.reduce((a, other) => (Math.abs(other) < Math.abs(a) ? other : a));
   return { x: shift, y: down, side: /** @type {const} */ (0) };
 }
 
 /** Position a label in a crowded ring, facing away from the center. @param {Point} point @param {number} size */
-function beside({ x, y }, size) {
-  const far = RADIUS * size + TIMER + GAP;
+function crowdedLabel({ x, y }, size) {
+  const distance = RADIUS * size + TIMER + GAP;
   const steep = (2 * (y - CENTRE.y)) / CROWDED_RING.height;
   if (Math.abs(steep) > STEEP) {
-    return { x: 0, y: Math.sign(steep) * (far + LABEL.height / 2), side: /** @type {const} */ (0) };
+    return { x: 0, y: Math.sign(steep) * (distance + LABEL.height / 2), side: /** @type {const} */ (0) };
   }
   return {
-    x: Math.sign(x - CENTRE.x) * far,
+    x: Math.sign(x - CENTRE.x) * distance,
     y: 0,
     side: x > CENTRE.x ? /** @type {const} */ (1) : /** @type {const} */ (-1),
   };
@@ -114,10 +114,10 @@ function polygon(radius, corners, turn) {
  * @param {Map<string, Point>} points @param {Point} from @param {Point} to @returns {[string[], string[]]}
  */
 export function sidesOfLine(points, from, to) {
-  const left = (/** @type {Point} */ { x, y }) => (to.x - from.x) * (y - from.y) - (to.y - from.y) * (x - from.x) < 0;
+  const isLeft = (/** @type {Point} */ { x, y }) => (to.x - from.x) * (y - from.y) - (to.y - from.y) * (x - from.x) < 0;
   const names = [...points.keys()];
   return [
-    names.filter((name) => left(points.get(name) ?? from)),
-    names.filter((name) => !left(points.get(name) ?? from)),
+    names.filter((name) => isLeft(points.get(name) ?? from)),
+    names.filter((name) => !isLeft(points.get(name) ?? from)),
   ];
 }

@@ -13,10 +13,10 @@ import { RADIUS } from "./geometry.js";
  */
 /** @typedef {Pick<LinkFault, "looks" | "text" | "says">} Look */
 
-const ASIDE = 6; // a one-way fault is offset this far to the sender's right
-const EARLY = 0.36; // its label is this far along the link, to avoid overlapping the opposite direction's label
+const OFFSET = 6; // a one-way fault is offset this far to the sender's right
+const LABEL_POSITION = 0.36; // its label is this far along the link, to avoid overlapping the opposite direction's label
 const GAP = 15; // half the width of the gap in a cut link
-const HEAD = "M-4-5L5 0L-4 5z"; // arrowhead
+const ARROWHEAD = "M-4-5L5 0L-4 5z"; // arrowhead
 /** @type {Look} */
 const CUT = { looks: "cut", text: "✕", says: "is cut" };
 
@@ -24,18 +24,22 @@ const CUT = { looks: "cut", text: "✕", says: "is cut" };
  * Formatters for link settings, keyed by the setting's name in the trace.
  * @type {Record<string, (numbers: number[]) => Look>}
  */
-const FIGURES = {
+const FORMATTERS = {
   delay: ([first, second]) => {
     const text = second ? `${duration(first)}…` : duration(first);
     return { looks: "slow", text, says: `delays messages by ${text}` };
   },
-  loss: ([part]) => ({ looks: "lossy", text: percent(part), says: `drops ${percent(part)} of messages` }),
-  duplicate: ([part]) => ({ looks: "", text: `2 × ${percent(part)}`, says: `duplicates ${percent(part)} of messages` }),
+  loss: ([fraction]) => ({ looks: "lossy", text: percent(fraction), says: `drops ${percent(fraction)} of messages` }),
+  duplicate: ([fraction]) => ({
+    looks: "",
+    text: `2 × ${percent(fraction)}`,
+    says: `duplicates ${percent(fraction)} of messages`,
+  }),
   bytes_per_s: ([rate]) => ({ looks: "thin", text: bandwidth(rate), says: `is limited to ${bandwidth(rate)}` }),
 };
 
 /** @param {number} fraction */
-const percent = (part) => `${Number((100 * part).toPrecision(2))}%`;
+const percent = (fraction) => `${Number((100 * fraction).toPrecision(2))}%`;
 
 /** Format a bandwidth in the units that scenarios use. @param {number} rate bytes per second */
 const bandwidth = (rate) =>
@@ -55,13 +59,13 @@ export function linkFaults({ cuts, faults }, time) {
   }
   for (const pair of cuts) lookOf.set(pair, CUT);
   /** @type {LinkFault[]} */
-  const flaws = [];
+  const result = [];
   for (const [pair, { looks, text, says }] of lookOf) {
     const [src, dst] = pair.split(" ");
     const both = lookOf.get(`${dst} ${src}`)?.says === says;
-    if (!both || src < dst) flaws.push({ src, dst, both, looks, text, says });
+    if (!both || src < dst) result.push({ src, dst, both, looks, text, says });
   }
-  return flaws;
+  return result;
 }
 
 /**
@@ -71,17 +75,17 @@ export function linkFaults({ cuts, faults }, time) {
 function look(changes) {
   const parts = changes.split(", ").flatMap((part) => {
     const [name, ...numbers] = part.split(" ");
-    return Object.hasOwn(FIGURES, name) ? FIGURES[name](numbers.map(Number).filter((number) => number >= 0)) : [];
+    return Object.hasOwn(FORMATTERS, name) ? FORMATTERS[name](numbers.map(Number).filter((number) => number >= 0)) : [];
   });
   if (!parts.length) return { looks: "slow", text: "≈", says: "has custom settings" };
-  const all = (/** @type {keyof Look} */ key, /** @type {string} */ between) =>
-    parts.map((one) => one[key]).join(between);
-  return { looks: all("looks", " "), text: all("text", ", "), says: all("says", " and ") };
+  const join = (/** @type {keyof Look} */ key, /** @type {string} */ separator) =>
+    parts.map((setting) => setting[key]).join(separator);
+  return { looks: join("looks", " "), text: join("text", ", "), says: join("says", " and ") };
 }
 
 /** Describe each fault in a sentence. @param {LinkFault[]} faults */
-export const linkSentences = (flaws) =>
-  flaws
+export const linkSentences = (faults) =>
+  faults
     .map(
       ({ src, dst, both, says }) =>
         `The link ${both ? "between" : "from"} ${src} ${both ? "and" : "to"} ${dst} ${says}.`,
@@ -97,18 +101,19 @@ export function linkLine({ src, dst, both, looks, text }, points) {
   if (!from || !to) return { lines: [], texts: [] };
   const [x, y] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(x, y) || 1;
-  const aside = both ? 0 : ASIDE;
+  const offset = both ? 0 : OFFSET;
   /** @param {number} distance the distance from the source */
-  const at = (far) => `${from.x + (x * far - y * aside) / length} ${from.y + (y * far + x * aside) / length}`;
-  const middle = length * (both ? 0.5 : EARLY);
-  const [begin, end] = [from, to].map(({ size }) => RADIUS * size);
+  const at = (distance) =>
+    `${from.x + (x * distance - y * offset) / length} ${from.y + (y * distance + x * offset) / length}`;
+  const middle = length * (both ? 0.5 : LABEL_POSITION);
+  const [start, end] = [from, to].map(({ size }) => RADIUS * size);
   const gap = looks === "cut" ? `L${at(middle - GAP)}M${at(middle + GAP)}` : "";
-  const d = `M${at(begin)}${gap}L${at(length - end)}`;
-  const turn = (Math.atan2(y, x) * 180) / Math.PI;
+  const d = `M${at(start)}${gap}L${at(length - end)}`;
+  const angle = (Math.atan2(y, x) * 180) / Math.PI;
   const lines = [svg("path", { class: classNames("link", looks), d })];
   if (!both) {
-    const transform = `translate(${at(length - end - 2 * ASIDE)}) rotate(${turn})`;
-    lines.push(svg("path", { class: "head", d: HEAD, transform }));
+    const transform = `translate(${at(length - end - 2 * OFFSET)}) rotate(${angle})`;
+    lines.push(svg("path", { class: "head", d: ARROWHEAD, transform }));
   }
   return { lines, texts: [svg("text", { class: "flaw", transform: `translate(${at(middle)})`, y: 5 }, text)] };
 }

@@ -18,17 +18,17 @@ import { RADIUS } from "./geometry.js";
  * @typedef {{seq: number, src: string, dst: string, count: number}} Dot
  */
 
-const CROWD = 40; // with more messages than this, each link gets a single dot
-const ASIDE = 10; // separates the two directions of a link
-const WORDS_ASIDE = 15; // a wider offset for lessons, which show words
-const HELD = 3; // a message that takes this many times longer than usual pauses halfway
-const PULSES = 3; // a pulse's period, as a multiple of a message's display time
-const BEAT = 0.7; // the fraction of that period during which the pulse is moving
-const LARGE = 2; // scale factor for letters in presentation mode
-const LARGE_WORD = 1.5;
+const MAX_DOTS = 40; // with more messages than this, each link gets a single dot
+const OFFSET = 10; // separates the two directions of a link
+const LESSON_OFFSET = 15; // a wider offset for lessons, which show words
+const SLOW_FACTOR = 3; // a message that takes this many times longer than usual pauses halfway
+const PULSE_PERIOD = 3; // a pulse's period, as a multiple of a message's display time
+const PULSE_TRAVEL = 0.7; // the fraction of that period during which the pulse is moving
+const LETTER_SCALE = 2; // scale factor for letters in presentation mode
+const WORD_SCALE = 1.5;
 const FAST_S = 0.05; // heartbeats would overlap if messages were shown for longer than this
 
-const still = matchMedia("(prefers-reduced-motion: reduce)");
+const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 /** Keyed by message type. @type {Record<string, string>} */
 const COLOURS = { Vote: "candidate", Append: "leader", Install: "committed", TimeoutNow: "accent" };
@@ -39,18 +39,18 @@ const COLOURS = { Vote: "candidate", Append: "leader", Install: "committed", Tim
  */
 export function draw(context, moment, points) {
   const { run } = moment;
-  const aside = lessonKind() ? WORDS_ASIDE : ASIDE;
+  const offset = lessonKind() ? LESSON_OFFSET : OFFSET;
   context.font = "700 10px system-ui, sans-serif";
   context.textAlign = "center";
   if (moment.seen_s > FAST_S) drawPulses(context, moment, points);
   for (const dot of dots(moment)) {
     const [from, to] = [points.get(dot.src), points.get(dot.dst)];
     if (!from || !to) continue;
-    const point = pointBetween(from, to, dot.count > 1 ? 0.5 : progress(moment, dot.seq), aside);
+    const point = pointBetween(from, to, dot.count > 1 ? 0.5 : progress(moment, dot.seq), offset);
     const text = dot.count > 1 && run.letter(dot.seq) !== HEARTBEAT ? String(dot.count) : messageText(run, dot.seq);
-    const asks = run.event(dot.seq).fields.type === "Append";
-    if (text !== HEARTBEAT) drawLetter(context, pointBetween(from, to, 0, aside), point, run, dot.seq, text);
-    else if (asks || lessonKind() !== "plain") drawBeat(context, point, asks);
+    const isRequest = run.event(dot.seq).fields.type === "Append";
+    if (text !== HEARTBEAT) drawLetter(context, pointBetween(from, to, 0, offset), point, run, dot.seq, text);
+    else if (isRequest || lessonKind() !== "plain") drawHeartbeat(context, point, isRequest);
   }
 }
 
@@ -88,8 +88,8 @@ function drawLetter(context, start, point, run, seq, text) {
   context.lineWidth = 1.5;
   context.globalAlpha = 1;
   context.setLineDash([]);
-  const large = text.length > 2 ? LARGE_WORD : LARGE;
-  const size = document.body.hasAttribute("data-presents") ? large : 1;
+  const scale = text.length > 2 ? WORD_SCALE : LETTER_SCALE;
+  const size = document.body.hasAttribute("data-presents") ? scale : 1;
   const half = Math.max(0, context.measureText(text).width / 2 - 5); // half the straight section's length
   context.save();
   context.translate(point.x, point.y);
@@ -110,33 +110,33 @@ function drawLetter(context, start, point, run, seq, text) {
  * Draw a single heartbeat or heartbeat reply.
  * @param {CanvasRenderingContext2D} context @param {Point} point @param {boolean} isRequest
  */
-function drawBeat(context, point, asks) {
+function drawHeartbeat(context, point, isRequest) {
   context.globalAlpha = 1;
   context.beginPath();
-  context.arc(point.x, point.y, asks ? 4 : 3, 0, 2 * Math.PI);
-  context.fillStyle = colours()[asks ? "leader" : "follower"];
+  context.arc(point.x, point.y, isRequest ? 4 : 3, 0, 2 * Math.PI);
+  context.fillStyle = colours()[isRequest ? "leader" : "follower"];
   context.fill();
 }
 
 /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points */
 function drawPulses(context, { state, run, time, seen_s }, points) {
-  const period = PULSES * seen_s;
-  const part = still.matches ? 1 : (time / period - Math.floor(time / period)) / BEAT;
+  const period = PULSE_PERIOD * seen_s;
+  const phase = reducedMotion.matches ? 1 : (time / period - Math.floor(time / period)) / PULSE_TRAVEL;
   context.strokeStyle = context.fillStyle = colours().leader;
   context.lineCap = "round";
   for (const [name, { up, role, leader, heard }] of state.servers) {
     const [from, to] = [points.get(run.names.of(leader ?? "")), points.get(name)];
     if (!up || role !== "follower" || !from || !to || from === to || time - heard > period) continue;
-    const [start, point, end] = [0, Math.min(1, part), 1].map((gone) => pointBetween(from, to, gone, 0));
+    const [start, point, end] = [0, Math.min(1, phase), 1].map((fraction) => pointBetween(from, to, fraction, 0));
     context.lineWidth = 2;
     context.globalAlpha = 0.12;
     drawLine(context, start, end);
-    if (part >= 1) continue;
+    if (phase >= 1) continue;
     for (const [radius, alpha] of [
       [9, 0.15],
       [4.5, 0.6],
     ]) {
-      context.globalAlpha = alpha * Math.sin(Math.PI * part);
+      context.globalAlpha = alpha * Math.sin(Math.PI * phase);
       context.beginPath();
       context.arc(point.x, point.y, radius, 0, 2 * Math.PI);
       context.fill();
@@ -150,13 +150,13 @@ function drawPulses(context, { state, run, time, seen_s }, points) {
  */
 export function dots(moment) {
   const all = [...visible(moment)];
-  if (all.length <= CROWD) return all;
+  if (all.length <= MAX_DOTS) return all;
   /** @type {Map<string, Dot>} */
   const links = new Map();
   for (const dot of all) {
     const key = `${dot.src} ${dot.dst}`;
-    const one = links.get(key);
-    if (one) one.count += 1;
+    const existing = links.get(key);
+    if (existing) existing.count += 1;
     else links.set(key, dot);
   }
   return links.values();
@@ -200,26 +200,26 @@ export function messagePoint(moment, flying, points) {
  * @param {Moment} moment @param {number} seq
  */
 function progress({ run, time, seen_s, since, flight_s }, seq) {
-  if (still.matches) return 0.5;
+  if (reducedMotion.matches) return 0.5;
   const arrival = run.arrival(seq);
   const sent = run.time(seq);
-  const part = run.kind(arrival) === "drop" ? 0.5 : 1;
+  const limit = run.kind(arrival) === "drop" ? 0.5 : 1;
   const shown_s = sent > since ? seen_s : 0;
-  const all = arrival ? Math.max(run.time(arrival) - sent, shown_s) : Infinity;
+  const total_s = arrival ? Math.max(run.time(arrival) - sent, shown_s) : Infinity;
   const usual_s = Math.max(flight_s, shown_s);
-  if (all <= HELD * usual_s) return all ? (part * (time - sent)) / all : part;
-  const [gone, left] = [(time - sent) / usual_s, (sent + all - time) / usual_s];
-  return part * Math.max(Math.min(0.5, gone / 2), 1 - left / 2);
+  if (total_s <= SLOW_FACTOR * usual_s) return total_s ? (limit * (time - sent)) / total_s : limit;
+  const [elapsed, remaining] = [(time - sent) / usual_s, (sent + total_s - time) / usual_s];
+  return limit * Math.max(Math.min(0.5, elapsed / 2), 1 - remaining / 2);
 }
 
 /**
  * @param {Point & {size?: number}} from @param {Point & {size?: number}} to @param {number} fraction
  * @param {number} [offset] distance to the sender's right
  */
-export function pointBetween(from, to, part, aside = ASIDE) {
+export function pointBetween(from, to, fraction, offset = OFFSET) {
   const [x, y] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(x, y) || 1;
-  const [begin, end] = [RADIUS * (from.size ?? 1) + 9, RADIUS * (to.size ?? 1) + 9];
-  const gone = begin + part * (length - begin - end);
-  return { x: from.x + (x * gone - y * aside) / length, y: from.y + (y * gone + x * aside) / length };
+  const [start, end] = [RADIUS * (from.size ?? 1) + 9, RADIUS * (to.size ?? 1) + 9];
+  const distance = start + fraction * (length - start - end);
+  return { x: from.x + (x * distance - y * offset) / length, y: from.y + (y * distance + x * offset) / length };
 }

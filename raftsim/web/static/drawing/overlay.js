@@ -12,8 +12,8 @@ export class Overlay {
 
   /** @param {Element[]} marks */
   draw(marks) {
-    const picture = byId("ring").lastElementChild; // this element is recreated for each run
-    if (this.#layer.parentNode !== picture) picture?.append(this.#layer);
+    const diagram = byId("ring").lastElementChild; // this element is recreated for each run
+    if (this.#layer.parentNode !== diagram) diagram?.append(this.#layer);
     this.#layer.replaceChildren(...marks);
   }
 }

@@ -10,9 +10,9 @@ import { diskText } from "../trace/sentences.js";
  * @typedef {{kind: string, text: string, says: string}} Status
  */
 
-const RIGHT_S = 0.001; // smaller clock offsets aren't shown
+const MIN_CLOCK_OFFSET_S = 0.001; // smaller clock offsets aren't shown
 /** @type {Record<string, string>} */
-const DISKS = {
+const DISK_LABELS = {
   stall: "hung",
   slow: "slow",
   fail: "failing",
@@ -30,30 +30,34 @@ export function serverStatus(name, { state, time, place, axis, run }) {
   const clock = faults.get(String(["clock", name]));
   const rate = Number(Number(clock?.values[0] ?? 1).toPrecision(4));
   const ahead_s = clockOffset(faults, name, time);
-  const signs = [];
+  const statuses = [];
   if (disk.length) {
     const says = disk.map(({ target, values }) => diskText([...target, ...values])).join(" and ");
-    signs.push({ kind: "disk", text: DISKS[disk[0].target[2]] ?? "", says: `disk ${says}` });
+    statuses.push({ kind: "disk", text: DISK_LABELS[disk[0].target[2]] ?? "", says: `disk ${says}` });
   }
-  if (rate !== 1) signs.push({ kind: "clock", text: `${rate}×`, says: `clock runs at ${rate}x speed` });
-  else if (clock && ahead_s > RIGHT_S && axis.isNews(clock.since, place)) {
-    signs.push({
+  if (rate !== 1) statuses.push({ kind: "clock", text: `${rate}×`, says: `clock runs at ${rate}x speed` });
+  else if (clock && ahead_s > MIN_CLOCK_OFFSET_S && axis.isNews(clock.since, place)) {
+    statuses.push({
       kind: "clock",
       text: `+${duration(ahead_s)}`,
       says: `clock is ${duration(ahead_s)} ahead`,
     });
   }
   if (busy) {
-    const each = duration(Number(busy.values[0]));
-    signs.push({ kind: "busy", text: "busy", says: `takes ${each} to apply each entry` });
+    const perEntry = duration(Number(busy.values[0]));
+    statuses.push({ kind: "busy", text: "busy", says: `takes ${perEntry} to apply each entry` });
   }
   const { incoming, up } = /** @type {import("../cluster/cluster_state.js").Server} */ (state.servers.get(name));
   if (incoming && up) {
-    const got = bytes(incoming.bytes);
-    signs.push({ kind: "snapshot", text: got, says: `has received ${got} of the snapshot at index ${incoming.index}` });
+    const received = bytes(incoming.bytes);
+    statuses.push({
+      kind: "snapshot",
+      text: received,
+      says: `has received ${received} of the snapshot at index ${incoming.index}`,
+    });
   }
-  if (leaseLeft(name, state, time, run.names)) signs.push({ kind: "lease", text: "", says: "holds a lease" });
-  return signs;
+  if (leaseLeft(name, state, time, run.names)) statuses.push({ kind: "lease", text: "", says: "holds a lease" });
+  return statuses;
 }
 
 /** @param {number} size */
@@ -63,8 +67,8 @@ const bytes = (size) => (size < 1e6 ? `${(size / 1e3).toPrecision(2)} kB` : `${(
  * Describe a server's role (or that it's down), whether it's paused, and any other statuses.
  * @param {import("../cluster/cluster_state.js").Server} server @param {Status[]} [statuses]
  */
-export function statusText({ up, paused, role, trouble }, signs = []) {
+export function statusText({ up, paused, role, trouble }, statuses = []) {
   const down = trouble ? "stopped" : "down";
-  const is = up ? role : down;
-  return [is, up && paused && "paused", ...signs.map(({ says }) => says)].filter(Boolean).join(", ");
+  const label = up ? role : down;
+  return [label, up && paused && "paused", ...statuses.map(({ says }) => says)].filter(Boolean).join(", ");
 }

@@ -6,7 +6,7 @@ import { setAttributes, setText, svg } from "../page/dom.js";
  * Each icon's position, which side its label goes on, and its SVG path, keyed by status kind.
  * @type {Record<string, {x: number, y: number, side: 1 | -1, d: string}>}
  */
-const PLACES = {
+const ICONS = {
   disk: { x: -34, y: -24, side: -1, d: "M-6-4a6 2.5 0 0 1 12 0a6 2.5 0 0 1-12 0v8a6 2.5 0 0 0 12 0v-8" },
   clock: { x: 34, y: 24, side: 1, d: "M-6 0a6 6 0 1 1 12 0a6 6 0 1 1-12 0M0-3.5V0l2.5 1.5" },
   snapshot: { x: -34, y: 24, side: -1, d: "M-6 1v5h12V1M0-6V3M-3.5-0.5L0 3L3.5-0.5" },
@@ -15,7 +15,7 @@ const PLACES = {
 
 /** Return an icon without a label. @param {string} kind */
 export const sign = (kind) =>
-  svg("svg", { class: "badge", viewBox: "-8 -8 16 16", width: 16, height: 16 }, svg("path", { d: PLACES[kind].d }));
+  svg("svg", { class: "badge", viewBox: "-8 -8 16 16", width: 16, height: 16 }, svg("path", { d: ICONS[kind].d }));
 
 export class StatusIcons {
   group = svg("g");
@@ -23,10 +23,10 @@ export class StatusIcons {
   #made = new Map();
 
   /** @param {import("./server_status.js").Status[]} statuses */
-  draw(signs) {
-    for (const { kind } of signs) if (kind in PLACES && !this.#made.has(kind)) this.#make(kind);
+  draw(statuses) {
+    for (const { kind } of statuses) if (kind in ICONS && !this.#made.has(kind)) this.#make(kind);
     for (const [kind, { icon, label }] of this.#made) {
-      const status = signs.find((other) => other.kind === kind);
+      const status = statuses.find((other) => other.kind === kind);
       setAttributes(icon, { display: status ? null : "none" });
       if (status) setText(label, status.text);
     }
@@ -34,7 +34,7 @@ export class StatusIcons {
 
   /** @param {string} kind */
   #make(kind) {
-    const { x, y, side, d } = PLACES[kind];
+    const { x, y, side, d } = ICONS[kind];
     const label = svg("text", { x: 9 * side, y: 4, class: side > 0 ? "after" : "before" });
     const icon = svg("g", { class: `badge ${kind}`, transform: `translate(${x} ${y})` }, svg("path", { d }), label);
     this.#made.set(kind, { icon, label });

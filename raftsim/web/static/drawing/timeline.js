@@ -13,9 +13,9 @@ import { TimelineMessages } from "./timeline_messages.js";
 /** @typedef {{context: CanvasRenderingContext2D, width: number, height: number}} Canvas */
 
 const LEFT = 34; // space for server names
-const FOOT = 20; // space for time labels
+const FOOTER_HEIGHT = 20; // space for time labels
 const AHEAD = 0.35; // fraction of the width that shows upcoming events
-const NEAR = 12; // how close a click must be to an event, in pixels
+const CLICK_RADIUS = 12; // how close a click must be to an event, in pixels
 
 export class Timeline {
   beats = false;
@@ -44,8 +44,8 @@ export class Timeline {
    */
   constructor(canvas, go, measure, changed, signal) {
     this.canvas = canvas;
-    const on = (/** @type {string} */ event, /** @type {(event: any) => void} */ act) =>
-      canvas.addEventListener(event, act, { signal });
+    const on = (/** @type {string} */ event, /** @type {(event: any) => void} */ listener) =>
+      canvas.addEventListener(event, listener, { signal });
     on("pointerdown", ({ offsetX: x, pointerId, shiftKey: marks }) => {
       this.#drag = { x, now: x, from: this.#from, moved: false, marks };
       canvas.setPointerCapture(pointerId);
@@ -58,10 +58,10 @@ export class Timeline {
       changed();
     });
     on("pointerup", ({ offsetX, offsetY }) => {
-      const held = this.#drag;
+      const drag = this.#drag;
       this.#drag = null;
-      const seq = held && !held.moved ? this.#nearest(offsetX, offsetY) : 0;
-      if (held?.moved && held.marks) measure(this.#time(held.x), this.#time(offsetX));
+      const seq = drag && !drag.moved ? this.#nearest(offsetX, offsetY) : 0;
+      if (drag?.moved && drag.marks) measure(this.#time(drag.x), this.#time(offsetX));
       else if (seq) go(seq);
     });
     canvas.addEventListener(
@@ -88,9 +88,9 @@ export class Timeline {
    * Scale the visible width by `factor`. The point at `anchor`, a fraction of the width, stays fixed.
    * @param {number} factor @param {number} [anchor]
    */
-  zoom(factor, part = 1 - AHEAD) {
+  zoom(factor, anchor = 1 - AHEAD) {
     const width = Math.max(4, Math.min(100_000, this.width * factor));
-    this.#from += (this.width - width) * part;
+    this.#from += (this.width - width) * anchor;
     this.width = width;
   }
 
@@ -98,18 +98,19 @@ export class Timeline {
    * @param {Moment} moment @param {[number, number] | null} selection the selected interval, in seconds
    * @param {Bookmark[]} bookmarks
    */
-  draw(moment, marked, notes) {
+  draw(moment, selection, bookmarks) {
     const { axis, place, seq } = moment;
-    const sight = this.#from + this.width * (1 - AHEAD / 2);
-    const follows = this.#moment?.axis !== axis || seq !== this.#seq;
-    if (follows && !this.#drag && (place > sight || place < this.#from + this.width * 0.08)) {
-      this.#from = place - this.width * (place > sight && place - sight < this.width / 4 ? 1 - AHEAD / 2 : 1 - AHEAD);
+    const scrollLimit = this.#from + this.width * (1 - AHEAD / 2);
+    const hasMoved = this.#moment?.axis !== axis || seq !== this.#seq;
+    if (hasMoved && !this.#drag && (place > scrollLimit || place < this.#from + this.width * 0.08)) {
+      this.#from =
+        place - this.width * (place > scrollLimit && place - scrollLimit < this.width / 4 ? 1 - AHEAD / 2 : 1 - AHEAD);
     }
     this.#from = Math.max(axis.begin - 1, Math.min(this.#from, axis.end + 2 - this.width * 0.3));
     this.#seq = seq;
     this.#moment = moment;
-    const band = this.#drag?.marks ? [this.#time(this.#drag.x), this.#time(this.#drag.now)] : marked;
-    if (!this.#isOutdated(band, notes)) return;
+    const band = this.#drag?.marks ? [this.#time(this.#drag.x), this.#time(this.#drag.now)] : selection;
+    if (!this.#isOutdated(band, bookmarks)) return;
     const canvas = clean(this.canvas);
     if (!canvas) return;
     const { context } = canvas;
@@ -120,17 +121,17 @@ export class Timeline {
     context.clip();
     if (band) this.#drawInterval(canvas, band);
     for (const [lane, name] of names.entries()) this.#drawLane(canvas, name, lane, names.length);
-    const [width, height] = [canvas.width - LEFT, canvas.height - FOOT];
+    const [width, height] = [canvas.width - LEFT, canvas.height - FOOTER_HEIGHT];
     this.#traffic.draw(context, LEFT, moment, { from: this.#from, scale: this.#scale, width, height }, this.beats);
     this.#drawTimes(canvas);
     context.fillStyle = colours().ink;
-    for (const { time, word } of notes) {
+    for (const { time, word } of bookmarks) {
       const x = this.#x(axis.at(time));
-      context.fillRect(x, 0, 1, canvas.height - FOOT);
+      context.fillRect(x, 0, 1, canvas.height - FOOTER_HEIGHT);
       context.fillText(`⚑ ${word}`, x - 2, 9);
     }
     context.fillStyle = colours().accent;
-    context.fillRect(this.#x(place) - 1, 0, 2, canvas.height - FOOT + 4);
+    context.fillRect(this.#x(place) - 1, 0, 2, canvas.height - FOOTER_HEIGHT + 4);
     context.restore();
     context.font = "600 12px system-ui, sans-serif";
     names.forEach((name, lane) => {
@@ -144,16 +145,16 @@ export class Timeline {
    * identical.
    * @param {number[] | null} band @param {Bookmark[]} bookmarks
    */
-  #isOutdated(band, notes) {
+  #isOutdated(band, bookmarks) {
     const { run, axis, place, state, chosen } = /** @type {Moment} */ (this.#moment);
     const { clientWidth: width, clientHeight: height } = this.canvas;
     this.#scale = (width - LEFT) / this.width;
     const pixels = [this.#from, place].map((at) => Math.round(at * this.#scale * devicePixelRatio));
-    const marks = [String(band), notes.map(({ time, word }) => `${time} ${word}`).join("\n")];
-    const known = [run.first, run.count, axis, this.width, this.beats, chosen, machines(state).length, colours()];
-    const drawn = [...pixels, width, height, devicePixelRatio, ...marks, ...known];
-    if (drawn.every((part, number) => part === this.#drawn[number])) return false;
-    this.#drawn = drawn;
+    const marks = [String(band), bookmarks.map(({ time, word }) => `${time} ${word}`).join("\n")];
+    const settings = [run.first, run.count, axis, this.width, this.beats, chosen, machines(state).length, colours()];
+    const inputs = [...pixels, width, height, devicePixelRatio, ...marks, ...settings];
+    if (inputs.every((value, index) => value === this.#drawn[index])) return false;
+    this.#drawn = inputs;
     return true;
   }
 
@@ -169,18 +170,18 @@ export class Timeline {
   }
 
   /** @param {Canvas} canvas @param {number[]} selection the selected interval, in seconds */
-  #drawInterval({ context, height }, marked) {
+  #drawInterval({ context, height }, selection) {
     const { axis } = /** @type {Moment} */ (this.#moment);
-    const [from, to] = marked.map((time) => this.#x(axis.at(time)));
+    const [from, to] = selection.map((time) => this.#x(axis.at(time)));
     context.fillStyle = colours().accent;
     context.globalAlpha = 0.12;
-    context.fillRect(from, 0, to - from, height - FOOT);
+    context.fillRect(from, 0, to - from, height - FOOTER_HEIGHT);
     context.globalAlpha = 1;
   }
 
   /** @param {Canvas} canvas @param {number} lane @param {number} count */
   #y({ height }, lane, count) {
-    return ((height - FOOT) * (lane + 0.5)) / count;
+    return ((height - FOOTER_HEIGHT) * (lane + 0.5)) / count;
   }
 
   /**
@@ -195,17 +196,17 @@ export class Timeline {
       0,
       spans.findLastIndex((span) => this.#x(axis.of(span.seq)) < LEFT),
     );
-    for (let place = first; place < spans.length; place++) {
-      const { seq, role, term } = spans[place];
+    for (let index = first; index < spans.length; index++) {
+      const { seq, role, term } = spans[index];
       const from = Math.max(LEFT, this.#x(axis.of(seq)));
-      const to = place + 1 < spans.length ? this.#x(axis.of(spans[place + 1].seq)) : this.#x(axis.end);
+      const to = index + 1 < spans.length ? this.#x(axis.of(spans[index + 1].seq)) : this.#x(axis.end);
       if (from > width) break;
       const style = BARS[role] ?? BARS.follower;
       context.fillStyle = colours()[style.colour];
       context.globalAlpha = style.alpha;
       context.fillRect(from, y - style.high / 2, Math.max(1, to - from), style.high);
       context.globalAlpha = 1;
-      if (term !== spans[place - 1]?.term && to - from > 14) {
+      if (term !== spans[index - 1]?.term && to - from > 14) {
         context.fillStyle = colours().quiet;
         context.font = "10px system-ui, sans-serif";
         context.fillText(String(term), from + 3, y - 10);
@@ -221,7 +222,7 @@ export class Timeline {
     for (let x = LEFT + 50; x < width - 20; x += 110) {
       const place = this.#from + (x - LEFT) / this.#scale;
       if (place < axis.begin || place > axis.end) continue;
-      context.fillRect(x, height - FOOT + 2, 1, 4);
+      context.fillRect(x, height - FOOTER_HEIGHT + 2, 1, 4);
       context.fillText(axis.time(place) ? duration(axis.time(place)) : "0", x + 4, height - 5);
     }
   }
@@ -235,13 +236,13 @@ export class Timeline {
     if (!this.#moment) return 0;
     const { run, axis, state } = this.#moment;
     const names = machines(state);
-    const name = names[Math.floor((y / (this.canvas.clientHeight - FOOT)) * names.length)];
-    const near = NEAR / this.#scale;
+    const name = names[Math.floor((y / (this.canvas.clientHeight - FOOTER_HEIGHT)) * names.length)];
+    const radius = CLICK_RADIUS / this.#scale;
     const place = this.#from + (x - LEFT) / this.#scale;
-    let [best, distance] = [0, near];
-    for (let seq = axis.seqAt(place - near); seq <= run.count && axis.of(seq) < place + near; seq++) {
-      const far = Math.abs(axis.of(seq) - place);
-      if (seq && run.node(seq) === name && far < distance) [best, distance] = [seq, far];
+    let [best, distance] = [0, radius];
+    for (let seq = axis.seqAt(place - radius); seq <= run.count && axis.of(seq) < place + radius; seq++) {
+      const offset = Math.abs(axis.of(seq) - place);
+      if (seq && run.node(seq) === name && offset < distance) [best, distance] = [seq, offset];
     }
     return best || axis.seqAt(place);
   }

@@ -16,12 +16,12 @@ import { colours } from "./canvas.js";
  */
 /** @typedef {{x: number, end: number, node: string, outcome: string}} Bar */
 
-const CROWD = 3000; // with more visible events than this, only election and snapshot messages are drawn
-const BEFORE = 4; // a message sent this many axis units before the visible range may still extend into it
-const MORE = 2; // the offscreen image's width, as a multiple of the visible width
-const BELOW = 9; // distance from a lane to its request bars, in pixels
-const HIGH = 3; // height of a request bar
-const DOT = 2.5; // radius of the dot that marks when a request took effect
+const MAX_EVENTS = 3000; // with more visible events than this, only election and snapshot messages are drawn
+const LOOKBACK = 4; // a message sent this many axis units before the visible range may still extend into it
+const WIDTH_FACTOR = 2; // the offscreen image's width, as a multiple of the visible width
+const BAR_OFFSET = 9; // distance from a lane to its request bars, in pixels
+const BAR_HEIGHT = 3; // height of a request bar
+const DOT_RADIUS = 2.5; // radius of the dot that marks when a request took effect
 
 export class TimelineMessages {
   #picture = document.createElement("canvas");
@@ -34,28 +34,42 @@ export class TimelineMessages {
    * @param {CanvasRenderingContext2D} context @param {number} left the x coordinate where `viewport` starts
    * @param {Moment} moment @param {Sight} viewport @param {boolean} showHeartbeats
    */
-  draw(context, left, moment, sight, beats) {
+  draw(context, left, moment, viewport, showHeartbeats) {
     const { run, axis, state } = moment;
-    const { from, scale, width, height } = sight;
-    const sharp = devicePixelRatio;
-    const wide = MORE * width;
-    if (from < this.#from || (from - this.#from) * scale > wide - width) this.#from = from;
-    const isOver = axis.end > this.#from + wide / scale + BEFORE; // if so, new events fall outside the image
+    const { from, scale, width, height } = viewport;
+    const pixelRatio = devicePixelRatio;
+    const imageWidth = WIDTH_FACTOR * width;
+    if (from < this.#from || (from - this.#from) * scale > imageWidth - width) this.#from = from;
+    const isFilled = axis.end > this.#from + imageWidth / scale + LOOKBACK; // if so, new events fall outside the image
     const names = machines(state);
-    const drawn = [this.#from, scale, width, height, sharp, beats, axis, colours(), String(names), isOver || run.count];
-    if (drawn.some((part, place) => part !== this.#drawn[place])) {
-      this.#drawn = drawn;
-      Object.assign(this.#picture, { width: Math.ceil(wide * sharp), height: Math.ceil(height * sharp) });
-      const brush = /** @type {CanvasRenderingContext2D} */ (this.#picture.getContext("2d"));
-      brush.scale(sharp, sharp);
-      const picture = new Picture(brush, moment, names, { from: this.#from, scale, width: wide, height });
+    const inputs = [
+      this.#from,
+      scale,
+      width,
+      height,
+      pixelRatio,
+      showHeartbeats,
+      axis,
+      colours(),
+      String(names),
+      isFilled || run.count,
+    ];
+    if (inputs.some((value, index) => value !== this.#drawn[index])) {
+      this.#drawn = inputs;
+      Object.assign(this.#picture, {
+        width: Math.ceil(imageWidth * pixelRatio),
+        height: Math.ceil(height * pixelRatio),
+      });
+      const imageContext = /** @type {CanvasRenderingContext2D} */ (this.#picture.getContext("2d"));
+      imageContext.scale(pixelRatio, pixelRatio);
+      const picture = new Picture(imageContext, moment, names, { from: this.#from, scale, width: imageWidth, height });
       picture.calls();
       picture.signs();
-      picture.messages(beats);
+      picture.messages(showHeartbeats);
       picture.effects();
     }
-    const x = left - Math.round((from - this.#from) * scale * sharp) / sharp;
-    context.drawImage(this.#picture, x, 0, this.#picture.width / sharp, this.#picture.height / sharp);
+    const x = left - Math.round((from - this.#from) * scale * pixelRatio) / pixelRatio;
+    context.drawImage(this.#picture, x, 0, this.#picture.width / pixelRatio, this.#picture.height / pixelRatio);
   }
 }
 
@@ -78,7 +92,7 @@ class Picture {
   }
 
   get #isCrowded() {
-    return this.#last - this.#first > MORE * CROWD;
+    return this.#last - this.#first > WIDTH_FACTOR * MAX_EVENTS;
   }
 
   /** @param {number} seq */
@@ -111,7 +125,7 @@ class Picture {
     const { context } = this;
     context.fillStyle = colours()[outcome === "ok" ? "committed" : outcome === "refused" ? "candidate" : "fault"];
     context.globalAlpha = 0.7;
-    context.fillRect(x, (this.#lanes.get(node) ?? 0) + BELOW, Math.max(2, end - x), HIGH);
+    context.fillRect(x, (this.#lanes.get(node) ?? 0) + BAR_OFFSET, Math.max(2, end - x), BAR_HEIGHT);
   }
 
   /** Draw a marker wherever a write became durable or a server's commit index advanced. */
@@ -129,21 +143,22 @@ class Picture {
   }
 
   /** @param {boolean} showHeartbeats */
-  messages(beats) {
+  messages(showHeartbeats) {
     const { context, run, axis, sight } = this;
-    const first = Math.max(run.first + 1, axis.seqAt(sight.from - BEFORE));
-    const isCrowded = this.#last - first > MORE * CROWD;
+    const first = Math.max(run.first + 1, axis.seqAt(sight.from - LOOKBACK));
+    const isCrowded = this.#last - first > WIDTH_FACTOR * MAX_EVENTS;
     context.lineWidth = 1.2;
     for (let seq = first; seq <= this.#last; seq++) {
       const letter = run.letter(seq);
       const arrival = run.arrival(seq);
-      if (!letter || !arrival || (letter === HEARTBEAT && !beats) || (isCrowded && !"VvTS".includes(letter))) continue;
+      if (!letter || !arrival || (letter === HEARTBEAT && !showHeartbeats) || (isCrowded && !"VvTS".includes(letter)))
+        continue;
       const isLost = run.kind(arrival) === "drop";
       const [x, y] = [this.#x(seq), this.#lanes.get(run.node(seq)) ?? 0];
-      const part = isLost ? 0.8 : 1;
-      const toX = x + (this.#x(arrival) - x) * part;
-      const toY = y + ((this.#lanes.get(run.node(arrival)) ?? 0) - y) * part;
-      context.strokeStyle = context.fillStyle = colours()[isLost ? "fault" : (LINES[letter] ?? "quiet")];
+      const fraction = isLost ? 0.8 : 1;
+      const toX = x + (this.#x(arrival) - x) * fraction;
+      const toY = y + ((this.#lanes.get(run.node(arrival)) ?? 0) - y) * fraction;
+      context.strokeStyle = context.fillStyle = colours()[isLost ? "fault" : (LINE_COLORS[letter] ?? "quiet")];
       context.globalAlpha = letter === HEARTBEAT ? 0.35 : 0.8;
       context.beginPath();
       context.moveTo(x, y);
@@ -166,13 +181,19 @@ class Picture {
     context.globalAlpha = 1;
     for (const { node, from, to, effect } of run.history.calls) {
       if (from > this.#last) break;
-      if (!effect || effect < this.#first || this.#x(to) - this.#x(from) < 4 * DOT) continue;
+      if (!effect || effect < this.#first || this.#x(to) - this.#x(from) < 4 * DOT_RADIUS) continue;
       context.beginPath();
-      context.arc(this.#x(effect), (this.#lanes.get(node) ?? 0) + BELOW + HIGH / 2, DOT, 0, 2 * Math.PI);
+      context.arc(
+        this.#x(effect),
+        (this.#lanes.get(node) ?? 0) + BAR_OFFSET + BAR_HEIGHT / 2,
+        DOT_RADIUS,
+        0,
+        2 * Math.PI,
+      );
       context.fill();
     }
   }
 }
 
 /** @type {Record<string, string>} */
-const LINES = { V: "candidate", v: "candidate", A: "leader", S: "committed", T: "accent" };
+const LINE_COLORS = { V: "candidate", v: "candidate", A: "leader", S: "committed", T: "accent" };

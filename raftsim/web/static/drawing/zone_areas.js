@@ -6,11 +6,11 @@ import { CENTRE, LABEL } from "./geometry.js";
 
 /** @typedef {import("./geometry.js").Place} Place */
 
-const WIDE = 44; // distance from the center of a server or label to the edge of its area
+const PADDING = 44; // distance from the center of a server or label to the edge of its area
 const LINE = 2; // outline width
-const NAME = 12; // height of a zone's name
+const NAME_HEIGHT = 12; // height of a zone's name
 const PATTERNS = ["M0 10L10 0", "M0 0L10 10", "M0 5H10", "M5 0V10", "M5 4V6"]; // partitions cycle through these
-export const EDGE = WIDE - LABEL.height / 2 + NAME; // space outside the labels for areas and their names
+export const EDGE = PADDING - LABEL.height / 2 + NAME_HEIGHT; // space outside the labels for areas and their names
 
 export class ZoneAreas {
   layer = svg("g", { class: "grounds", "aria-hidden": "true" });
@@ -31,16 +31,17 @@ export class ZoneAreas {
     this.#cuts = cuts;
     this.#drawn = String(names);
     const zones = byZone(names, run.zones);
-    const apart = cuts.size ? groups(names, cuts) : [];
-    const parted = apart.length > 1 ? apart : [];
-    const stand = (/** @type {string[]} */ some) => neighbours(some, points);
+    const connected = cuts.size ? groups(names, cuts) : [];
+    const partitions = connected.length > 1 ? connected : [];
+    const positionsOf = (/** @type {string[]} */ members) => adjacentGroups(members, points);
     this.layer.replaceChildren(
       this.#patterns,
-      ...[...zones].flatMap(([zone, some]) => area(zone, stand(some))),
-      ...parted.map((some, number) => group(number, stand(some))),
+      ...[...zones].flatMap(([zone, members]) => area(zone, positionsOf(members))),
+      ...partitions.map((members, number) => group(number, positionsOf(members))),
     );
-    const sentences = [...zones].map(([zone, some]) => `Zone ${zone}: ${some.join(", ")}.`);
-    if (parted.length) sentences.push(`Partitioned: ${parted.map((some) => some.join(", ")).join(" | ")}.`);
+    const sentences = [...zones].map(([zone, members]) => `Zone ${zone}: ${members.join(", ")}.`);
+    if (partitions.length)
+      sentences.push(`Partitioned: ${partitions.map((members) => members.join(", ")).join(" | ")}.`);
     setText(this.text, sentences.join(" "));
   }
 }
@@ -50,13 +51,13 @@ export class ZoneAreas {
  * cover the messages.
  * @param {string[]} members @param {Map<string, Place>} points @returns {Place[][]}
  */
-function neighbours(some, points) {
+function adjacentGroups(members, points) {
   const all = [...points];
-  const first = all.findIndex(([name], at) => some.includes(name) && !some.includes((all.at(at - 1) ?? [""])[0]));
+  const first = all.findIndex(([name], at) => members.includes(name) && !members.includes((all.at(at - 1) ?? [""])[0]));
   /** @type {Place[][]} */
   const groups = [[]];
   for (const [name, place] of [...all.slice(Math.max(0, first)), ...all.slice(0, Math.max(0, first))]) {
-    if (some.includes(name)) groups[groups.length - 1].push(place);
+    if (members.includes(name)) groups[groups.length - 1].push(place);
     else if (groups[groups.length - 1].length) groups.push([]);
   }
   return groups.filter((group) => group.length);
@@ -65,24 +66,24 @@ function neighbours(some, points) {
 /** @param {string} zone @param {Place[][]} places */
 function area(zone, places) {
   const outer = places.flat().map(({ x, y, label }) => ({ x: x + label.x, y: y + label.y }));
-  const far = outer.reduce((one, other) => (Math.abs(other.y - CENTRE.y) > Math.abs(one.y - CENTRE.y) ? other : one));
-  const up = Math.sign(far.y - CENTRE.y);
+  const outermost = outer.reduce((a, b) => (Math.abs(b.y - CENTRE.y) > Math.abs(a.y - CENTRE.y) ? b : a));
+  const direction = Math.sign(outermost.y - CENTRE.y);
   return [
-    svg("path", { class: "edge", d: ground(places), "stroke-width": 2 * WIDE }),
-    svg("path", { class: "zone", d: ground(places), "stroke-width": 2 * (WIDE - LINE) }),
-    svg("text", { class: "place", x: far.x, y: far.y + up * WIDE + 4 }, zone),
+    svg("path", { class: "edge", d: outline(places), "stroke-width": 2 * PADDING }),
+    svg("path", { class: "zone", d: outline(places), "stroke-width": 2 * (PADDING - LINE) }),
+    svg("text", { class: "place", x: outermost.x, y: outermost.y + direction * PADDING + 4 }, zone),
   ];
 }
 
 /** @param {number} number @param {Place[][]} places */
 function group(number, places) {
   const paint = `url(#ground-${number % PATTERNS.length})`;
-  const wide = 2 * (WIDE - 2 * LINE);
-  return svg("path", { class: "group", d: ground(places), fill: paint, stroke: paint, "stroke-width": wide });
+  const strokeWidth = 2 * (PADDING - 2 * LINE);
+  return svg("path", { class: "group", d: outline(places), fill: paint, stroke: paint, "stroke-width": strokeWidth });
 }
 
 /** Return a path around servers and their labels. A thick stroke turns it into an area. @param {Place[][]} places */
-const ground = (places) =>
+const outline = (places) =>
   places
     .map((group) => {
       const labels = group.map(({ x, y, label }) => `${x + label.x} ${y + label.y}`).reverse();
