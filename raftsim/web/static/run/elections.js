@@ -1,23 +1,26 @@
-/** Finds the elections of a run, so that playing can slow down for them. */
+/** Finds the elections in a run so that playback can slow down for them. */
 
 /** @typedef {import("../trace/trace_format.js").TraceEvent} TraceEvent */
 /**
- * One attempt to elect a leader, from event `first` to event `last`: the first candidate, and the leader or the last
- * vote. `heard`: another server received a request for its vote. `failed`: the attempts since the last leader that
- * elected none.
+ * One attempt to elect a leader.
+ *
+ * - `first` is the event where the first candidate appears.
+ * - `last` is the event where a leader is elected, or else the last vote.
+ * - `heard` is whether another server received a vote request.
+ * - `failed` is the number of failed attempts since the last leader.
  * @typedef {{first: number, last: number, won: boolean, heard: boolean, failed: number}} Attempt
  */
 
-const TOGETHER_S = 0.02; // candidates that stand within this time of a vote compete with each other
-const LATE_S = 0.5; // a vote that arrives later than this after the others belongs to no attempt
-const SHOWN = 2; // attempts without a leader in a row; with more of them, playing would never get on
+const TOGETHER_S = 0.02; // servers that campaign within this time of a vote are competing in the same attempt
+const LATE_S = 0.5; // a vote that arrives more than this long after the others isn't part of any attempt
+const SHOWN = 2; // how many consecutive failed attempts to show; slowing down for all of them would stall playback
 
 export class Elections {
-  /** In order. @type {Attempt[]} */
+  /** All attempts, in order. @type {Attempt[]} */
   attempts = [];
-  /** The roles of the candidates in the last attempt. @type {Map<string, string>} */
+  /** Each candidate's role in the latest attempt. @type {Map<string, string>} */
   #candidates = new Map();
-  #time = 0; // of the last event in an attempt
+  #time = 0; // time of the last event that was part of an attempt
 
   /** @param {TraceEvent} event */
   note({ seq, time, node, kind, fields }) {
@@ -46,25 +49,27 @@ export class Elections {
     this.#time = time;
   }
 
-  /** The first attempt worth seeing that is not over at this event. @param {number} seq */
+  /** Return the first attempt worth showing that hasn't finished by this event. @param {number} seq */
   after(seq) {
     let place = this.attempts.length;
     while (place > 0 && this.attempts[place - 1].last > seq) place -= 1;
     return this.attempts.slice(place).find(({ won, heard, failed }) => won || (heard && failed < SHOWN)) ?? null;
   }
 
-  /** Forgets the events up to this one. @param {number} first */
+  /** Discard the attempts that started at or before this event. @param {number} first */
   forget(first) {
     this.attempts = this.attempts.filter((attempt) => attempt.first > first);
   }
 }
 
-const DIGIT_S = 1e-6; // the last digit of a time in a caption
+const DIGIT_S = 1e-6; // precision of the times in a caption
 
 /**
- * The time at which the election timer of a server ends; null if the trace does not have it. A caption lists the timers
- * that ran since the caption before it, as `n1 0.25 1.5`: this one ends 0.25 s after the caption, and began at 1.5 s.
- * Earlier releases wrote no start: their timers are known only from the caption on.
+ * Return when a server's election timer expires, or null if the trace doesn't say.
+ *
+ * Each caption lists the timers that have run since the previous caption. For example, `n1 0.25 1.5` is a timer that
+ * started at 1.5 s and expires 0.25 s after the caption. Earlier releases didn't record the start time, so their timers
+ * are known only from the caption onward.
  * @param {string} name
  * @param {Pick<import("./player.js").Moment, "run" | "state" | "seq" | "time">} moment
  */
@@ -72,7 +77,7 @@ export function timerEnd(name, { run, state, seq, time }) {
   for (const caption of [run.markers.beside("caption", seq - 1, 1), run.markers.beside("caption", seq, -1)]) {
     if (!caption) continue;
     const told = run.time(caption);
-    if ((state.servers.get(name)?.heard ?? 0) > told) return null; // it began anew after this caption
+    if ((state.servers.get(name)?.heard ?? 0) > told) return null; // the timer was reset after this caption
     for (const word of run.event(caption).fields.slice(2).reverse()) {
       const [server, left_s, since = told] = word.split(" ");
       if (server === name && Number(since) <= time + DIGIT_S) return told + Number(left_s);

@@ -1,10 +1,10 @@
-/** Describes an event of a run with the links that are cut at the same time, and with details of earlier events. */
+/** Describes an event in context, combining simultaneous link cuts and adding details from earlier events. */
 
 import { sentence } from "../trace/sentences.js";
 
 /** @typedef {import("./run.js").Run} Run */
 
-/** One sentence about an event. @param {Run} run @param {number} seq */
+/** Describe an event in one sentence. @param {Run} run @param {number} seq */
 export function eventText(run, seq) {
   const event = run.event(seq);
   const details = run.markers.details.get(seq);
@@ -20,7 +20,10 @@ export function eventText(run, seq) {
   return sentence({ ...event, fields: ["cuts", ...links] }, run.names);
 }
 
-/** The last event of those around `seq` that cut links at the same time. @param {Run} run @param {number} seq @param {1 | -1} step */
+/**
+ * Return the last event in the series of simultaneous link cuts around `seq`, searching in the direction of `step`.
+ * @param {Run} run @param {number} seq @param {1 | -1} step
+ */
 function lastCut(run, seq, step) {
   let last = seq;
   while (isCut(run, last) && isCut(run, last + step) && run.time(last + step) === run.time(seq)) last += step;

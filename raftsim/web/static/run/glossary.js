@@ -1,6 +1,6 @@
-/** Explains the words of Raft where they first appear. */
+/** Explains Raft terminology the first time it appears. */
 
-/** By word, as it begins in a sentence. @type {Record<string, string>} */
+/** Keyed by term. A key matches any word that starts with it. @type {Record<string, string>} */
 const TERMS = {
   term: "Elections are numbered. The number is the term, and each term has at most one leader.",
   "pre-vote":
@@ -14,8 +14,8 @@ const TERMS = {
 };
 
 /**
- * The explanations for each text: those of the words that no earlier text has.
- * @param {readonly string[]} texts in the order in which they are read
+ * For each text, return the explanations of the terms that haven't appeared in an earlier text.
+ * @param {readonly string[]} texts in reading order
  */
 export function explanations(texts) {
   const known = new Set();

@@ -1,21 +1,25 @@
 /**
- * Finds the moment at which a client request took effect, as far as the trace shows it. A write takes effect when its
- * entry is first committed on any server, a read at the moment from which its answer was current.
+ * Determines when each client request took effect, as far as the trace shows. A write takes effect when its entry is
+ * first committed on any server. A read takes effect at the earliest point when its result was current.
  */
 
 /**
- * A request. `to` is 0 while it is open. `asks`: "read" or "write" for a request of a client, empty for one of an
- * operator or another server. `effect`: the event at which it took effect, 0 if unknown. `says`: the request in the
- * diagram, such as "x = 5"; empty if it is too long. `answer`: empty while there is none, and if the server died. `client`: the one that
- * sends it there.
+ * A request.
+ *
+ * - `to` is 0 while the request is pending.
+ * - `asks` is "read" or "write" for a client request. It's empty for a request from an operator or another server.
+ * - `effect` is the event where the request took effect, or 0 if that's unknown.
+ * - `says` is the request's label in the diagram, such as "x = 5". It's empty if the label would be too long.
+ * - `answer` is the response's label. It's empty until there's a response, and stays empty if the server crashed.
+ * - `client` is the client that sends the request in the diagram.
  * @typedef {{node: string, from: number, to: number, outcome: string, asks: string, stale: boolean, effect: number,
  *   says: string, answer: string, client: number}} Call
  */
 
-const REMEMBERED = 10_000; // events and session commands, or up to twice as many
-const SESSION = "c194"; // first bytes of a session command
+const REMEMBERED = 10_000; // how many events and session commands to keep (up to twice this many may be stored)
+const SESSION = "c194"; // the prefix of a session command
 
-/** A map that forgets its oldest keys. @template K, V */
+/** A map that evicts its oldest keys. @template K, V */
 class Recent {
   /** @type {Map<K, V>} */
   #new = new Map();
@@ -29,23 +33,24 @@ class Recent {
 
   /** @param {K} key @param {V} value */
   set(key, value) {
-    // Deleting keys one by one is slow: a Map searches for its oldest key among deleted ones.
+    // Deleting keys individually is slow, because a Map has to skip over deleted keys to find its oldest one.
     if (this.#new.size >= REMEMBERED) [this.#old, this.#new] = [this.#new, new Map()];
     this.#new.set(key, value);
   }
 }
 
 export class LinearizationPoints {
-  /** The events at which the highest commit index of all servers rose. @type {{seq: number, index: number}[]} */
+  /** The events where the highest commit index in the cluster advanced. @type {{seq: number, index: number}[]} */
   #commits = [];
-  /** The last applied index of each server. @type {Map<string, number>} */
+  /** Each server's last applied index. @type {Map<string, number>} */
   #applied = new Map();
   /**
-   * The entry behind an event: its apply, the answer, and the message that carries the answer on.
+   * Maps events to log indexes. This covers applying an entry, the response, and the message that forwards the
+   * response.
    * @type {Recent<number, number>}
    */
   #entries = new Recent();
-  /** The first entry with the same session command; later ones change nothing. @type {Recent<string, number>} */
+  /** The index where each session command first appeared. Duplicates have no effect. @type {Recent<string, number>} */
   #firsts = new Recent();
 
   /** @param {import("../trace/trace_format.js").TraceEvent} event */
@@ -64,7 +69,8 @@ export class LinearizationPoints {
   }
 
   /**
-   * The event at which a request took effect that event `seq` answers with ok; 0 if unknown.
+   * Return the event where a request took effect, or 0 if that's unknown. Event `seq` is the request's successful
+   * response.
    * @param {Call} call @param {number} seq
    */
   of({ node, from, asks, stale }, seq) {
@@ -72,14 +78,14 @@ export class LinearizationPoints {
     const index = isRead ? this.#applied.get(node) : this.#entries.get(seq);
     if (!index || !asks || stale) return 0;
     const effect = Math.max(from, this.#committed(index));
-    // The answer is outdated because of a bug, or an earlier copy of the command took effect.
+    // Either a bug made the response stale, or an earlier copy of the command already took effect.
     const wasOver = this.#committed(isRead ? index + 1 : index) < from;
     return wasOver || effect > seq ? 0 : effect;
   }
 
   /**
-   * Counts the entries committed in each stretch of the run. Entries committed before the first event are unknown.
-   * @param {(seq: number) => number} stretch the number of an event's stretch @param {number} stretches
+   * Count the entries committed in each bucket of the run. Entries committed before the first event aren't counted.
+   * @param {(seq: number) => number} bucketOf returns an event's bucket number @param {number} bucketCount
    */
   counts(stretch, stretches) {
     const counts = new Array(stretches).fill(0);
@@ -90,12 +96,12 @@ export class LinearizationPoints {
     return counts;
   }
 
-  /** Forgets commits that are older than this event. @param {number} first */
+  /** Discard the commits that are older than this event. @param {number} first */
   forget(first) {
     this.#commits.splice(0, before(this.#commits, ({ seq }) => seq > first) - 1);
   }
 
-  /** The event at which this entry was first committed. @param {number} index */
+  /** Return the event where this entry was first committed. @param {number} index */
   #committed(index) {
     return this.#commits[before(this.#commits, (commit) => commit.index >= index)]?.seq ?? Number.POSITIVE_INFINITY;
   }
@@ -110,8 +116,9 @@ export class LinearizationPoints {
 }
 
 /**
- * Counts the elements before the first `late` one, by binary search. All elements after a late one are late.
- * @template T @param {T[]} all @param {(one: T) => boolean} late
+ * Return the index of the first item that satisfies `predicate`, using binary search. All later items must satisfy it
+ * too.
+ * @template T @param {T[]} items @param {(item: T) => boolean} predicate
  */
 function before(all, late) {
   let [low, high] = [0, all.length];

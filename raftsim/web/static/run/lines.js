@@ -1,17 +1,17 @@
 /**
- * The lines of a trace. Those of a complete part are one text: the browser would search a million texts for garbage
- * again and again.
+ * Stores the lines of a trace. Each full part is joined into a single string, because the garbage collector would
+ * otherwise have to scan a million strings over and over.
  */
 
-/** Lines that are kept and forgotten together. */
+/** The number of lines in a part. Lines are stored and discarded one part at a time. */
 export const PART = 1000;
 
 export class Lines {
   /** @type {string[]} */
   #parts = [];
-  /** The lines after the last complete part. @type {string[]} */
+  /** The lines after the last full part. @type {string[]} */
   #newest = [];
-  /** The part that was read last. */
+  /** The most recently read part. */
   #read = { part: "", lines: [""] };
 
   /** @param {string} line */
@@ -22,7 +22,7 @@ export class Lines {
     this.#newest = [];
   }
 
-  /** @param {number} place from 0 */
+  /** @param {number} index zero-based */
   at(place) {
     const part = this.#parts[Math.floor(place / PART)];
     if (part === undefined) return this.#newest[place % PART];
@@ -30,7 +30,7 @@ export class Lines {
     return this.#read.lines[place % PART];
   }
 
-  /** Forgets the first parts. @param {number} parts */
+  /** Discard this many of the oldest parts. @param {number} parts */
   forget(parts) {
     this.#parts.splice(0, parts);
   }

@@ -1,19 +1,20 @@
-/** Follows a running cluster, whose last minutes come first. */
+/** Streams the trace of a running cluster, starting with its last few minutes of history. */
 
 import { followLines } from "../page/server_requests.js";
 import { Run } from "./run.js";
 
-const KEPT_S = 300; // of the past
-const HEADER = '{"schema"'; // a simulated cluster that went back in time starts a new trace
+const KEPT_S = 300; // how much history to keep
+const HEADER = '{"schema"'; // a simulated cluster starts a new trace when it's rewound
 
 /**
- * Follows the cluster for as long as the page is open. A new run begins when a lost connection is back.
- * @param {(run: Run) => void} begin @param {() => void} extended @param {(title: string, why: string) => void} lost
+ * Follow the cluster for as long as the page is open. Reconnecting after a lost connection starts a new run.
+ * @param {(run: Run) => void} onNewRun @param {() => void} onEvents
+ * @param {(title: string, reason: string) => void} onLost
  */
 export function followCluster(begin, extended, lost) {
   /** @type {Run | null} */
   let run = null;
-  /** The run that the page shows. @type {Run | null} */
+  /** The run being displayed. @type {Run | null} */
   let shown = null;
   const read = (/** @type {string} */ lines) => {
     for (const line of lines.split("\n").filter(Boolean)) {

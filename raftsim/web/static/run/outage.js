@@ -1,10 +1,11 @@
-/** The result of a rehearsal: how long the cluster was without a leader when it last lost one. */
+/** Reports how long the cluster was without a leader during its most recent outage. */
 
 import { duration } from "../page/number_format.js";
 
 /**
- * Empty if the known past has no such time.
- * @param {import("./run.js").Run} run @param {boolean} [real] the trace has the earliest time at which a server can have died
+ * Describe the most recent outage, or return an empty string if the available history doesn't contain one.
+ * @param {import("./run.js").Run} run
+ * @param {boolean} [real] whether the servers are live, in which case a crash is recorded at its earliest possible time
  */
 export function lastOutage(run, real = false) {
   const { history, markers } = run;
@@ -17,7 +18,8 @@ export function lastOutage(run, real = false) {
   const loss = `${run.node(lost)} stopped leading at ${run.time(lost).toFixed(1)} s`;
   if (ongoing) return `${loss}. Since then there is no leader, and writes fail.`;
   const committed = markers.beside("commit", elected, 1);
-  const least = run.kind(lost) === "role" ? "at least " : ""; // a leader steps down some time after it has lost its majority
+  // A leader doesn't step down until some time after it loses its majority.
+  const least = run.kind(lost) === "role" ? "at least " : "";
   const writes = committed ? `, no write possible for ${least}${since(committed)}` : "";
   return `${loss}: no leader for ${since(elected)}${writes}.`;
 }

@@ -1,31 +1,37 @@
-/** The position in a run, and playing it. */
+/** Tracks the current position in a run and controls playback. */
 
 import { PlayingTime } from "./playing_time.js";
 import { TimeScale } from "./time_scale.js";
 
 /** @typedef {import("./run.js").Run} Run */
 /**
- * The moment that all panels draw. `place`: the time on the axis. `live`: the position follows the running cluster.
- * `returns`: it shows an election in slow motion and then follows the cluster again.
- * `seen_s`: each message is shown for at least this time, since most are too fast to see; 0: for its true duration.
- * `since`: messages that were sent earlier are shown for their true duration. `flight_s`: the usual duration. `real`: real servers, whose lost messages
- * are not in the trace.
- * @typedef {{run: Run, axis: TimeScale, state: import("../cluster/cluster_state.js").State, seq: number, time: number, place: number,
+ * The point in the run that all panels draw.
+ *
+ * - `place` is the position on the time axis.
+ * - `live` is whether playback is following a running cluster.
+ * - `returns` is whether playback is showing an election in slow motion and will follow the cluster again afterward.
+ * - `seen_s` is the minimum time to display each message, since most are too fast to see. If it's 0, messages are
+ *   displayed for their actual duration.
+ * - `since` is when `seen_s` took effect. Messages sent before then are displayed for their actual duration.
+ * - `flight_s` is a message's typical duration.
+ * - `real` is whether the servers are live, in which case the trace doesn't record lost messages.
+ * @typedef {{run: Run, axis: TimeScale, state: import("../cluster/cluster_state.js").State, seq: number, time: number,
+ *   place: number,
  *   chosen: string | null, origin: number, live: boolean, returns: boolean, seen_s: number, since: number,
  *   flight_s: number, real: boolean}} Moment
  */
 
-const BEHIND_S = 0.05; // how far the position may lag behind the newest event, in wall-clock time
-const FLIGHT_S = 0.003; // smallest lag in slow motion: the arrival of a message must be known in advance
-const QUIET_S = 0.1; // how far simulated time moves on while no event happens
+const BEHIND_S = 0.05; // how far playback may lag behind the latest event, in wall-clock time
+const FLIGHT_S = 0.003; // minimum lag in slow motion, because a message's arrival must be known in advance
+const QUIET_S = 0.1; // how far simulated time advances when there are no events
 const SEEN_S = 0.4;
-const SLOW = 0.1; // of a slower cluster messages are shown for their true duration, so that the user can catch them
-const GLIDE_S = 1.5; // duration of an animation to another event
-const PLAY_S = 75; // shortest duration of a run at the initial speed
-const JUMP_S = 1; // a position that is further behind the cluster jumps, and shows no election on the way
-const STEADY_S = 0.1; // a jump is over when the position is at most this far behind
-const LATE_S = 20; // a page that is further behind the cluster jumps to the present
-/** Seconds of the run that are shown in one second. */
+const SLOW = 0.1; // below this speed, messages are shown for their actual duration so the user can intercept them
+const GLIDE_S = 1.5; // how long it takes to animate to another event
+const PLAY_S = 75; // the initial speed is the slowest one that plays the whole run in less than this time
+const JUMP_S = 1; // if playback lags the cluster by more than this, it jumps ahead and skips any elections
+const STEADY_S = 0.1; // a jump ends once the lag is no more than this
+const LATE_S = 20; // if a replay lags the cluster by more than this, it jumps to the present
+/** The playback speeds, in seconds of the run per second of real time. */
 export const SPEEDS = [
   ...[0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5],
   ...[1, 2, 5, 10, 20, 50, 100, 200, 500, 1000],
@@ -33,37 +39,37 @@ export const SPEEDS = [
 
 export class Player {
   playing = false;
-  /** Whether playing has stopped at the end of the run. */
+  /** Whether playback stopped because it reached the end of the run. */
   ended = false;
-  /** Whether the position follows a running cluster. */
+  /** Whether playback is following a running cluster. */
   live = false;
-  /** Whether the position returns to the present of a running cluster after an election in slow motion. */
+  /** Whether playback will return to a running cluster's present after showing an election in slow motion. */
   returns = false;
   /** The selected server. @type {string | null} */
   chosen = null;
   seq = 0;
   time = 0;
   /**
-   * The event at which playing stops by itself, and the speed until then, in units of the axis.
+   * The event where playback stops automatically, and the speed until then in axis units per second.
    * @type {{seq: number, speed: number} | null}
    */
   goal = null;
-  /** The shortest time between two frames, in milliseconds. */
+  /** The minimum time between frames, in milliseconds. */
   frameGap_ms = 0;
-  /** The event whose causes are shown; 0: the present one. */
+  /** The event whose causes are shown, or 0 for the current event. */
   #origin = 0;
-  #jumps = false; // whether the position jumps to the present, as at first
-  #silent_s = 0; // time for which the cluster that is followed has had no events, in seconds of the run
-  #nextFrame = 0; // animation frame
-  #frameTime = 0; // time of the previous frame
-  #reached = 0; // time that playing has reached; with reduced motion the page shows the last event before it
+  #jumps = false; // whether playback is jumping to the present, as it does at startup
+  #silent_s = 0; // how long the followed cluster has gone without events, in seconds of the run
+  #nextFrame = 0; // animation frame request ID
+  #frameTime = 0; // timestamp of the previous frame
+  #reached = 0; // the time playback has reached; with reduced motion, the last event before it is shown
   #seen_s = 0;
-  #since = 0; // time at which `#seen_s` began to hold
+  #since = 0; // when `#seen_s` took effect
   #still = matchMedia("(prefers-reduced-motion: reduce)");
 
   /**
-   * @param {Run} run @param {() => void} changed called after every change, and for each frame while playing
-   * @param {import("./simulated_clock.js").SimulatedClock | null} clock the clock of a simulated cluster
+   * @param {Run} run @param {() => void} changed called after every change, and on every frame during playback
+   * @param {import("./simulated_clock.js").SimulatedClock | null} clock the cluster's clock, if it's simulated
    */
   constructor(run, changed, clock) {
     this.run = run;
@@ -86,18 +92,21 @@ export class Player {
     return { run, axis, seq, time, place, chosen, state: run.stateAfter(seq), origin, live, returns, ...shown, real };
   }
 
-  /** Whether the page shows the present, or catches up with it after an election. */
+  /** Whether playback is showing the present or catching up to it after an election. */
   get isPresent() {
     return this.live || (this.returns && !this.pace.election);
   }
 
-  /** Shows each message for at least this time from now on. @param {number} seen_s */
+  /** Set the minimum display time for messages sent from this point on. @param {number} seen_s */
   #show(seen_s) {
     if (!seen_s !== !this.#seen_s) this.#since = this.time;
     this.#seen_s = seen_s;
   }
 
-  /** Stops at an event. @param {number} seq @param {number} [origin] the event whose causes are being walked */
+  /**
+   * Jump to an event and pause.
+   * @param {number} seq @param {number} [origin] the event whose causes the user is stepping through
+   */
   go(seq, origin = 0) {
     this.#stop();
     this.goal = null;
@@ -107,7 +116,7 @@ export class Player {
     this.changed();
   }
 
-  /** Plays until this event, or jumps there if the user prefers reduced motion. @param {number} seq */
+  /** Play up to this event, or jump straight to it if the user prefers reduced motion. @param {number} seq */
   playTo(seq, seconds = GLIDE_S) {
     const way = this.axis.of(seq) - this.axis.at(this.time);
     if (way <= 0 || this.#still.matches) return this.go(seq);
@@ -116,7 +125,7 @@ export class Player {
     this.goal = { seq, speed: way / seconds };
   }
 
-  /** Stops at a time. @param {number} time */
+  /** Jump to a time and pause. @param {number} time */
   seek(time) {
     this.#stop();
     this.#setTime(time);
@@ -135,14 +144,14 @@ export class Player {
     this.changed();
   }
 
-  /** Jumps to the next event of this kind, or the previous one. @param {string} kind @param {1 | -1} step */
+  /** Jump to the next or previous event of this kind. @param {string} kind @param {1 | -1} step */
   jump(kind, step) {
     const seq = this.run.markers.beside(kind, this.seq, step);
     if (seq) this.go(seq);
     return seq > 0;
   }
 
-  /** Jumps to the cause of the present event and keeps the list of causes. False if there is no cause. */
+  /** Jump to the current event's cause without changing the list of causes. Returns false if there's no cause. */
   why() {
     const chain = this.run.chain(this.#origin || this.seq);
     const cause = chain[chain.indexOf(this.seq) + 1];
@@ -156,20 +165,20 @@ export class Player {
     this.changed();
   }
 
-  /** Draws time evenly, or with quiet stretches shortened. @param {boolean} even */
+  /** Switch between a linear time axis and one that compresses idle periods. @param {boolean} linear */
   draw(even) {
     this.axis = new TimeScale(this.run, even);
     this.changed();
   }
 
-  /** Takes over events that were added to the run or forgotten. */
+  /** Update the player after events are added to the run or discarded. */
   extend() {
     this.axis.extend();
     if (this.seq < this.run.first) this.#setTime(this.time);
     this.changed();
   }
 
-  /** Follows a running cluster. */
+  /** Start following a running cluster. */
   follow() {
     this.live = this.#jumps = true;
     this.returns = false;
@@ -178,13 +187,16 @@ export class Player {
     if (!this.playing) this.toggle();
   }
 
-  /** Sets the speed of playing. Real servers cannot change theirs, so the page leaves the present. @param {number} speed */
+  /**
+   * Set the playback speed. Live servers can't change speed, so this stops following the cluster.
+   * @param {number} speed
+   */
   playAt(speed) {
     this.speed = speed;
     this.live = this.returns = false;
   }
 
-  /** Ends slow motion, and returns to the present of a running cluster. */
+  /** End slow motion and, for a running cluster, return to the present. */
   skip() {
     if (this.returns) this.follow();
     else this.pace.skip();
@@ -219,12 +231,12 @@ export class Player {
     if (this.playing) this.#awaitFrame();
   };
 
-  /** The last time that can be shown. A simulated cluster goes on without events. */
+  /** The latest time that can be shown. A simulated cluster's clock advances even when there are no events. */
   get #latest() {
     return this.run.end + (this.live && this.clock?.speed ? QUIET_S : 0);
   }
 
-  /** The newest time to show while following the cluster. Later events may still be on their way to the page. */
+  /** The latest time to show while following the cluster. Events after it may not have reached the browser yet. */
   get #present() {
     const speed = this.clock?.speed ?? 1;
     return this.run.end - (speed && Math.max(speed * BEHIND_S, this.clock ? FLIGHT_S : 0));
@@ -235,7 +247,7 @@ export class Player {
     const speed = this.clock?.speed ?? 1;
     const expected = this.#reached + passed_s * speed;
     const next = Math.max(expected, this.#present);
-    const late_s = next - expected - this.#silent_s; // a silence before an election is no delay of the page
+    const late_s = next - expected - this.#silent_s; // the idle time before an election doesn't count as lag
     if (this.run.count) this.#jumps = late_s > (this.#jumps ? STEADY_S : JUMP_S);
     this.#silent_s = this.run.count && next > this.#latest ? this.#silent_s + passed_s * speed : 0;
     const election = this.#jumps ? null : this.pace.nextElection(this.seq, next, speed);
@@ -266,7 +278,7 @@ export class Player {
     this.#reach(time);
   }
 
-  /** Shows a time while playing; with reduced motion, the last event before it. @param {number} time */
+  /** Advance playback to a time. With reduced motion, show the last event before that time. @param {number} time */
   #reach(time) {
     this.#reached = Math.min(time, this.#latest);
     const seq = this.run.seqAt(time);

@@ -1,30 +1,33 @@
 /**
- * Computes the moment that playing has reached. Elections are shown in slow motion, since their votes take a few
- * milliseconds, and long quiet stretches are shortened.
+ * Maps elapsed playback time to time in the run. Elections play in slow motion because their votes take only a few
+ * milliseconds, and long idle periods are compressed.
  */
 
 import { flight, shortened } from "./time_scale.js";
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./elections.js").Attempt} Attempt */
-/** `unit_s`: the usual time of a vote on its way, which the page shows for `step_s`. @typedef {{unit_s: number, step_s: number}} Pace */
+/**
+ * `unit_s` is a vote's typical time in flight, and `step_s` is how long that takes to play back.
+ * @typedef {{unit_s: number, step_s: number}} Pace
+ */
 
-const VOTE_S = 1; // for which a vote is shown on its way
-const ELECTION_S = 10; // longest time for which one attempt is shown
-const QUIET_S = 2; // longest time for which no event is shown
-const FASTEST = 10; // with a higher speed the user wants an overview, without slow motion
+const VOTE_S = 1; // how long a vote is shown in flight
+const ELECTION_S = 10; // maximum playback time for one election attempt
+const QUIET_S = 2; // maximum playback time for an idle period
+const FASTEST = 10; // above this speed, the user wants an overview, so there's no slow motion
 
 export class PlayingTime {
-  /** The attempt in slow motion; null at the usual speed. @type {Attempt | null} */
+  /** The attempt being shown in slow motion, or null at normal speed. @type {Attempt | null} */
   election = null;
-  /** The length of the shortened stretch without events, in seconds of the run; 0 outside of one. */
+  /** The length of the idle period being compressed, in seconds of the run, or 0 if there isn't one. */
   quiet_s = 0;
-  /** The attempt of which the user has seen enough. @type {Attempt | null} */
+  /** The attempt that the user chose to skip. @type {Attempt | null} */
   #skipped = null;
   /** @type {{attempt: Attempt | null, last: number, pace: Pace}} */
   #known = { attempt: null, last: 0, pace: { unit_s: 1, step_s: 1 } };
 
-  /** The usual time of a vote on its way in the last election; 0 before one. */
+  /** A vote's typical time in flight during the last election, or 0 before the first election. */
   get vote_s() {
     return this.#known.attempt ? this.#known.pace.unit_s : 0;
   }
@@ -34,15 +37,15 @@ export class PlayingTime {
     this.run = run;
   }
 
-  /** Ends slow motion until the next election. */
+  /** Turn off slow motion until the next election. */
   skip() {
     this.#skipped = this.election;
     this.election = null;
   }
 
   /**
-   * The time at which the next election begins, if that is before `end`; null without one.
-   * @param {number} seq the last event that was shown @param {number} end @param {number} speed
+   * Return when the next election starts, or null if none starts by `end`.
+   * @param {number} seq the last event shown @param {number} end @param {number} speed
    */
   nextElection(seq, end, speed) {
     const first = (speed && speed <= FASTEST && this.#after(seq)?.first) || 0;
@@ -50,9 +53,10 @@ export class PlayingTime {
   }
 
   /**
-   * The time that is shown after playing for `passed_s` seconds.
-   * @param {number} time @param {number} passed_s @param {number} speed seconds of the run in a second
-   * @param {number} [late_s] a delay to make up for: half of it within a second, but elections stay in slow motion
+   * Return the time to show after `elapsed_s` more seconds of playback.
+   * @param {number} time @param {number} elapsed_s @param {number} speed seconds of the run per second of real time
+   * @param {number} [lag_s] lag to make up. Half of it is recovered within a second, but elections still play in slow
+   *   motion.
    */
   after(time, passed_s, speed, late_s = 0) {
     const { run } = this;
@@ -77,13 +81,13 @@ export class PlayingTime {
     return reached;
   }
 
-  /** The first attempt that is not over, unless the user skips it. @param {number} seq */
+  /** Return the first unfinished attempt, unless the user skipped it. @param {number} seq */
   #after(seq) {
     const election = this.run.markers.elections.after(seq);
     return election === this.#skipped ? null : election;
   }
 
-  /** The seconds for which a stretch without events is shown. @param {number} gap_s @param {number} speed */
+  /** Return how many seconds a gap between events takes to play. @param {number} gap_s @param {number} speed */
   #shownFor(gap_s, speed) {
     const usual_s = Math.min(gap_s / speed, QUIET_S);
     if (!this.election) return usual_s;

@@ -1,18 +1,18 @@
-/** Reads a trace line by line from a file or a server, compressed or not. */
+/** Reads a plain or gzipped trace line by line, from a file or a server. */
 
 import { count } from "../page/number_format.js";
 import { BadTrace } from "../trace/trace_format.js";
 import { Run } from "./run.js";
 
-const MAX_LINE = 64 << 20; // characters
+const MAX_LINE = 64 << 20; // in characters
 const MAX_BYTES = 2 ** 30; // after decompression
-const SLICE_MS = 30; // then the browser gets time to draw
-const FIRST_MS = 100; // until the first progress report
-const LATER = 2; // the next report comes after this factor of the time so far: each one draws the whole page
+const SLICE_MS = 30; // how long to read before letting the browser render
+const FIRST_MS = 100; // delay before the first progress report
+const LATER = 2; // each report redraws the whole page, so the elapsed time must grow by this factor between reports
 
 /**
- * Reads a whole trace. Throws BadTrace with the number of the line.
- * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes @param {(run: Run) => void} progress called from time to time
+ * Read an entire trace. Throws BadTrace, which includes the line number if a line is invalid.
+ * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes @param {(run: Run) => void} progress called periodically
  * @returns {Promise<Run>}
  */
 export async function readTrace(bytes, progress) {
@@ -47,7 +47,7 @@ export async function readTrace(bytes, progress) {
   return run;
 }
 
-/** Lets the browser draw and handle input. Timers would wait for at least 4 ms each time. */
+/** Let the browser render and handle input. This avoids timers, which would wait at least 4 ms each time. */
 function otherTasks() {
   const { port1, port2 } = new MessageChannel();
   return new Promise((resume) => {
@@ -60,7 +60,7 @@ function otherTasks() {
 }
 
 /**
- * Splits the text into lines. Yields all lines of a chunk at once.
+ * Split the stream into lines, yielding one array of lines per chunk.
  * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes
  */
 async function* lines(bytes) {
@@ -79,7 +79,7 @@ async function* lines(bytes) {
   if (rest) yield [rest];
 }
 
-/** Decompresses a gzip file. Other bytes stay as they are. @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes */
+/** Decompress gzip data, and pass anything else through. @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes */
 async function* unpacked(bytes) {
   const reader = bytes.getReader();
   const first = await read(reader);
@@ -99,7 +99,10 @@ async function* unpacked(bytes) {
 
 /** @typedef {ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>} Reader */
 
-/** The first chunk, which was read already, and all others. @param {Reader} reader @param {Awaited<ReturnType<Reader["read"]>>} first */
+/**
+ * Yield the first chunk, which has already been read, and then the rest.
+ * @param {Reader} reader @param {Awaited<ReturnType<Reader["read"]>>} first
+ */
 async function* chunks(reader, first) {
   try {
     for (let next = first; !next.done; next = await read(reader)) yield next.value;
@@ -108,7 +111,7 @@ async function* chunks(reader, first) {
   }
 }
 
-/** The next chunk. Any read error becomes a BadTrace. @param {Reader} reader */
+/** Read the next chunk, converting any error to BadTrace. @param {Reader} reader */
 async function read(reader) {
   try {
     return await reader.read();

@@ -1,9 +1,9 @@
 /**
- * All events of a run, and the state of the cluster after each of them.
+ * Stores all the events in a run and computes the cluster's state after any of them.
  *
- * An event is kept as its line and parsed again when needed, beside a few numbers about it. A copy of the state is kept
- * for the beginning of each part of the run, so that the state after any event is computed from a near one. The oldest
- * parts of a live run are forgotten.
+ * Each event is stored as its raw line plus a few extracted values, and is parsed again on demand. The state is copied
+ * at the start of each part of the run, so the state after any event can be computed from a nearby copy. A live run
+ * discards its oldest parts.
  */
 
 import { applyEvent } from "../cluster/apply_event.js";
@@ -20,36 +20,39 @@ import { TimelineMarkers } from "./timeline_markers.js";
 /** @typedef {import("../trace/trace_format.js").TraceEvent} TraceEvent */
 /** @typedef {import("../cluster/cluster_state.js").State} State */
 /**
- * Columns of a table of events. `letter`: the letter of a sent message. `arrival`: the event at which the message
- * arrived or was lost; 0 if there is none.
+ * The columns of the event table. For a send event, `letter` is the message's letter, and `arrival` is the event where
+ * the message was delivered or dropped (0 if there isn't one).
  * @typedef {{time: number[], node: string[], kind: string[], letter: string[], cause: number[],
  *   arrival: number[]}} Rows
  */
 
-const REMEMBERED = 4096; // parsed events
+const REMEMBERED = 4096; // how many parsed events to cache
 
 export class Run {
-  /** The last line of the trace; null until it is read. @type {import("../trace/trace_format.js").Ending | null} */
+  /** The trace's last line, or null until it has been read. @type {import("../trace/trace_format.js").Ending | null} */
   ending = null;
-  /** The known part of the run begins after this event; 0 if nothing was forgotten. */
+  /** The available part of the run starts after this event. It's 0 if nothing has been discarded. */
   first = 0;
   variants = new EntryVariants();
-  /** Whether this is the past of a cluster that does not answer any more. */
+  /** Whether this is the history of a cluster that has stopped responding. */
   lost = false;
-  /** The events from `first` on, in columns: a million objects would take too much memory. @type {Rows} */
+  /**
+   * The events from `first` onward, stored by column because a million objects would use too much memory.
+   * @type {Rows}
+   */
   #rows = { time: [0], node: [""], kind: [""], letter: [""], cause: [0], arrival: [0] };
   #lines = new Lines();
   #begins = 0; // the time of event 1
-  /** The state at the beginning of each part. @type {State[]} */
+  /** The state at the start of each part. @type {State[]} */
   #keyframes;
   /** @type {State} */
-  #state; // the state after the event that was asked for last
+  #state; // the state after the most recently requested event
   /** @type {State} */
   #newest;
   /** @type {Map<number, TraceEvent>} */
   #events = new Map();
 
-  /** @param {string} firstLine @param {boolean} [served] the run is a cluster that is running now */
+  /** @param {string} firstLine @param {boolean} [served] whether the trace comes from a running cluster */
   constructor(firstLine, served = false) {
     this.served = served;
     this.header = parseHeader(firstLine);
@@ -63,7 +66,7 @@ export class Run {
     this.#state = copyState(this.#newest);
   }
 
-  /** Begins in the middle of a long run. @param {import("../trace/trace_format.js").SoFar} so_far */
+  /** Start in the middle of a long run. @param {import("../trace/trace_format.js").SoFar} so_far */
   #begin({ before, time, events }) {
     for (const [node, kind, fields] of events) {
       const event = checkedEvent({ time, seq: before, node, kind, cause: null, fields }, before, time);
@@ -79,7 +82,7 @@ export class Run {
     return this.#newest;
   }
 
-  /** The name of the scenario. */
+  /** The scenario's name. */
   get title() {
     return /^name:\s*(\S+)/m.exec(this.header.scenario)?.[1] ?? this.header.file;
   }
@@ -89,7 +92,7 @@ export class Run {
     return this.served && !this.ending;
   }
 
-  /** Whether all events of the run are here, from the first to the last. */
+  /** Whether every event in the run has been loaded. */
   get complete() {
     return this.ending !== null && !this.header.so_far;
   }
@@ -104,7 +107,7 @@ export class Run {
     return this.#rows.time[this.#rows.time.length - 1];
   }
 
-  /** Adds the next line. Throws BadTrace. @param {string} line */
+  /** Add the next line of the trace. Throws BadTrace if it's invalid. @param {string} line */
   add(line) {
     if (this.ending) throw new BadTrace("there is more after the end of the trace");
     const seq = this.count + 1;
@@ -117,7 +120,7 @@ export class Run {
     const { event } = record;
     const { time, node, kind, fields } = event;
     const cause = event.cause ?? 0;
-    if (seq === 1) this.#begins = this.#rows.time[0] = time; // a page that joins late has no earlier moment
+    if (seq === 1) this.#begins = this.#rows.time[0] = time; // a browser that connects late has no earlier history
     this.names.learn(event);
     applyEvent(this.#newest, event, this.variants);
     if (this.#newest.servers.size > MAX_SERVERS) throw new BadTrace(TOO_MANY);
@@ -136,7 +139,7 @@ export class Run {
     this.history.note(event);
   }
 
-  /** Forgets the parts that ended before this time. @param {number} time */
+  /** Discard the parts that ended before this time. @param {number} time */
   forget(time) {
     const parts = Math.floor((this.seqAt(time) - this.first) / PART);
     if (parts < 1) return;
@@ -149,7 +152,7 @@ export class Run {
   }
 
   /**
-   * The letter of a message. A reply to a heartbeat has the letter of a heartbeat.
+   * Return a message's letter. A reply to a heartbeat uses the heartbeat's letter.
    * @param {any} message @param {number} cause
    */
   #letter(message, cause) {
@@ -159,7 +162,7 @@ export class Run {
     return asked === HEARTBEAT ? HEARTBEAT : glyph(message).letter;
   }
 
-  /** The line of an event. @param {number} seq */
+  /** Return an event's raw line. @param {number} seq */
   line(seq) {
     return this.#lines.at(seq - this.first - 1);
   }
@@ -190,15 +193,15 @@ export class Run {
   }
 
   /**
-   * Whether this event only tells the state with which the kept past of a running cluster begins. It happened at that
-   * time or at any earlier one.
+   * Return whether this event only describes the initial state of a running cluster's retained history. Such an event
+   * may actually have happened at any time up to its timestamp.
    * @param {number} seq
    */
   isBefore(seq) {
     return this.served && this.#begins > 0 && this.time(seq) === this.#begins;
   }
 
-  /** The last event at or before this time, or else the earliest one. @param {number} time */
+  /** Return the last event at or before this time, or the earliest event if there isn't one. @param {number} time */
   seqAt(time) {
     let [low, high] = [this.first, this.count];
     while (low < high) {
@@ -209,7 +212,7 @@ export class Run {
     return low;
   }
 
-  /** @param {number} seq after `first`, up to `count` @returns {TraceEvent} */
+  /** @param {number} seq greater than `first` and at most `count` @returns {TraceEvent} */
   event(seq) {
     let event = this.#events.get(seq);
     if (!event) {
@@ -220,7 +223,7 @@ export class Run {
     return event;
   }
 
-  /** The state after event `seq`. The next call may change the returned object. @param {number} seq */
+  /** Return the state after event `seq`. The next call may modify the returned object. @param {number} seq */
   stateAfter(seq) {
     const nearest = this.#keyframes[Math.floor((seq - this.first) / PART)];
     if (this.#state.seq > seq || this.#state.seq < nearest.seq) this.#state = copyState(nearest);
@@ -228,7 +231,7 @@ export class Run {
     return this.#state;
   }
 
-  /** An event, its cause, the cause of that cause, and so on. @param {number} seq @returns {number[]} */
+  /** Return an event followed by its chain of causes. @param {number} seq @returns {number[]} */
   chain(seq) {
     const chain = [];
     for (let cause = seq; cause > this.first; cause = this.#rows.cause[cause - this.first]) chain.push(cause);

@@ -1,18 +1,22 @@
-/** Statistics of an interval of a run, by the same rules as reports (`raftsim run -report`). */
+/** Computes statistics for an interval of a run, the same way that `raftsim run -report` does. */
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./linearization_points.js").Call} Call */
 /**
- * `sent`: messages by letter. `lost`: messages by reason. `took`: durations of successful requests, sorted, for reads
- * and writes. `open`: requests without an answer at the end. `waits`: for each client the longest time without a
- * success that it was waiting for.
+ * The statistics for an interval.
+ *
+ * - `sent` counts messages by letter, and `lost` counts dropped messages by reason.
+ * - `took` holds the sorted latencies of successful reads and writes.
+ * - `open` is the number of requests still pending at the end.
+ * - `waits` holds each client's longest wait for a successful response.
  * @typedef {{elections: number, leaderless_s: number, waits: number[], took: Record<string, number[]>,
- *   ended: Record<string, number>, open: number, sent: Record<string, number>, lost: Record<string, number>}} Statistics
+ *   ended: Record<string, number>, open: number, sent: Record<string, number>, lost: Record<string, number>}}
+ *   Statistics
  */
 
-const AT_ONCE_S = 0.5; // a client that asks again this soon after a failure has been waiting since then
+const AT_ONCE_S = 0.5; // a client that retries this soon after a failure counts as waiting the whole time
 
-/** Statistics from one time to another, both included. @param {Run} run @param {number} from_s @param {number} to_s */
+/** Return the statistics between two times, inclusive. @param {Run} run @param {number} from_s @param {number} to_s */
 export function statistics(run, from_s, to_s) {
   const last = run.seqAt(to_s);
   let first = run.seqAt(from_s);
@@ -46,8 +50,9 @@ export function statistics(run, from_s, to_s) {
 }
 
 /**
- * The smallest value that is at least as large as this share of all values (nearest rank).
- * @param {readonly number[]} sorted @param {number} share
+ * Return the nearest-rank percentile, which is the smallest value that's at least as large as this fraction of the
+ * values.
+ * @param {readonly number[]} sorted @param {number} fraction
  */
 export const percentile = (sorted, share) => sorted[Math.ceil(share * sorted.length) - 1];
 
@@ -56,7 +61,7 @@ function add(counts, key) {
   counts[key] = (counts[key] ?? 0) + 1;
 }
 
-/** For how many seconds no server was leader. @param {Run} run @param {number} from_s @param {number} to_s */
+/** Return how many seconds there was no leader. @param {Run} run @param {number} from_s @param {number} to_s */
 function leaderless(run, from_s, to_s) {
   const led = [...run.history.spans.values()].flatMap((spans) =>
     spans.flatMap(({ seq, role }, place) => {
@@ -73,8 +78,10 @@ function leaderless(run, from_s, to_s) {
 }
 
 /**
- * The requests up to this event, by client. A trace does not name clients, but each has one open request at a time. So
- * there are as many clients as requests were open at once.
+ * Group the requests up to this event by client.
+ *
+ * Traces don't identify clients, but each client has at most one pending request. The number of clients is therefore
+ * the peak number of concurrent requests.
  * @param {Run} run @param {number} last @returns {Call[][]}
  */
 function clients({ history }, last) {
@@ -93,11 +100,11 @@ function clients({ history }, last) {
 }
 
 /**
- * The longest time in the interval for which a client waited for a success.
- * @param {Run} run @param {readonly Call[]} asked @param {number} from_s @param {number} to_s @param {number} last
+ * Return a client's longest wait for a successful response during the interval.
+ * @param {Run} run @param {readonly Call[]} calls @param {number} from_s @param {number} to_s @param {number} last
  */
 function longest(run, asked, from_s, to_s, last) {
-  let [most, since, until] = [0, -1, 0]; // -1: not waiting
+  let [most, since, until] = [0, -1, 0]; // `since` is -1 when the client isn't waiting
   const note = () => (most = Math.max(most, until - Math.max(since, from_s)));
   for (const { from, to, outcome } of asked) {
     const called = run.time(from);

@@ -1,21 +1,21 @@
-/** Parses search queries: `node:n3 kind:vote term:7`, `entry:17`, and words of an event's sentence. */
+/** Parses search queries, which can contain filters (`node:n3 kind:vote term:7 entry:17`) and free text. */
 
 import { FIELDS } from "../trace/event_schema.js";
 import { sentence } from "../trace/sentences.js";
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("../trace/trace_format.js").TraceEvent} TraceEvent */
-/** @typedef {(run: Run, seq: number) => boolean} Test whether an event matches */
+/** @typedef {(run: Run, seq: number) => boolean} Test returns whether an event matches */
 
-/** The query is invalid. The message says why. */
+/** Thrown for an invalid query. The message explains the problem. */
 export class BadQuery extends Error {}
 
-const PARTS = /(?:"[^"]*"?|[^\s"])+/g; // quotes keep words together
+const PARTS = /(?:"[^"]*"?|[^\s"])+/g; // a quoted phrase counts as one part
 const FIELD = /^([a-z]+):(.*)$/is;
 const REPLY = /Reply$/;
 
 /**
- * Compiles a query into a test for events. An event must match all parts of the query. Throws BadQuery.
+ * Compile a query into a predicate that requires an event to match every part. Throws BadQuery if the query is invalid.
  * @param {string} query @param {Iterable<string>} servers @returns {Test}
  */
 export function parse(query, servers) {
@@ -36,7 +36,7 @@ const bare = (text) => text.replaceAll('"', "").toLowerCase();
 const says = (words) => (run, seq) => sentence(run.event(seq), run.names).toLowerCase().includes(words);
 
 /**
- * Tests that can do without the event itself do not parse it, since parsing takes most of the time.
+ * Parsing events takes most of the search time, so these tests avoid it whenever they can.
  * @type {Record<string, (value: string, servers: Iterable<string>) => Test>}
  */
 const TESTS = {
@@ -57,7 +57,7 @@ const TESTS = {
   entry(value) {
     const index = number("An entry", value);
     /**
-     * Commit index by server. The search visits events in order, so each entry counts as committed once.
+     * Each server's commit index. The search visits events in order, so each entry is counted as committed only once.
      * @type {Map<string, number>}
      */
     const committed = new Map();
@@ -77,25 +77,26 @@ function number(noun, value) {
   return Number(value);
 }
 
-/** Finds a name regardless of case. @param {string} noun @param {string} value @param {string[]} all */
+/** Look up a name, ignoring case. @param {string} noun @param {string} value @param {string[]} choices */
 function one(noun, value, all) {
   const match = all.find((name) => name.toLowerCase() === value);
   if (match === undefined) throw new BadQuery(`There is no ${noun} “${value}”, but ${all.join(", ")}.`);
   return match;
 }
 
-/** Kinds of events about a message. */
+/** The event kinds that involve a message. */
 const TELLS = new Set(["send", "deliver", "duplicate", "drop"]);
 
-/** @param {TraceEvent} event of such a kind */
+/** @param {TraceEvent} event an event that involves a message */
 const message = ({ kind, fields }) => (kind === "drop" ? fields[0] : fields);
 
-/** Kinds of events about entries of the log. */
+/** The event kinds that involve log entries. */
 const HANDLES = new Set([...TELLS, "write", "commit", "apply"]);
 
 /**
- * The first and the last entry that an event is about. Without entries, the first is larger than the last.
- * @param {TraceEvent} event @param {number} committed the previous commit index of this server
+ * Return the first and last log index that an event involves. If it involves no entries, the first index is greater
+ * than the last.
+ * @param {TraceEvent} event @param {number} committed the server's previous commit index
  */
 function entries(event, committed) {
   const { kind, fields } = event;
@@ -106,7 +107,7 @@ function entries(event, committed) {
   return entries.length ? [first, first + entries.length - 1] : [1, 0];
 }
 
-/** The term in an event, if it has one. @param {TraceEvent} event @returns {number | undefined} */
+/** Return the event's term, if it has one. @param {TraceEvent} event @returns {number | undefined} */
 function term(event) {
   const sent = message(event);
   return sent?.term ?? sent?.hard?.term;

@@ -1,18 +1,18 @@
-/** The history of each server: its roles over time, and the requests it received. */
+/** Records each server's roles over time and the requests that it received. */
 
 import { assignment, valueText } from "../trace/commands.js";
 import { LinearizationPoints } from "./linearization_points.js";
 
 /**
- * @typedef {{seq: number, role: string, term: number}} Span lasts until the next one; `role` can also be `down` or
- *   `frozen`
+ * A span lasts until the next one starts. In addition to the Raft roles, `role` can be `down` or `frozen` (paused).
+ * @typedef {{seq: number, role: string, term: number}} Span
  */
 /** @typedef {import("./linearization_points.js").Call} Call */
 
 /** @type {Record<string, string>} */
 const ASKS = { Query: "read", Command: "write" };
 
-/** The kinds of events that change the history. */
+/** The event kinds that affect the history. */
 const TELLING = new Set(["role", "start", "crash", "wipe", "pause", "resume", "request", "outcome"]);
 
 export class ServerHistory {
@@ -20,7 +20,7 @@ export class ServerHistory {
   spans = new Map();
   /** @type {Call[]} */
   calls = [];
-  /** Those with a short text, which the clients of the diagram send. @type {Call[]} */
+  /** The requests that are short enough for the clients in the diagram to display. @type {Call[]} */
   staged = [];
   effects = new LinearizationPoints();
   /** @type {Map<string, Call>} */
@@ -54,13 +54,13 @@ export class ServerHistory {
     } else if (kind === "outcome") this.#answer(`${node} ${fields[0]}`, seq, fields[1].kind, fields[1].value);
   }
 
-  /** Gives a request to a client that waits for no answer. @param {Call} call */
+  /** Assign a request to a client that isn't waiting for a response. @param {Call} call */
   #stage(call) {
     call.client = Number([...this.#open.values()].some(({ says, client }) => says && client === 0));
     this.staged.push(call);
   }
 
-  /** Counts the outcomes of client requests up to this event. @param {number} seq */
+  /** Count the outcomes of the client requests up to this event. @param {number} seq */
   outcomes(seq) {
     const counts = { ok: 0, refused: 0, unknown: 0, open: 0 };
     for (const { from, to, outcome, asks } of this.calls) {
@@ -72,7 +72,10 @@ export class ServerHistory {
     return counts;
   }
 
-  /** The event at which the last leader was lost; 0 if there is a leader, or never was one. @param {number} seq */
+  /**
+   * Return the event where the cluster lost its last leader, or 0 if it has a leader or never had one.
+   * @param {number} seq
+   */
   leaderless(seq) {
     let since = 0;
     for (const spans of this.spans.values()) {
@@ -84,7 +87,7 @@ export class ServerHistory {
     return since;
   }
 
-  /** Forgets roles and requests that ended before this event. @param {number} first */
+  /** Discard the roles and requests that ended before this event. @param {number} first */
   forget(first) {
     for (const spans of this.spans.values()) {
       spans.splice(
@@ -107,7 +110,7 @@ export class ServerHistory {
   }
 
   /**
-   * A server that is down cannot answer, so the outcome of its open requests is unknown.
+   * Mark a server's pending requests as having an unknown outcome, since a server that's down can't respond.
    * @param {string} node @param {number} seq
    */
   #leave(node, seq) {
@@ -127,7 +130,10 @@ export class ServerHistory {
   }
 }
 
-/** What a client asks for: "x = 5" to write, "x = ?" to read; empty if it is too long. @param {any} request */
+/**
+ * Return a request's label: "x = 5" for a write, "x = ?" for a read, or an empty string if it's too long.
+ * @param {any} request
+ */
 function requestText({ data, query }) {
   if (data !== undefined) return assignment(data);
   return query?.[0] === "get" ? valueText(query[2], "?") : "";

@@ -1,22 +1,22 @@
-/** Controls the clock of a simulated cluster: stop, single steps, slower and faster. */
+/** Controls a simulated cluster's clock, which can be paused, stepped, slowed down, or sped up. */
 
 import { changeTime, fetchActions, goBack } from "../page/server_requests.js";
 
 export class SimulatedClock {
-  #usual = 1; // the speed while the clock is not stopped
+  #usual = 1; // the speed to use when the clock isn't paused
 
   /** @param {number} speed simulated seconds per second */
   constructor(speed) {
     this.speed = speed;
   }
 
-  /** The clock of the cluster on this page; null for real servers. */
+  /** Return the clock of the cluster that the UI is connected to, or null if the servers are live. */
   static async find() {
     const { speed } = await fetchActions();
     return speed === undefined ? null : new SimulatedClock(speed);
   }
 
-  /** The speed at which the clock runs or will run again. */
+  /** The clock's current speed or, if it's paused, the speed at which it will resume. */
   get usual() {
     return this.speed || this.#usual;
   }
@@ -32,8 +32,8 @@ export class SimulatedClock {
   }
 
   /**
-   * Takes the cluster back to an earlier moment and stops its clock there.
-   * @param {import("../page/server_requests.js").GoBack} wish
+   * Rewind the cluster to an earlier point and pause its clock there.
+   * @param {import("../page/server_requests.js").GoBack} request
    */
   async back(wish) {
     const answer = await goBack(wish);
@@ -41,7 +41,7 @@ export class SimulatedClock {
     return answer;
   }
 
-  /** Advances to the next event. */
+  /** Advance to the next event. */
   step() {
     return changeTime({ step: "event" });
   }

@@ -1,24 +1,24 @@
 /**
- * The time axis of diagrams and of playing. Quiet stretches are shortened; the order of events stays.
+ * The time axis for diagrams and playback. It compresses idle periods while preserving the order of events.
  *
- * One unit is about the time that a message takes. A gap between two events has its true length up to one unit and
- * grows with the logarithm beyond it, so an hour without events takes about twenty units.
+ * One unit is roughly the time that a message spends in flight. Gaps between events are linear up to one unit and
+ * logarithmic beyond that, so an idle hour takes about twenty units.
  */
 
 /** @typedef {import("./run.js").Run} Run */
 
-const SAMPLE = 500; // messages
+const SAMPLE = 500; // how many messages to sample
 const USUAL_S = 0.001;
-const NEWS = 12; // events are news for this many units, or for NEWS_S seconds on an even axis
+const NEWS = 12; // an event counts as recent for this many units, or for RECENT_S seconds on a linear axis
 const NEWS_S = 2;
 
 export class TimeScale {
   #run;
   #first;
-  /** The place of each event from `#first` on. @type {number[]} */
+  /** Each event's position on the axis, starting with `#first`. @type {number[]} */
   #places;
 
-  /** @param {Run} run @param {boolean} [even] draw all seconds equally long */
+  /** @param {Run} run @param {boolean} [even] whether to use a linear axis */
   constructor(run, even = false) {
     this.#run = run;
     this.#first = run.first;
@@ -28,7 +28,7 @@ export class TimeScale {
     this.extend();
   }
 
-  /** Follows the run after events were added or forgotten. */
+  /** Update the axis after events are added to the run or discarded. */
   extend() {
     const run = this.#run;
     for (let seq = this.#first + this.#places.length; seq <= run.count; seq++) {
@@ -48,19 +48,23 @@ export class TimeScale {
   }
 
   /**
-   * The place of an event. Forgotten events are at the start, events that are not added yet at the end.
+   * Return an event's position. Discarded events map to the start, and events that haven't been added yet map to the
+   * end.
    * @param {number} seq
    */
   of(seq) {
     return this.#places[Math.max(0, Math.min(seq - this.#first, this.#places.length - 1))];
   }
 
-  /** Whether an event at this time is still recent at this place. @param {number} time @param {number} place */
+  /**
+   * Return whether an event at `time` is still recent at axis position `place`.
+   * @param {number} time @param {number} place
+   */
   isNews(time, place) {
     return this.even ? this.time(place) - time < NEWS_S : place - this.at(time) < NEWS;
   }
 
-  /** The place of a time. @param {number} time */
+  /** Convert a time to an axis position. @param {number} time */
   at(time) {
     const seq = this.#run.seqAt(time);
     if (seq >= this.#run.count) return this.end;
@@ -68,7 +72,7 @@ export class TimeScale {
     return this.of(seq) + ((time - from) / (to - from)) * (this.of(seq + 1) - this.of(seq));
   }
 
-  /** The last event at or before a place. @param {number} place */
+  /** Return the last event at or before an axis position. @param {number} place */
   seqAt(place) {
     let [low, high] = [this.#run.first, this.#run.count];
     while (low < high) {
@@ -79,7 +83,7 @@ export class TimeScale {
     return low;
   }
 
-  /** The time at a place. @param {number} place */
+  /** Convert an axis position to a time. @param {number} place */
   time(place) {
     const seq = this.seqAt(place);
     if (seq >= this.#run.count) return this.#run.end;
@@ -88,12 +92,12 @@ export class TimeScale {
   }
 }
 
-/** The length of a gap in units: its true length up to one, and growing with the logarithm beyond. @param {number} gap */
+/** Return a gap's length on the axis, which is linear up to one unit and logarithmic beyond. @param {number} gap */
 export const shortened = (gap) => (gap <= 1 ? gap : 1 + Math.log(gap));
 
 /**
- * The median time that messages take, from a sample.
- * @param {Run} run @param {number} [first] the first event of the sample @param {number} [last]
+ * Return the median flight time of a sample of messages.
+ * @param {Run} run @param {number} [first] the first event to sample @param {number} [last]
  */
 export function flight(run, first = run.first + 1, last = run.count) {
   const times = [];

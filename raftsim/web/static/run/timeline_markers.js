@@ -1,4 +1,4 @@
-/** Finds events to jump to: elections, terms, commits, faults and violations of an invariant. */
+/** Indexes the events that the user can jump to: elections, terms, commits, faults, and invariant violations. */
 
 import { INVARIANTS } from "../trace/invariants.js";
 import { CAPTIONS } from "../trace/trace_format.js";
@@ -6,7 +6,7 @@ import { Elections } from "./elections.js";
 
 /** @typedef {import("../trace/trace_format.js").TraceEvent} TraceEvent */
 /**
- * The methods of `Run` that are needed here.
+ * The subset of `Run` that this module needs.
  * @typedef {{seqAt(time: number): number, time(seq: number): number, kind(seq: number): string, node(seq: number):
  *   string}} Events
  */
@@ -19,29 +19,31 @@ const BROKEN = /^invariant (.+?), at ([\d.]+) s: (.*)$/s;
 
 export class TimelineMarkers {
   /**
-   * Numbers of events, in order, by kind. `hit`: the results of the present search.
+   * The event numbers for each kind of marker, in order. `hit` holds the current search results.
    * @type {Record<string, number[]>}
    */
   by = { election: [], term: [], commit: [], fault: [], violation: [], interesting: [], caption: [] };
   /** @type {Violation | null} */
   violation = null;
   elections = new Elections();
-  /** Lost messages, by reason. @type {Map<string, number[]>} */
+  /** Dropped messages, keyed by reason. @type {Map<string, number[]>} */
   lost = new Map();
   /**
-   * Fields that the description of an event takes from earlier ones, by event. `refusals`: of a candidate's votes, by
-   * voter, if it became a follower. `unanswered`: the request of a client whose connection ended.
+   * Extra fields for an event's description that come from earlier events, keyed by event number.
+   *
+   * `refusals` holds each voter's reason for rejecting a candidate that then became a follower. `unanswered` is the
+   * request that was pending when a client's connection closed.
    * @type {Map<number, {refusals?: Record<string, string>, unanswered?: string}>}
    */
   details = new Map();
-  /** The requests of clients, by client and connection. @type {Map<string, string>} */
+  /** Pending client requests, keyed by client and connection. @type {Map<string, string>} */
   #requests = new Map();
-  /** The refusals of the present candidates. @type {Map<string, Record<string, string>>} */
+  /** The vote rejections that each current candidate has received. @type {Map<string, Record<string, string>>} */
   #refusals = new Map();
   #term = 0;
-  #cuts = -1; // time of the last event, if that cut a link
+  #cuts = -1; // time of the previous event, if it cut a link
   #isAnyCut = false;
-  #committer = ""; // the server of the last interesting event, if that was a commit
+  #committer = ""; // if the last interesting event was a commit, the server that committed
   /** @type {Map<string, string>} */
   #roles = new Map();
 
@@ -71,9 +73,9 @@ export class TimelineMarkers {
       by.caption.push(seq);
       return;
     }
-    if (verb === "heal" && !this.#isAnyCut) return; // it changed nothing
+    if (verb === "heal" && !this.#isAnyCut) return; // there was nothing to heal
     if (verb === "cut" && time === this.#cuts) {
-      by.fault.pop(); // of links that are cut at the same time, only the last one is kept
+      by.fault.pop(); // when several links are cut simultaneously, keep only the last event
       by.interesting.pop();
     }
     this.#cuts = verb === "cut" ? time : -1;
@@ -85,14 +87,14 @@ export class TimelineMarkers {
       else this.lost.set(fields[1], [seq]);
     }
     const goesOn = kind === "commit" && node === this.#committer;
-    if (isHighlight && goesOn) by.interesting.pop(); // of several commits in a row, only the last one is kept
+    if (isHighlight && goesOn) by.interesting.pop(); // keep only the last of several consecutive commits
     if (isHighlight) {
       by.interesting.push(seq);
       this.#committer = kind === "commit" ? node : "";
     }
   }
 
-  /** @param {number} seq @param {string} node @param {string} role the new one */
+  /** @param {number} seq @param {string} node @param {string} role the server's new role */
   #endCandidacy(seq, node, role) {
     const refusals = this.#refusals.get(node) ?? {};
     if (role === "follower" && Object.keys(refusals).length) this.details.set(seq, { refusals });
@@ -100,7 +102,7 @@ export class TimelineMarkers {
     else this.#refusals.delete(node);
   }
 
-  /** Whether a client's connection ends before the answer to its request. @param {TraceEvent} event */
+  /** Return whether a client's connection closed before its request got a response. @param {TraceEvent} event */
   #losesRequest({ seq, kind, node, fields: { connection, kind: packet, text } }) {
     const key = `${node} ${connection}`;
     const request = this.#requests.get(key);
@@ -113,9 +115,10 @@ export class TimelineMarkers {
   }
 
   /**
-   * Finds the event that broke an invariant. The last line of the trace has the time of the violation and its sentence,
-   * but not the event. It is the first event at that time of a kind that this invariant watches, on a server that the
-   * sentence names.
+   * Find the event that violated an invariant.
+   *
+   * The trace's last line gives the violation's time and message but doesn't identify the event. So this looks for the
+   * first event at that time whose kind the invariant watches and whose server the message mentions.
    * @param {import("../trace/trace_format.js").Ending} ending @param {Events} run
    */
   end({ reason }, run) {
@@ -131,7 +134,7 @@ export class TimelineMarkers {
     if (this.by.interesting.at(-1) !== seq) this.by.interesting.push(seq);
   }
 
-  /** Forgets the events up to this one. @param {number} first */
+  /** Discard the markers up to and including this event. @param {number} first */
   forget(first) {
     this.elections.forget(first);
     for (const [kind, places] of Object.entries(this.by)) this.by[kind] = places.filter((seq) => seq > first);
@@ -144,7 +147,7 @@ export class TimelineMarkers {
   }
 
   /**
-   * The next event of this kind after `seq`, or the previous one if `step` is -1; 0 if there is none.
+   * Return the next event of this kind after `seq`, or the previous one if `step` is -1. Returns 0 if there isn't one.
    * @param {string} kind @param {number} seq @param {1 | -1} step
    */
   beside(kind, seq, step) {

@@ -1,33 +1,34 @@
 /**
- * Describes commands of a state machine as `raftsim explain` does. The rules and their reasons are in
- * raftsim/trace/sentences.py.
+ * Describes state machine commands the same way that `raftsim explain` does. See raftsim/trace/sentences.py for the
+ * rules and the reasoning behind them.
  */
 
 import { unpacked } from "./msgpack.js";
 
-const READ = 10_000; // bytes; of a longer command only the length is shown
-const LONG = 100; // characters
-const SHORT = 14; // characters of a value in a diagram
-const TIMES = 1e6; // larger whole numbers are taken for nanoseconds and left out
-const PREFIX = 0xc1; // first byte of commands for wrappers of the state machine, by name, and for sessions
+const READ = 10_000; // for longer commands, only the length is shown
+const LONG = 100; // longer descriptions are truncated
+const SHORT = 14; // the most characters that a value's label can have in the diagram
+const TIMES = 1e6; // integers this large are assumed to be times in nanoseconds and are omitted
+const PREFIX = 0xc1; // first byte of session commands and of named commands for state machine wrappers
 const TEXT = /^[ -~]+$/;
 const NAME = /^[a-z]+/;
 
-/** Describes a command, given in hexadecimal. Any bytes are accepted. @param {string} data */
+/** Describe a hex-encoded command, which may contain arbitrary bytes. @param {string} data */
 export function command(data) {
   const size = data.length >> 1;
   let words = "";
   try {
     if (size <= READ) words = commandWords(bytes(data));
-  } catch {} // not MessagePack
+  } catch {} // not valid MessagePack
   const letters = [...words];
   return (letters.length > LONG ? `${letters.slice(0, LONG).join("")}…` : words) || `a ${size}-byte command`;
 }
 
 /**
- * A write of one short value to a variable, such as "x = 5"; empty for other commands, and for the numbered variables of
- * the step `put`.
- * @param {string} data in hexadecimal
+ * Describe a command that writes one short value to a variable, such as "x = 5".
+ *
+ * Returns an empty string for other commands and for the numbered variables that the `put` step writes.
+ * @param {string} data hex-encoded
  */
 export function assignment(data) {
   if (data.length > 4 * LONG) return "";
@@ -39,20 +40,23 @@ export function assignment(data) {
   }
 }
 
-/** Such as "x = 5"; empty if that is too long for a diagram. @param {unknown} name @param {unknown} [value] */
+/**
+ * Return a label such as "x = 5", or an empty string if it's too long for the diagram.
+ * @param {unknown} name @param {unknown} [value]
+ */
 export function valueText(name, value = "nothing") {
   const text = `${name} = ${value}`;
   return text.length <= SHORT && !text.startsWith("scenario/") ? text : "";
 }
 
-/** @param {string} data in hexadecimal */
+/** @param {string} data hex-encoded */
 function bytes(data) {
   const all = new Uint8Array(data.length >> 1);
   for (let place = 0; place < all.length; place++) all[place] = parseInt(data.slice(2 * place, 2 * place + 2), 16);
   return all;
 }
 
-/** Returns an empty string, or throws, for bytes that are no known command. @param {Uint8Array} data */
+/** Describe a command. If it isn't recognized, this returns an empty string or throws. @param {Uint8Array} data */
 function commandWords(data) {
   let inner = data;
   if (data[0] === PREFIX) {
@@ -76,9 +80,9 @@ function tells(part) {
   return typeof part === "string" || typeof part === "boolean";
 }
 
-/** Text as it is, other values as JSON. @param {unknown} part */
+/** Return strings unchanged and format other values as JSON. @param {unknown} part */
 function word(part) {
   if (!(part instanceof Map)) return typeof part === "string" ? part : JSON.stringify(part);
-  // An object could change the order of the keys.
+  // Converting the map to an object could reorder its keys.
   return `{${[...part].map((pair) => pair.map((text) => JSON.stringify(text)).join(":")).join(",")}}`;
 }

@@ -1,9 +1,9 @@
-/** The letters that stand for messages between servers in diagrams. */
+/** Defines the letters that represent messages in diagrams. */
 
 /** @typedef {{letter: string, reply: boolean, result: "" | "+" | "−"}} Glyph */
 
 /**
- * The letter of a message. Replies are drawn hollow, with + for yes and − for no.
+ * Return a message's symbol. Replies are drawn hollow, with + for yes and − for no.
  * @param {any} message @returns {Glyph}
  */
 export function glyph(message) {

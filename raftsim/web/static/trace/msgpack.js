@@ -1,10 +1,10 @@
-/** Decodes the part of MessagePack that commands use. */
+/** Decodes the subset of MessagePack that commands use. */
 
 const UTF_8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Decodes one value: text, whole number, boolean, bytes, list or map. Other types become null. Throws unless `bytes`
- * are exactly one value.
+ * Decode a string, integer, boolean, byte array, list, or map. Other types decode to null. Throws unless `bytes`
+ * contains exactly one value.
  * @param {Uint8Array} bytes @returns {unknown}
  */
 export function unpacked(bytes) {
@@ -18,7 +18,7 @@ export function unpacked(bytes) {
     take(size);
     return null;
   };
-  /** A big-endian whole number. `begin` is -1 for negative numbers. */
+  /** Read a big-endian integer. Pass -1 as `initial` if the number is negative. */
   const whole = (/** @type {number} */ size, begin = 0) => take(size).reduce((sum, byte) => sum * 256 + byte, begin);
   const text = (/** @type {number} */ size) => UTF_8.decode(take(size));
   const list = (/** @type {number} */ size) => {
@@ -38,7 +38,7 @@ export function unpacked(bytes) {
   /** @returns {unknown} */
   const value = () => {
     const [type] = take(1);
-    const size = (/** @type {number} */ first) => 1 << (type - first); // each type is twice as wide as the one before
+    const size = (/** @type {number} */ first) => 1 << (type - first); // each type is twice as wide as the last
     if (type < 0x80) return type;
     if (type < 0x90) return map(type - 0x80);
     if (type < 0xa0) return list(type - 0x90);

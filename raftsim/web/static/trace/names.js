@@ -1,18 +1,18 @@
-/** Maps ids of servers to names. Messages and configurations have ids only. */
+/** Maps server IDs to names, since messages and configurations contain only IDs. */
 export class Names {
-  /** Ids by name, in the order in which the names became known. @type {Map<string, string>} */
+  /** Server IDs keyed by name, in the order that the servers were first seen. @type {Map<string, string>} */
   ids;
   /** @type {Map<string, string>} */
   #names;
 
-  /** @param {Record<string, string>} servers the first servers: name to id */
+  /** @param {Record<string, string>} servers the initial servers' IDs, keyed by name */
   constructor(servers) {
     this.ids = new Map(Object.entries(servers));
     this.#names = new Map(Object.entries(servers).map(([name, id]) => [id, name]));
   }
 
   /**
-   * Learns the id of a server that was added later from a message that it sends or receives.
+   * Learn the ID of a newly added server from a message that it sends or receives.
    * @param {import("./trace_format.js").TraceEvent} event
    */
   learn({ kind, node, fields }) {

@@ -1,6 +1,6 @@
 /**
- * Describes every event of a trace in one sentence, the same as `raftsim explain`. The templates and their rules are in
- * raftsim/trace/sentences.py.
+ * Describes each trace event in one sentence, exactly as `raftsim explain` does. See raftsim/trace/sentences.py for the
+ * templates and their syntax.
  */
 
 import { command } from "./commands.js";
@@ -9,32 +9,35 @@ import { FIELD, WORDS } from "./event_words.js";
 /** @typedef {import("./names.js").Names} Names */
 /** @typedef {import("./trace_format.js").TraceEvent} TraceEvent */
 
-/** One sentence that begins with the name of the server. @param {TraceEvent} event @param {Names} names */
+/**
+ * Describe an event in a sentence that starts with the server's name.
+ * @param {TraceEvent} event @param {Names} names
+ */
 export function sentence({ node, kind, fields }, names) {
   const isSender = kind === "drop" && names.of(fields[0].src) === node;
   return printable(`${node ? `${node} ` : ""}${phrase("event", isSender ? "drop by sender" : kind, fields, names)}`);
 }
 
 /**
- * Replaces invisible characters. They could also reverse the direction of the text that follows.
- * @param {string} words
+ * Replace invisible characters, some of which could reverse the direction of the text that follows.
+ * @param {string} text
  */
 export const printable = (words) => words.replace(/(?! )[\p{C}\p{Z}]/gu, "\ufffd");
 
-/** Describes a message as the object of a sentence. @param {any} message @param {Names} names */
+/** Describe a message as a noun phrase. @param {any} message @param {Names} names */
 export const messageText = (message, names) => phrase("message", message.type, message, names);
 
-/** The reason why a message was lost. @param {string} reason */
+/** Describe why a message was dropped. @param {string} reason */
 export const lossText = (reason) => WORDS.loss[reason] ?? reason;
 
-/** Describes a disk fault as in "is 50x slower". @param {readonly string[]} words of a `fault` event */
+/** Describe a disk fault, such as "is 50x slower". @param {readonly string[]} words the fields of a `fault` event */
 export const diskText = (words) => phrase("disk", words[2], words);
 
-/** Explains an event without a cause. @param {TraceEvent} event */
+/** Explain an event that has no recorded cause. @param {TraceEvent} event */
 export const root = ({ kind }) => WORDS.root[kind] ?? WORDS.root.other;
 
 /**
- * The template for `key`, filled with parts of `value`; without a template, the key itself.
+ * Fill in the template for `key` using the fields of `value`. If there's no such template, return the key.
  * @param {string} table @param {string} key @param {any} value @param {Names} [names]
  */
 function phrase(table, key, value, names) {
@@ -57,7 +60,7 @@ const isEmpty = (value) => !value || value.length === 0;
 /** @param {unknown} value */
 const word = (value) => (typeof value === "string" ? value : JSON.stringify(value));
 
-/** The index before the first of these entries. @param {any} fields */
+/** Return the index that precedes the first of these entries. @param {any} fields */
 const indexBefore = ({ prev_index, base_index, first_index }) => prev_index ?? base_index ?? first_index - 1;
 
 /** @type {Record<string, (value: any, names: any) => string>} */
@@ -107,7 +110,7 @@ const FORMS = {
 };
 
 /**
- * The servers that these cut links separate, or only the number of the links.
+ * Describe which servers these cut links separate. If they don't form a clean partition, just count the links.
  * @param {string[][]} cuts @param {Names} names
  */
 function cutsText(cuts, names) {

@@ -1,6 +1,6 @@
 /**
- * Checks values against the shapes in event_schema.js. Each check is compiled once, because a trace has millions of
- * values.
+ * Validates values against the shapes in event_schema.js. Each check is compiled once because a trace can contain
+ * millions of values.
  */
 
 import { OBJECTS } from "./event_schema.js";
@@ -22,7 +22,7 @@ const TYPES = {
   typed: (value) => isMap(value) && typeof value.type === "string" && isKnown(value),
 };
 
-/** Compiles a shape into a function that checks a value. @param {any} shape @returns {Fits} */
+/** Compile a shape into a function that validates a value. @param {any} shape @returns {Fits} */
 export function checker(shape) {
   if (typeof shape === "string")
     return TYPES[shape] ?? ((value) => isMap(value) && value.type === shape && isKnown(value));
@@ -41,7 +41,7 @@ export function checker(shape) {
     each.every((/** @type {Fits} */ fits, /** @type {number} */ place) => fits(value[place]));
 }
 
-/** Compiles the shapes of an object's keys into one check. @param {Record<string, any>} shapes @returns {Fits} */
+/** Compile the shapes for an object's keys into a single check. @param {Record<string, any>} shapes @returns {Fits} */
 export function objectChecker(shapes) {
   const parts = Object.entries(shapes).map(([key, shape]) => ({ key, fits: checker(shape) }));
   return (object) => parts.every(({ key, fits }) => fits(object[key]));
@@ -49,5 +49,8 @@ export function objectChecker(shapes) {
 
 const KNOWN = new Map(Object.entries(OBJECTS).map(([name, shapes]) => [name, objectChecker(shapes)]));
 
-/** Objects of unknown types pass; the others must have the keys of their type. @param {any} value @returns {boolean} */
+/**
+ * Return whether an object has the keys that its type requires. Objects of unknown types always pass.
+ * @param {any} value @returns {boolean}
+ */
 const isKnown = (value) => KNOWN.get(value.type)?.(value) ?? true;

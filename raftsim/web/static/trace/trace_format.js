@@ -1,33 +1,34 @@
-/** Parses and checks the lines of a trace. Any flaw raises BadTrace, since a file may come from anywhere. */
+/** Parses and validates the lines of a trace. Trace files are untrusted, so any problem throws BadTrace. */
 
 import { FIELDS } from "./event_schema.js";
 import { checker, objectChecker } from "./shape_checker.js";
 
 /** @typedef {{time: number, seq: number, node: string, kind: string, cause: number | null, fields: any}} TraceEvent */
 /**
- * The state of the cluster before the first event of a part of a long trace, as events. `before`: the number of the
- * last event before the part.
+ * The cluster's state at the start of one part of a long trace, expressed as events. `before` is the number of the last
+ * event before that part.
  * @typedef {{before: number, time: number, events: [node: string, kind: string, fields: any][]}} SoFar
  */
 /**
- * `seed` is text, because it may exceed the range of numbers.
+ * `seed` is a string because it may be too large for a JavaScript number.
  * @typedef {{schema: string, version: string, file: string, scenario: string, seed: string,
  *   servers: Record<string, string>, mutant: string, lease_s: number, so_far?: SoFar}} Header
  */
 /**
- * `judged`: the time at which each invariant first had something to check, by name. Invariants without one are missing.
+ * `judged` maps each invariant's name to the time when it first had something to check. Invariants that never did are
+ * omitted.
  * @typedef {{events: number, digest: string, verdict: string, reason: string, judged: Record<string, number>}} Ending
  */
 
 export const SCHEMA = "raftsim.trace/2";
 
-/** The kinds of captions in a lecture, which its trace has as faults. */
+/** The kinds of lecture caption. A trace records captions as fault events. */
 export const CAPTIONS = new Set(["say", "ask", "note"]);
 
-export const MAX_SERVERS = 500; // each copy of the state contains all servers
+export const MAX_SERVERS = 500; // every copy of the state includes every server
 export const TOO_MANY = `there are more than ${MAX_SERVERS} servers`;
-const MAX_NAME = 253; // characters, as of a host name
-const MAX_DEPTH = 1000; // levels of nesting; recursive functions walk through them
+const MAX_NAME = 253; // the maximum length of a hostname
+const MAX_DEPTH = 1000; // nesting is limited because values are processed recursively
 
 export class BadTrace extends Error {}
 
@@ -41,7 +42,7 @@ const isHeader = objectChecker({
   mutant: "str",
 });
 const isEnding = objectChecker({ events: "int", digest: "str", verdict: "str", reason: "str", judged: "map" });
-/** Checks of the fields, by kind of event. */
+/** Validators for an event's fields, keyed by event kind. */
 const CHECKS = new Map(Object.entries(FIELDS).map(([kind, shape]) => [kind, checker(shape)]));
 
 /** @param {string} line @returns {Header} */
@@ -58,9 +59,9 @@ export function parseHeader(line) {
 }
 
 /**
- * Parses an event, or the last line of the trace.
- * @param {string} line @param {number} seq the expected number of the event
- * @param {number} time the time of the previous event @returns {{event: TraceEvent} | {ending: Ending}}
+ * Parse an event or the trace's closing line.
+ * @param {string} line @param {number} seq the expected event number
+ * @param {number} time the previous event's time @returns {{event: TraceEvent} | {ending: Ending}}
  */
 export function parseLine(line, seq, time) {
   const record = document(line, "not JSON");
@@ -89,7 +90,7 @@ export function checkedEvent(event, seq, time) {
 /** @param {unknown} value */
 const isName = (value) => typeof value === "string" && value.length <= MAX_NAME;
 
-/** @param {string} line @param {string} complaint @returns {any} */
+/** @param {string} line @param {string} errorMessage @returns {any} */
 function document(line, complaint) {
   if (line.length > 2 * MAX_DEPTH && depth(line) > MAX_DEPTH) throw new BadTrace("nested too deeply");
   try {
@@ -99,7 +100,7 @@ function document(line, complaint) {
   throw new BadTrace(complaint);
 }
 
-/** How deeply lists and objects of a JSON text are nested. @param {string} line */
+/** Return the maximum nesting depth of the arrays and objects in a JSON string. @param {string} line */
 function depth(line) {
   let [now, most, quoted] = [0, 0, false];
   for (let place = 0; place < line.length; place++) {
