@@ -2,15 +2,16 @@
 
 /** Keyed by term. A key matches any word that starts with it. @type {Record<string, string>} */
 const TERMS = {
-  term: "Elections are numbered. The number is the term, and each term has at most one leader.",
+  term: "Each election has a number, called its term. A term has at most one leader.",
   "pre-vote":
-    "A pre-vote asks: would you vote for me? It begins no term, so a server that was cut off disturbs nobody.",
-  quorum: "A quorum is a majority of the voters. Two quorums always have a server in common.",
-  committed: "An entry is committed when a majority has it on disk. No later leader can lose it.",
-  heartbeat: "A heartbeat is an empty message of the leader. While it arrives, nobody asks for votes.",
-  configuration: "The configuration lists the members of the cluster. It is an entry of the log.",
-  "non-voter": "A non-voter gets all entries, but has no vote.",
-  snapshot: "A snapshot is the state after one entry. It replaces all entries up to there.",
+    "A pre-vote asks “Would you vote for me?” It doesn't start a new term, so an isolated server can't disrupt the cluster.",
+  quorum: "A quorum is a majority of the voters. Any two quorums have at least one server in common.",
+  committed: "An entry is committed once a majority has it on disk. Every future leader is guaranteed to have it.",
+  heartbeat:
+    "A heartbeat is an empty message from the leader. Followers don't start elections while heartbeats keep arriving.",
+  configuration: "The configuration lists the cluster's members. It's stored as an entry in the log.",
+  "non-voter": "A non-voter receives all entries but can't vote.",
+  snapshot: "A snapshot captures the state as of one log entry. It replaces all entries up to that point.",
 };
 
 /**

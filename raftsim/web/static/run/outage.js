@@ -15,11 +15,11 @@ export function lastOutage(run, real = false) {
   if (lost <= run.first || run.isBefore(lost)) return "";
   const most = real && run.kind(lost) === "crash" ? "at most " : "";
   const since = (/** @type {number} */ seq) => most + duration(run.time(seq) - run.time(lost));
-  const loss = `${run.node(lost)} stopped leading at ${run.time(lost).toFixed(1)} s`;
-  if (ongoing) return `${loss}. Since then there is no leader, and writes fail.`;
+  const loss = `${run.node(lost)} lost leadership at ${run.time(lost).toFixed(1)} s`;
+  if (ongoing) return `${loss}. There has been no leader since, so writes are failing.`;
   const committed = markers.beside("commit", elected, 1);
   // A leader doesn't step down until some time after it loses its majority.
   const least = run.kind(lost) === "role" ? "at least " : "";
-  const writes = committed ? `, no write possible for ${least}${since(committed)}` : "";
+  const writes = committed ? `, writes unavailable for ${least}${since(committed)}` : "";
   return `${loss}: no leader for ${since(elected)}${writes}.`;
 }

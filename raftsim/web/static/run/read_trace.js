@@ -43,7 +43,7 @@ export async function readTrace(bytes, progress) {
     }
   }
   if (!run) throw new BadTrace("The file is empty.");
-  if (!run.ending) throw new BadTrace(`The file was cut off: it ends after ${count(run.count, "event")}.`);
+  if (!run.ending) throw new BadTrace(`The trace is incomplete: the file ends after ${count(run.count, "event")}.`);
   return run;
 }
 
@@ -69,11 +69,11 @@ async function* lines(bytes) {
   let size = 0;
   for await (const chunk of unpacked(bytes)) {
     size += chunk.length;
-    if (size > MAX_BYTES) throw new BadTrace(`The trace is larger than this page reads, ${MAX_BYTES >> 20} MiB.`);
+    if (size > MAX_BYTES) throw new BadTrace(`The trace exceeds the web UI's size limit of ${MAX_BYTES >> 20} MiB.`);
     const lines = decoder.decode(chunk, { stream: true }).split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
-    if (rest.length > MAX_LINE) throw new BadTrace(`It has a line that is longer than ${MAX_LINE >> 20} MiB.`);
+    if (rest.length > MAX_LINE) throw new BadTrace(`The trace contains a line longer than ${MAX_LINE >> 20} MiB.`);
     yield lines;
   }
   if (rest) yield [rest];
@@ -116,6 +116,6 @@ async function read(reader) {
   try {
     return await reader.read();
   } catch {
-    throw new BadTrace("The file cannot be read to its end: it is damaged, or was cut off.");
+    throw new BadTrace("Can't read the whole file. It's corrupt or truncated.");
   }
 }

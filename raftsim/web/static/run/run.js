@@ -109,7 +109,7 @@ export class Run {
 
   /** Add the next line of the trace. Throws BadTrace if it's invalid. @param {string} line */
   add(line) {
-    if (this.ending) throw new BadTrace("there is more after the end of the trace");
+    if (this.ending) throw new BadTrace("unexpected data after the end of the trace");
     const seq = this.count + 1;
     const record = parseLine(line, seq, this.end);
     if ("ending" in record) {

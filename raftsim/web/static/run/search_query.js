@@ -23,7 +23,8 @@ export function parse(query, servers) {
     const [, field, value] = FIELD.exec(part) ?? [];
     if (!field) return says(bare(part));
     const test = TESTS[field.toLowerCase()];
-    if (!test) throw new BadQuery(`There is no “${field}:”, but node:, kind:, term: and entry:. Quote what is text.`);
+    if (!test)
+      throw new BadQuery(`Unknown filter “${field}:”. Use node:, kind:, term:, or entry:, or put the text in quotes.`);
     return test(bare(value), servers);
   });
   return (run, seq) => tests.every((test) => test(run, seq));
@@ -51,11 +52,11 @@ const TESTS = {
     return (run, seq) => TELLS.has(run.kind(seq)) && message(run.event(seq)).type.replace(REPLY, "") === kind;
   },
   term(value) {
-    const wanted = number("A term", value);
+    const wanted = number("term", value);
     return (run, seq) => term(run.event(seq)) === wanted;
   },
   entry(value) {
-    const index = number("An entry", value);
+    const index = number("entry", value);
     /**
      * Each server's commit index. The search visits events in order, so each entry is counted as committed only once.
      * @type {Map<string, number>}
@@ -73,14 +74,14 @@ const TESTS = {
 
 /** @param {string} noun @param {string} value */
 function number(noun, value) {
-  if (!/^\d+$/.test(value)) throw new BadQuery(`${noun} is a number, not “${value}”.`);
+  if (!/^\d+$/.test(value)) throw new BadQuery(`The ${noun} must be a number, got “${value}”.`);
   return Number(value);
 }
 
 /** Look up a name, ignoring case. @param {string} noun @param {string} value @param {string[]} choices */
 function one(noun, value, all) {
   const match = all.find((name) => name.toLowerCase() === value);
-  if (match === undefined) throw new BadQuery(`There is no ${noun} “${value}”, but ${all.join(", ")}.`);
+  if (match === undefined) throw new BadQuery(`Unknown ${noun} “${value}”. Choose from ${all.join(", ")}.`);
   return match;
 }
 

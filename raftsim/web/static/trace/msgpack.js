@@ -10,7 +10,7 @@ const UTF_8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 export function unpacked(bytes) {
   let at = 0;
   const take = (/** @type {number} */ size) => {
-    if (at + size > bytes.length) throw new RangeError("it was cut off");
+    if (at + size > bytes.length) throw new RangeError("unexpected end of data");
     at += size;
     return bytes.subarray(at - size, at);
   };
@@ -30,7 +30,8 @@ export function unpacked(bytes) {
     const entries = new Map();
     for (let left = size; left > 0; left--) {
       const key = value();
-      if (typeof key !== "string" && !(key instanceof Uint8Array)) throw new TypeError("a key is no text");
+      if (typeof key !== "string" && !(key instanceof Uint8Array))
+        throw new TypeError("a map key must be a string or bytes");
       entries.set(key, value());
     }
     return entries;
@@ -44,7 +45,7 @@ export function unpacked(bytes) {
     if (type < 0xa0) return list(type - 0x90);
     if (type < 0xc0) return text(type - 0xa0);
     if (type === 0xc0) return null;
-    if (type === 0xc1) throw new TypeError("nothing begins so");
+    if (type === 0xc1) throw new TypeError("invalid type byte 0xc1");
     if (type < 0xc4) return type === 0xc3;
     if (type < 0xc7) return take(whole(size(0xc4)));
     if (type < 0xca) return skip(1 + whole(size(0xc7)));
@@ -58,6 +59,6 @@ export function unpacked(bytes) {
     return type - 0x100;
   };
   const result = value();
-  if (at < bytes.length) throw new RangeError("there is more");
+  if (at < bytes.length) throw new RangeError("unexpected data after the value");
   return result;
 }

@@ -26,7 +26,7 @@ export const SCHEMA = "raftsim.trace/2";
 export const CAPTIONS = new Set(["say", "ask", "note"]);
 
 export const MAX_SERVERS = 500; // every copy of the state includes every server
-export const TOO_MANY = `there are more than ${MAX_SERVERS} servers`;
+export const TOO_MANY = `the trace has more than ${MAX_SERVERS} servers`;
 const MAX_NAME = 253; // the maximum length of a hostname
 const MAX_DEPTH = 1000; // nesting is limited because values are processed recursively
 
@@ -47,13 +47,13 @@ const CHECKS = new Map(Object.entries(FIELDS).map(([kind, shape]) => [kind, chec
 
 /** @param {string} line @returns {Header} */
 export function parseHeader(line) {
-  const header = { lease_s: 0, ...document(line, "this is no trace of raftsim: its first line is not JSON") };
+  const header = { lease_s: 0, ...document(line, "not a raftsim trace (expected a JSON object)") };
   if (typeof header.schema === "string" && header.schema !== SCHEMA) {
-    throw new BadTrace(`its schema is “${header.schema.slice(0, 40)}”; this page reads “${SCHEMA}”`);
+    throw new BadTrace(`unsupported schema “${header.schema.slice(0, 40)}” (expected “${SCHEMA}”)`);
   }
   const isServer = (/** @type {[string, unknown]} */ [name, id]) => isName(name) && typeof id === "string";
   const fine = isHeader(header) && Number.isFinite(header.lease_s) && Object.entries(header.servers).every(isServer);
-  if (!fine) throw new BadTrace("this is no trace of raftsim: its first line does not say which run it is of");
+  if (!fine) throw new BadTrace("not a valid raftsim trace header");
   if (Object.keys(header.servers).length > MAX_SERVERS) throw new BadTrace(TOO_MANY);
   return { ...header, seed: /"seed":\s*(-?\d+)/.exec(line)?.[1] ?? "" };
 }
@@ -64,9 +64,10 @@ export function parseHeader(line) {
  * @param {number} time the previous event's time @returns {{event: TraceEvent} | {ending: Ending}}
  */
 export function parseLine(line, seq, time) {
-  const record = document(line, "not JSON");
+  const record = document(line, "not a JSON object");
   if ("events" in record) {
-    if (!isEnding(record) || record.events !== seq - 1) throw new BadTrace(`not the end of ${seq - 1} events`);
+    if (!isEnding(record) || record.events !== seq - 1)
+      throw new BadTrace(`expected an event, or a closing line with an event count of ${seq - 1}`);
     return { ending: record };
   }
   return { event: checkedEvent(record, seq, time) };
@@ -75,15 +76,15 @@ export function parseLine(line, seq, time) {
 /** @param {any} event @param {number} seq @param {number} time @returns {TraceEvent} */
 export function checkedEvent(event, seq, time) {
   const { kind, cause } = event;
-  if (!isName(event.node) || !Number.isFinite(event.time)) throw new BadTrace("not an event");
-  if (event.seq !== seq) throw new BadTrace(`not event ${seq}, which is due`);
-  if (event.time < time) throw new BadTrace("its time is before that of the line before");
+  if (!isName(event.node) || !Number.isFinite(event.time)) throw new BadTrace("not a valid event");
+  if (event.seq !== seq) throw new BadTrace(`expected event ${seq}`);
+  if (event.time < time) throw new BadTrace("the event's time is earlier than the previous event's");
   const fits = CHECKS.get(kind);
-  if (!fits) throw new BadTrace(`there is no kind of event “${String(kind).slice(0, 40)}”`);
+  if (!fits) throw new BadTrace(`unknown event kind “${String(kind).slice(0, 40)}”`);
   if (cause !== null && !(Number.isInteger(cause) && 0 < cause && cause < seq)) {
-    throw new BadTrace("the cause of an event is an earlier event, or null");
+    throw new BadTrace("an event's cause must be an earlier event or null");
   }
-  if (!fits(event.fields)) throw new BadTrace(`these are not the fields of the kind “${kind}”`);
+  if (!fits(event.fields)) throw new BadTrace(`invalid fields for event kind “${kind}”`);
   return event;
 }
 
@@ -92,7 +93,7 @@ const isName = (value) => typeof value === "string" && value.length <= MAX_NAME;
 
 /** @param {string} line @param {string} errorMessage @returns {any} */
 function document(line, complaint) {
-  if (line.length > 2 * MAX_DEPTH && depth(line) > MAX_DEPTH) throw new BadTrace("nested too deeply");
+  if (line.length > 2 * MAX_DEPTH && depth(line) > MAX_DEPTH) throw new BadTrace("the JSON is nested too deeply");
   try {
     const parsed = JSON.parse(line);
     if (parsed !== null && typeof parsed === "object" && !Array.isArray(parsed)) return parsed;
