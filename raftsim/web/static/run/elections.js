@@ -11,9 +11,9 @@
  * @typedef {{first: number, last: number, won: boolean, heard: boolean, failed: number}} Attempt
  */
 
-const TOGETHER_S = 0.02; // servers that campaign within this time of a vote are competing in the same attempt
+const SAME_ATTEMPT_S = 0.02; // servers that campaign within this time of a vote are competing in the same attempt
 const LATE_S = 0.5; // a vote that arrives more than this long after the others isn't part of any attempt
-const SHOWN = 2; // how many consecutive failed attempts to show; slowing down for all of them would stall playback
+const MAX_FAILED_SHOWN = 2; // how many consecutive failed attempts to show; slowing down for all of them would stall playback
 
 export class Elections {
   /** All attempts, in order. @type {Attempt[]} */
@@ -27,21 +27,21 @@ export class Elections {
     if (kind === "role" && fields.role.endsWith("candidate")) this.#stand(seq, time, node, fields.role);
     const attempt = this.attempts.at(-1);
     if (!attempt || attempt.won || time - this.#time > LATE_S) return;
-    const votes = kind === "send" || kind === "deliver" ? fields.type.startsWith("Vote") : false;
+    const isVote = kind === "send" || kind === "deliver" ? fields.type.startsWith("Vote") : false;
     attempt.won = kind === "role" && fields.role === "leader";
-    attempt.heard ||= votes && kind === "deliver";
-    if (!votes && kind !== "role") return;
+    attempt.heard ||= isVote && kind === "deliver";
+    if (!isVote && kind !== "role") return;
     attempt.last = seq;
     this.#time = time;
   }
 
   /** @param {number} seq @param {number} time @param {string} node @param {string} role */
   #stand(seq, time, node, role) {
-    const before = this.attempts.at(-1);
-    const known = this.#candidates.get(node);
-    const goesOn = known === "pre-candidate" && role === "candidate";
-    if (!before || before.won || !(goesOn || (!known && time - this.#time < TOGETHER_S))) {
-      const failed = before && !before.won ? before.failed + Number(before.heard) : 0;
+    const previous = this.attempts.at(-1);
+    const previousRole = this.#candidates.get(node);
+    const wonPreVote = previousRole === "pre-candidate" && role === "candidate";
+    if (!previous || previous.won || !(wonPreVote || (!previousRole && time - this.#time < SAME_ATTEMPT_S))) {
+      const failed = previous && !previous.won ? previous.failed + Number(previous.heard) : 0;
       this.attempts.push({ first: seq, last: seq, won: false, heard: false, failed });
       this.#candidates.clear();
     }
@@ -51,9 +51,11 @@ export class Elections {
 
   /** Return the first attempt worth showing that hasn't finished by this event. @param {number} seq */
   after(seq) {
-    let place = this.attempts.length;
-    while (place > 0 && this.attempts[place - 1].last > seq) place -= 1;
-    return this.attempts.slice(place).find(({ won, heard, failed }) => won || (heard && failed < SHOWN)) ?? null;
+    let index = this.attempts.length;
+    while (index > 0 && this.attempts[index - 1].last > seq) index -= 1;
+    return (
+      this.attempts.slice(index).find(({ won, heard, failed }) => won || (heard && failed < MAX_FAILED_SHOWN)) ?? null
+    );
   }
 
   /** Discard the attempts that started at or before this event. @param {number} first */
@@ -62,7 +64,7 @@ export class Elections {
   }
 }
 
-const DIGIT_S = 1e-6; // precision of the times in a caption
+const PRECISION_S = 1e-6; // precision of the times in a caption
 
 /**
  * Return when a server's election timer expires, or null if the trace doesn't say.
@@ -76,11 +78,11 @@ const DIGIT_S = 1e-6; // precision of the times in a caption
 export function timerEnd(name, { run, state, seq, time }) {
   for (const caption of [run.markers.beside("caption", seq - 1, 1), run.markers.beside("caption", seq, -1)]) {
     if (!caption) continue;
-    const told = run.time(caption);
-    if ((state.servers.get(name)?.heard ?? 0) > told) return null; // the timer was reset after this caption
-    for (const word of run.event(caption).fields.slice(2).reverse()) {
-      const [server, left_s, since = told] = word.split(" ");
-      if (server === name && Number(since) <= time + DIGIT_S) return told + Number(left_s);
+    const captionTime = run.time(caption);
+    if ((state.servers.get(name)?.heard ?? 0) > captionTime) return null; // the timer was reset after this caption
+    for (const timer of run.event(caption).fields.slice(2).reverse()) {
+      const [server, left_s, since = captionTime] = timer.split(" ");
+      if (server === name && Number(since) <= time + PRECISION_S) return captionTime + Number(left_s);
     }
   }
   return null;

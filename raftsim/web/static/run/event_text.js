@@ -11,9 +11,9 @@ export function eventText(run, seq) {
   if (details) return sentence({ ...event, fields: { ...event.fields, ...details } }, run.names);
   const [first, last] = [lastCut(run, seq, -1), lastCut(run, seq, 1)];
   if (first === last) return sentence(event, run.names);
-  const links = Array.from({ length: last - first + 1 }, (_, place) =>
+  const links = Array.from({ length: last - first + 1 }, (_, offset) =>
     run
-      .event(first + place)
+      .event(first + offset)
       .fields.slice(1)
       .join(" "),
   );

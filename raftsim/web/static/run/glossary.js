@@ -19,11 +19,11 @@ const TERMS = {
  * @param {readonly string[]} texts in reading order
  */
 export function explanations(texts) {
-  const known = new Set();
+  const explained = new Set();
   return texts.map((text) => {
-    const isNew = (/** @type {string} */ word) => !known.has(word) && new RegExp(`\\b${word}`, "i").test(text);
+    const isNew = (/** @type {string} */ word) => !explained.has(word) && new RegExp(`\\b${word}`, "i").test(text);
     const words = Object.keys(TERMS).filter(isNew);
-    for (const word of words) known.add(word);
+    for (const word of words) explained.add(word);
     return words.map((word) => TERMS[word]).join(" ");
   });
 }

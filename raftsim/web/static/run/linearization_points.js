@@ -16,7 +16,7 @@
  *   says: string, answer: string, client: number}} Call
  */
 
-const REMEMBERED = 10_000; // how many events and session commands to keep (up to twice this many may be stored)
+const CAPACITY = 10_000; // how many events and session commands to keep (up to twice this many may be stored)
 const SESSION = "c194"; // the prefix of a session command
 
 /** A map that evicts its oldest keys. @template K, V */
@@ -34,7 +34,7 @@ class Recent {
   /** @param {K} key @param {V} value */
   set(key, value) {
     // Deleting keys individually is slow, because a Map has to skip over deleted keys to find its oldest one.
-    if (this.#new.size >= REMEMBERED) [this.#old, this.#new] = [this.#new, new Map()];
+    if (this.#new.size >= CAPACITY) [this.#old, this.#new] = [this.#new, new Map()];
     this.#new.set(key, value);
   }
 }
@@ -79,31 +79,31 @@ export class LinearizationPoints {
     if (!index || !asks || stale) return 0;
     const effect = Math.max(from, this.#committed(index));
     // Either a bug made the response stale, or an earlier copy of the command already took effect.
-    const wasOver = this.#committed(isRead ? index + 1 : index) < from;
-    return wasOver || effect > seq ? 0 : effect;
+    const isOutdated = this.#committed(isRead ? index + 1 : index) < from;
+    return isOutdated || effect > seq ? 0 : effect;
   }
 
   /**
    * Count the entries committed in each bucket of the run. Entries committed before the first event aren't counted.
    * @param {(seq: number) => number} bucketOf returns an event's bucket number @param {number} bucketCount
    */
-  counts(stretch, stretches) {
-    const counts = new Array(stretches).fill(0);
-    for (let place = 1; place < this.#commits.length; place++) {
-      const { seq, index } = this.#commits[place];
-      counts[stretch(seq)] += index - this.#commits[place - 1].index;
+  counts(bucketOf, bucketCount) {
+    const counts = new Array(bucketCount).fill(0);
+    for (let position = 1; position < this.#commits.length; position++) {
+      const { seq, index } = this.#commits[position];
+      counts[bucketOf(seq)] += index - this.#commits[position - 1].index;
     }
     return counts;
   }
 
   /** Discard the commits that are older than this event. @param {number} first */
   forget(first) {
-    this.#commits.splice(0, before(this.#commits, ({ seq }) => seq > first) - 1);
+    this.#commits.splice(0, bisect(this.#commits, ({ seq }) => seq > first) - 1);
   }
 
   /** Return the event where this entry was first committed. @param {number} index */
   #committed(index) {
-    return this.#commits[before(this.#commits, (commit) => commit.index >= index)]?.seq ?? Number.POSITIVE_INFINITY;
+    return this.#commits[bisect(this.#commits, (commit) => commit.index >= index)]?.seq ?? Number.POSITIVE_INFINITY;
   }
 
   /** @param {number} index @param {unknown} data */
@@ -120,11 +120,11 @@ export class LinearizationPoints {
  * too.
  * @template T @param {T[]} items @param {(item: T) => boolean} predicate
  */
-function before(all, late) {
-  let [low, high] = [0, all.length];
+function bisect(items, predicate) {
+  let [low, high] = [0, items.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (late(all[middle])) high = middle;
+    if (predicate(items[middle])) high = middle;
     else low = middle + 1;
   }
   return low;

@@ -23,11 +23,11 @@ export class Lines {
   }
 
   /** @param {number} index zero-based */
-  at(place) {
-    const part = this.#parts[Math.floor(place / PART)];
-    if (part === undefined) return this.#newest[place % PART];
+  at(index) {
+    const part = this.#parts[Math.floor(index / PART)];
+    if (part === undefined) return this.#newest[index % PART];
     if (part !== this.#read.part) this.#read = { part, lines: part.split("\n") };
-    return this.#read.lines[place % PART];
+    return this.#read.lines[index % PART];
   }
 
   /** Discard this many of the oldest parts. @param {number} parts */

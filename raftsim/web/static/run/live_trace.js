@@ -3,7 +3,7 @@
 import { followLines } from "../page/server_requests.js";
 import { Run } from "./run.js";
 
-const KEPT_S = 300; // how much history to keep
+const HISTORY_S = 300; // how much history to keep
 const HEADER = '{"schema"'; // a simulated cluster starts a new trace when it's rewound
 
 /**
@@ -11,7 +11,7 @@ const HEADER = '{"schema"'; // a simulated cluster starts a new trace when it's 
  * @param {(run: Run) => void} onNewRun @param {() => void} onEvents
  * @param {(title: string, reason: string) => void} onLost
  */
-export function followCluster(begin, extended, lost) {
+export function followCluster(onNewRun, onEvents, onLost) {
   /** @type {Run | null} */
   let run = null;
   /** The run being displayed. @type {Run | null} */
@@ -22,12 +22,12 @@ export function followCluster(begin, extended, lost) {
       else run = new Run(line, true);
     }
   };
-  const told = (/** @type {string} */ lines) => {
+  const onLines = (/** @type {string} */ lines) => {
     read(lines);
     if (!run) return;
-    run.forget(run.end - KEPT_S);
-    if (shown !== run) begin((shown = run));
-    extended();
+    run.forget(run.end - HISTORY_S);
+    if (shown !== run) onNewRun((shown = run));
+    onEvents();
   };
-  followLines({ opened: () => (run = null), past: read, told, lost });
+  followLines({ opened: () => (run = null), past: read, told: onLines, lost: onLost });
 }

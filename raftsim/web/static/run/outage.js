@@ -13,13 +13,13 @@ export function lastOutage(run, real = false) {
   const elected = ongoing ? 0 : (markers.by.election.at(-1) ?? 0);
   const lost = ongoing || (elected && history.leaderless(elected - 1));
   if (lost <= run.first || run.isBefore(lost)) return "";
-  const most = real && run.kind(lost) === "crash" ? "at most " : "";
-  const since = (/** @type {number} */ seq) => most + duration(run.time(seq) - run.time(lost));
+  const atMost = real && run.kind(lost) === "crash" ? "at most " : "";
+  const since = (/** @type {number} */ seq) => atMost + duration(run.time(seq) - run.time(lost));
   const loss = `${run.node(lost)} lost leadership at ${run.time(lost).toFixed(1)} s`;
   if (ongoing) return `${loss}. There has been no leader since, so writes are failing.`;
   const committed = markers.beside("commit", elected, 1);
   // A leader doesn't step down until some time after it loses its majority.
-  const least = run.kind(lost) === "role" ? "at least " : "";
-  const writes = committed ? `, writes unavailable for ${least}${since(committed)}` : "";
+  const atLeast = run.kind(lost) === "role" ? "at least " : "";
+  const writes = committed ? `, writes unavailable for ${atLeast}${since(committed)}` : "";
   return `${loss}: no leader for ${since(elected)}${writes}.`;
 }

@@ -21,12 +21,12 @@ import { TimeScale } from "./time_scale.js";
  *   flight_s: number, real: boolean}} Moment
  */
 
-const BEHIND_S = 0.05; // how far playback may lag behind the latest event, in wall-clock time
-const FLIGHT_S = 0.003; // minimum lag in slow motion, because a message's arrival must be known in advance
+const MAX_LAG_S = 0.05; // how far playback may lag behind the latest event, in wall-clock time
+const MIN_LAG_S = 0.003; // minimum lag in slow motion, because a message's arrival must be known in advance
 const QUIET_S = 0.1; // how far simulated time advances when there are no events
 const SEEN_S = 0.4;
 const SLOW = 0.1; // below this speed, messages are shown for their actual duration so the user can intercept them
-const GLIDE_S = 1.5; // how long it takes to animate to another event
+const ANIMATION_S = 1.5; // how long it takes to animate to another event
 const PLAY_S = 75; // the initial speed is the slowest one that plays the whole run in less than this time
 const JUMP_S = 1; // if playback lags the cluster by more than this, it jumps ahead and skips any elections
 const STEADY_S = 0.1; // a jump ends once the lag is no more than this
@@ -117,12 +117,12 @@ export class Player {
   }
 
   /** Play up to this event, or jump straight to it if the user prefers reduced motion. @param {number} seq */
-  playTo(seq, seconds = GLIDE_S) {
-    const way = this.axis.of(seq) - this.axis.at(this.time);
-    if (way <= 0 || this.#still.matches) return this.go(seq);
+  playTo(seq, seconds = ANIMATION_S) {
+    const distance = this.axis.of(seq) - this.axis.at(this.time);
+    if (distance <= 0 || this.#still.matches) return this.go(seq);
     this.#stop();
     this.toggle();
-    this.goal = { seq, speed: way / seconds };
+    this.goal = { seq, speed: distance / seconds };
   }
 
   /** Jump to a time and pause. @param {number} time */
@@ -166,8 +166,8 @@ export class Player {
   }
 
   /** Switch between a linear time axis and one that compresses idle periods. @param {boolean} linear */
-  draw(even) {
-    this.axis = new TimeScale(this.run, even);
+  draw(linear) {
+    this.axis = new TimeScale(this.run, linear);
     this.changed();
   }
 
@@ -223,11 +223,11 @@ export class Player {
   #frame = (now) => {
     if (!this.playing) return;
     if (now - this.#frameTime < this.frameGap_ms) return this.#awaitFrame();
-    const passed_s = Math.max(0, now - this.#frameTime) / 1000;
+    const elapsed_s = Math.max(0, now - this.#frameTime) / 1000;
     this.#frameTime = now;
-    if (this.live) this.#followFor(passed_s);
-    else if (this.goal) this.#glideFor(passed_s, this.goal);
-    else this.#playFor(passed_s);
+    if (this.live) this.#followFor(elapsed_s);
+    else if (this.goal) this.#glideFor(elapsed_s, this.goal);
+    else this.#playFor(elapsed_s);
     if (this.playing) this.#awaitFrame();
   };
 
@@ -239,17 +239,17 @@ export class Player {
   /** The latest time to show while following the cluster. Events after it may not have reached the browser yet. */
   get #present() {
     const speed = this.clock?.speed ?? 1;
-    return this.run.end - (speed && Math.max(speed * BEHIND_S, this.clock ? FLIGHT_S : 0));
+    return this.run.end - (speed && Math.max(speed * MAX_LAG_S, this.clock ? MIN_LAG_S : 0));
   }
 
-  /** @param {number} passed_s */
-  #followFor(passed_s) {
+  /** @param {number} elapsed_s */
+  #followFor(elapsed_s) {
     const speed = this.clock?.speed ?? 1;
-    const expected = this.#reached + passed_s * speed;
+    const expected = this.#reached + elapsed_s * speed;
     const next = Math.max(expected, this.#present);
-    const late_s = next - expected - this.#silent_s; // the idle time before an election doesn't count as lag
-    if (this.run.count) this.#jumps = late_s > (this.#jumps ? STEADY_S : JUMP_S);
-    this.#silent_s = this.run.count && next > this.#latest ? this.#silent_s + passed_s * speed : 0;
+    const lag_s = next - expected - this.#silent_s; // the idle time before an election doesn't count as lag
+    if (this.run.count) this.#jumps = lag_s > (this.#jumps ? STEADY_S : JUMP_S);
+    this.#silent_s = this.run.count && next > this.#latest ? this.#silent_s + elapsed_s * speed : 0;
     const election = this.#jumps ? null : this.pace.nextElection(this.seq, next, speed);
     if (election !== null) {
       this.live = false;
@@ -258,21 +258,21 @@ export class Player {
     this.#reach(election ?? next);
   }
 
-  /** @param {number} passed_s @param {{seq: number, speed: number}} goal */
-  #glideFor(passed_s, goal) {
-    const place = this.axis.at(this.time) + passed_s * goal.speed;
+  /** @param {number} elapsed_s @param {{seq: number, speed: number}} goal */
+  #glideFor(elapsed_s, goal) {
+    const place = this.axis.at(this.time) + elapsed_s * goal.speed;
     if (place >= this.axis.of(goal.seq)) this.go(goal.seq);
     else this.#setTime(this.axis.time(place));
   }
 
-  /** @param {number} passed_s */
-  #playFor(passed_s) {
+  /** @param {number} elapsed_s */
+  #playFor(elapsed_s) {
     const { run, pace } = this;
-    const usual = this.returns ? (this.clock?.usual ?? 1) : this.speed;
-    const late_s = this.returns ? Math.max(0, this.#present - this.#reached) : 0;
-    const time = pace.after(this.#reached, passed_s, usual, late_s);
-    this.#show(pace.election ? 0 : SEEN_S * usual);
-    if (run.live && !pace.election && (time >= this.#present || late_s > LATE_S * usual)) return this.follow();
+    const normalSpeed = this.returns ? (this.clock?.usual ?? 1) : this.speed;
+    const lag_s = this.returns ? Math.max(0, this.#present - this.#reached) : 0;
+    const time = pace.after(this.#reached, elapsed_s, normalSpeed, lag_s);
+    this.#show(pace.election ? 0 : SEEN_S * normalSpeed);
+    if (run.live && !pace.election && (time >= this.#present || lag_s > LATE_S * normalSpeed)) return this.follow();
     this.playing = time < run.end;
     this.ended = !this.playing;
     this.#reach(time);

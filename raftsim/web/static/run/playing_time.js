@@ -58,22 +58,22 @@ export class PlayingTime {
    * @param {number} [lag_s] lag to make up. Half of it is recovered within a second, but elections still play in slow
    *   motion.
    */
-  after(time, passed_s, speed, late_s = 0) {
+  after(time, elapsed_s, speed, lag_s = 0) {
     const { run } = this;
     let seq = run.seqAt(time);
     let attempt = speed <= FASTEST ? this.#after(seq) : null;
     let reached = time;
-    for (let left = passed_s; seq < run.count; seq++) {
+    for (let remaining_s = elapsed_s; seq < run.count; seq++) {
       if (attempt && attempt.last <= seq) attempt = this.#after(seq);
       this.election = attempt && attempt.first <= seq ? attempt : null;
       const end = run.time(seq + 1);
       const gap = end - run.time(seq);
       if (!gap) continue;
-      const shown_s = this.#shownFor(gap, speed + late_s);
+      const shown_s = this.#shownFor(gap, speed + lag_s);
       const rest_s = (shown_s * (end - reached)) / gap;
-      this.quiet_s = !this.election && gap > QUIET_S * (speed + late_s) ? gap : 0;
-      if (rest_s > left) return reached + (left / shown_s) * gap;
-      left -= rest_s;
+      this.quiet_s = !this.election && gap > QUIET_S * (speed + lag_s) ? gap : 0;
+      if (rest_s > remaining_s) return reached + (remaining_s / shown_s) * gap;
+      remaining_s -= rest_s;
       reached = end;
     }
     this.election = null;
@@ -89,10 +89,10 @@ export class PlayingTime {
 
   /** Return how many seconds a gap between events takes to play. @param {number} gap_s @param {number} speed */
   #shownFor(gap_s, speed) {
-    const usual_s = Math.min(gap_s / speed, QUIET_S);
-    if (!this.election) return usual_s;
+    const normal_s = Math.min(gap_s / speed, QUIET_S);
+    if (!this.election) return normal_s;
     const { unit_s, step_s } = this.#pace(this.election);
-    return Math.max(usual_s, step_s * shortened(gap_s / unit_s));
+    return Math.max(normal_s, step_s * shortened(gap_s / unit_s));
   }
 
   /** @param {Attempt} attempt @returns {Pace} */

@@ -7,8 +7,8 @@ import { Run } from "./run.js";
 const MAX_LINE = 64 << 20; // in characters
 const MAX_BYTES = 2 ** 30; // after decompression
 const SLICE_MS = 30; // how long to read before letting the browser render
-const FIRST_MS = 100; // delay before the first progress report
-const LATER = 2; // each report redraws the whole page, so the elapsed time must grow by this factor between reports
+const FIRST_REPORT_MS = 100; // delay before the first progress report
+const REPORT_BACKOFF = 2; // each report redraws the whole page, so the elapsed time must grow by this factor between reports
 
 /**
  * Read an entire trace. Throws BadTrace, which includes the line number if a line is invalid.
@@ -18,28 +18,28 @@ const LATER = 2; // each report redraws the whole page, so the elapsed time must
 export async function readTrace(bytes, progress) {
   /** @type {Run | null} */
   let run = null;
-  let number = 0;
-  const began = performance.now();
-  let paused = began;
-  let due = FIRST_MS;
-  for await (const some of lines(bytes)) {
-    for (const line of some) {
-      number += 1;
+  let lineNumber = 0;
+  const startedAt = performance.now();
+  let yieldedAt = startedAt;
+  let nextReport_ms = FIRST_REPORT_MS;
+  for await (const batch of lines(bytes)) {
+    for (const line of batch) {
+      lineNumber += 1;
       try {
         if (run) run.add(line);
         else run = new Run(line);
       } catch (error) {
-        if (error instanceof BadTrace) throw new BadTrace(`Line ${number}: ${error.message}.`);
+        if (error instanceof BadTrace) throw new BadTrace(`Line ${lineNumber}: ${error.message}.`);
         throw error;
       }
     }
-    if (run && performance.now() - paused > SLICE_MS) {
-      if (paused - began > due) {
+    if (run && performance.now() - yieldedAt > SLICE_MS) {
+      if (yieldedAt - startedAt > nextReport_ms) {
         progress(run);
-        due = (paused - began) * LATER;
+        nextReport_ms = (yieldedAt - startedAt) * REPORT_BACKOFF;
       }
-      await otherTasks();
-      paused = performance.now();
+      await yieldToBrowser();
+      yieldedAt = performance.now();
     }
   }
   if (!run) throw new BadTrace("The file is empty.");
@@ -48,7 +48,7 @@ export async function readTrace(bytes, progress) {
 }
 
 /** Let the browser render and handle input. This avoids timers, which would wait at least 4 ms each time. */
-function otherTasks() {
+function yieldToBrowser() {
   const { port1, port2 } = new MessageChannel();
   return new Promise((resume) => {
     port1.onmessage = () => {
@@ -67,7 +67,7 @@ async function* lines(bytes) {
   const decoder = new TextDecoder();
   let rest = "";
   let size = 0;
-  for await (const chunk of unpacked(bytes)) {
+  for await (const chunk of decompressed(bytes)) {
     size += chunk.length;
     if (size > MAX_BYTES) throw new BadTrace(`The trace exceeds the web UI's size limit of ${MAX_BYTES >> 20} MiB.`);
     const lines = decoder.decode(chunk, { stream: true }).split("\n");
@@ -80,11 +80,11 @@ async function* lines(bytes) {
 }
 
 /** Decompress gzip data, and pass anything else through. @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes */
-async function* unpacked(bytes) {
+async function* decompressed(bytes) {
   const reader = bytes.getReader();
   const first = await read(reader);
   if (first.value?.[0] !== 0x1f || first.value[1] !== 0x8b) return yield* chunks(reader, first);
-  const packed = new ReadableStream({
+  const compressed = new ReadableStream({
     start: (stream) => stream.enqueue(first.value),
     pull: async (stream) => {
       const { value, done } = await reader.read();
@@ -93,7 +93,7 @@ async function* unpacked(bytes) {
     },
     cancel: () => reader.cancel(),
   });
-  const plain = packed.pipeThrough(new DecompressionStream("gzip")).getReader();
+  const plain = compressed.pipeThrough(new DecompressionStream("gzip")).getReader();
   yield* chunks(plain, await read(plain));
 }
 

@@ -26,7 +26,7 @@ import { TimelineMarkers } from "./timeline_markers.js";
  *   arrival: number[]}} Rows
  */
 
-const REMEMBERED = 4096; // how many parsed events to cache
+const CACHE_SIZE = 4096; // how many parsed events to cache
 
 export class Run {
   /** The trace's last line, or null until it has been read. @type {import("../trace/trace_format.js").Ending | null} */
@@ -157,9 +157,9 @@ export class Run {
    */
   #letter(message, cause) {
     const { letter, cause: causes } = this.#rows;
-    const isAnswer = message.type === "AppendReply" && cause > this.first;
-    const asked = isAnswer && letter[causes[cause - this.first] - this.first];
-    return asked === HEARTBEAT ? HEARTBEAT : glyph(message).letter;
+    const isReply = message.type === "AppendReply" && cause > this.first;
+    const requestLetter = isReply && letter[causes[cause - this.first] - this.first];
+    return requestLetter === HEARTBEAT ? HEARTBEAT : glyph(message).letter;
   }
 
   /** Return an event's raw line. @param {number} seq */
@@ -216,7 +216,7 @@ export class Run {
   event(seq) {
     let event = this.#events.get(seq);
     if (!event) {
-      if (this.#events.size >= REMEMBERED) this.#events.clear();
+      if (this.#events.size >= CACHE_SIZE) this.#events.clear();
       event = /** @type {TraceEvent} */ (JSON.parse(this.line(seq)));
       this.#events.set(seq, event);
     }
@@ -227,7 +227,7 @@ export class Run {
   stateAfter(seq) {
     const nearest = this.#keyframes[Math.floor((seq - this.first) / PART)];
     if (this.#state.seq > seq || this.#state.seq < nearest.seq) this.#state = copyState(nearest);
-    for (let due = this.#state.seq + 1; due <= seq; due++) applyEvent(this.#state, this.event(due), this.variants);
+    for (let next = this.#state.seq + 1; next <= seq; next++) applyEvent(this.#state, this.event(next), this.variants);
     return this.#state;
   }
 

@@ -14,19 +14,19 @@
  *   Statistics
  */
 
-const AT_ONCE_S = 0.5; // a client that retries this soon after a failure counts as waiting the whole time
+const RETRY_WINDOW_S = 0.5; // a client that retries this soon after a failure counts as waiting the whole time
 
 /** Return the statistics between two times, inclusive. @param {Run} run @param {number} from_s @param {number} to_s */
 export function statistics(run, from_s, to_s) {
   const last = run.seqAt(to_s);
   let first = run.seqAt(from_s);
   while (first > run.first && run.time(first) >= from_s) first -= 1;
-  const isIn = (/** @type {number} */ seq) => seq > first && seq <= last;
+  const isInRange = (/** @type {number} */ seq) => seq > first && seq <= last;
   /** @type {Statistics} */
   const totals = {
-    elections: run.markers.by.election.filter(isIn).length,
+    elections: run.markers.by.election.filter(isInRange).length,
     leaderless_s: leaderless(run, from_s, to_s),
-    waits: clients(run, last).map((asked) => longest(run, asked, from_s, to_s, last)),
+    waits: clients(run, last).map((calls) => longestWait(run, calls, from_s, to_s, last)),
     took: {},
     ended: { ok: 0, refused: 0, unknown: 0 },
     open: 0,
@@ -41,7 +41,7 @@ export function statistics(run, from_s, to_s) {
       if (outcome === "ok") (totals.took[asks] ??= []).push(run.time(to) - run.time(from));
     }
   }
-  for (const times of Object.values(totals.took)) times.sort((one, other) => one - other);
+  for (const times of Object.values(totals.took)) times.sort((a, b) => a - b);
   for (let seq = first + 1; seq <= last; seq++) {
     if (run.kind(seq) === "send") add(totals.sent, run.letter(seq));
     else if (run.kind(seq) === "drop") add(totals.lost, run.event(seq).fields[1]);
@@ -54,7 +54,7 @@ export function statistics(run, from_s, to_s) {
  * values.
  * @param {readonly number[]} sorted @param {number} fraction
  */
-export const percentile = (sorted, share) => sorted[Math.ceil(share * sorted.length) - 1];
+export const percentile = (sorted, fraction) => sorted[Math.ceil(fraction * sorted.length) - 1];
 
 /** @param {Record<string, number>} counts @param {string} key */
 function add(counts, key) {
@@ -63,18 +63,18 @@ function add(counts, key) {
 
 /** Return how many seconds there was no leader. @param {Run} run @param {number} from_s @param {number} to_s */
 function leaderless(run, from_s, to_s) {
-  const led = [...run.history.spans.values()].flatMap((spans) =>
-    spans.flatMap(({ seq, role }, place) => {
-      const next = spans[place + 1];
+  const leaderSpans = [...run.history.spans.values()].flatMap((spans) =>
+    spans.flatMap(({ seq, role }, index) => {
+      const next = spans[index + 1];
       return role === "leader" ? [[run.time(seq), next ? run.time(next.seq) : to_s]] : [];
     }),
   );
-  let [without, until] = [0, from_s];
-  for (const [begin, end] of led.sort(([one], [other]) => one - other)) {
-    without += Math.max(0, Math.min(begin, to_s) - until);
+  let [leaderless_s, until] = [0, from_s];
+  for (const [start, end] of leaderSpans.sort(([a], [b]) => a - b)) {
+    leaderless_s += Math.max(0, Math.min(start, to_s) - until);
     until = Math.max(until, Math.min(end, to_s));
   }
-  return without + to_s - until;
+  return leaderless_s + to_s - until;
 }
 
 /**
@@ -89,11 +89,11 @@ function clients({ history }, last) {
   const clients = [];
   for (const call of history.calls) {
     if (!call.asks || call.from > last) continue;
-    const free = clients.find((asked) => {
-      const { to } = asked[asked.length - 1];
+    const idleClient = clients.find((calls) => {
+      const { to } = calls[calls.length - 1];
       return to > 0 && to < call.from;
     });
-    if (free) free.push(call);
+    if (idleClient) idleClient.push(call);
     else clients.push([call]);
   }
   return clients;
@@ -103,16 +103,16 @@ function clients({ history }, last) {
  * Return a client's longest wait for a successful response during the interval.
  * @param {Run} run @param {readonly Call[]} calls @param {number} from_s @param {number} to_s @param {number} last
  */
-function longest(run, asked, from_s, to_s, last) {
-  let [most, since, until] = [0, -1, 0]; // `since` is -1 when the client isn't waiting
-  const note = () => (most = Math.max(most, until - Math.max(since, from_s)));
-  for (const { from, to, outcome } of asked) {
-    const called = run.time(from);
-    const isOver = to > 0 && to <= last;
-    if (since < 0 || called - until > AT_ONCE_S) since = called;
-    until = isOver ? run.time(to) : to_s;
+function longestWait(run, calls, from_s, to_s, last) {
+  let [longest_s, since, until] = [0, -1, 0]; // `since` is -1 when the client isn't waiting
+  const note = () => (longest_s = Math.max(longest_s, until - Math.max(since, from_s)));
+  for (const { from, to, outcome } of calls) {
+    const sentAt = run.time(from);
+    const isFinished = to > 0 && to <= last;
+    if (since < 0 || sentAt - until > RETRY_WINDOW_S) since = sentAt;
+    until = isFinished ? run.time(to) : to_s;
     note();
-    if (isOver && outcome === "ok") since = -1;
+    if (isFinished && outcome === "ok") since = -1;
   }
-  return most;
+  return longest_s;
 }

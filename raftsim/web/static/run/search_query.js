@@ -21,20 +21,20 @@ const REPLY = /Reply$/;
 export function parse(query, servers) {
   const tests = (query.match(PARTS) ?? []).map((part) => {
     const [, field, value] = FIELD.exec(part) ?? [];
-    if (!field) return says(bare(part));
+    if (!field) return containsText(normalize(part));
     const test = TESTS[field.toLowerCase()];
     if (!test)
       throw new BadQuery(`Unknown filter “${field}:”. Use node:, kind:, term:, or entry:, or put the text in quotes.`);
-    return test(bare(value), servers);
+    return test(normalize(value), servers);
   });
   return (run, seq) => tests.every((test) => test(run, seq));
 }
 
 /** @param {string} text */
-const bare = (text) => text.replaceAll('"', "").toLowerCase();
+const normalize = (text) => text.replaceAll('"', "").toLowerCase();
 
 /** @param {string} words @returns {Test} */
-const says = (words) => (run, seq) => sentence(run.event(seq), run.names).toLowerCase().includes(words);
+const containsText = (words) => (run, seq) => sentence(run.event(seq), run.names).toLowerCase().includes(words);
 
 /**
  * Parsing events takes most of the search time, so these tests avoid it whenever they can.
@@ -42,28 +42,28 @@ const says = (words) => (run, seq) => sentence(run.event(seq), run.names).toLowe
  */
 const TESTS = {
   node(value, servers) {
-    const name = one("server", value, [...servers]);
+    const name = lookUp("server", value, [...servers]);
     return (run, seq) => run.node(seq) === name;
   },
   kind(value) {
     const messages = FIELDS.send.any.filter((/** @type {string} */ type) => !REPLY.test(type));
-    const kind = one("kind", value, [...Object.keys(FIELDS), ...messages]);
+    const kind = lookUp("kind", value, [...Object.keys(FIELDS), ...messages]);
     if (Object.hasOwn(FIELDS, kind)) return (run, seq) => run.kind(seq) === kind;
-    return (run, seq) => TELLS.has(run.kind(seq)) && message(run.event(seq)).type.replace(REPLY, "") === kind;
+    return (run, seq) => MESSAGE_KINDS.has(run.kind(seq)) && message(run.event(seq)).type.replace(REPLY, "") === kind;
   },
   term(value) {
-    const wanted = number("term", value);
-    return (run, seq) => term(run.event(seq)) === wanted;
+    const expected = parseNumber("term", value);
+    return (run, seq) => term(run.event(seq)) === expected;
   },
   entry(value) {
-    const index = number("entry", value);
+    const index = parseNumber("entry", value);
     /**
      * Each server's commit index. The search visits events in order, so each entry is counted as committed only once.
      * @type {Map<string, number>}
      */
     const committed = new Map();
     return (run, seq) => {
-      if (!HANDLES.has(run.kind(seq))) return false;
+      if (!ENTRY_KINDS.has(run.kind(seq))) return false;
       const event = run.event(seq);
       const [first, last] = entries(event, committed.get(event.node) ?? 0);
       if (event.kind === "commit") committed.set(event.node, last);
@@ -73,26 +73,26 @@ const TESTS = {
 };
 
 /** @param {string} noun @param {string} value */
-function number(noun, value) {
+function parseNumber(noun, value) {
   if (!/^\d+$/.test(value)) throw new BadQuery(`The ${noun} must be a number, got “${value}”.`);
   return Number(value);
 }
 
 /** Look up a name, ignoring case. @param {string} noun @param {string} value @param {string[]} choices */
-function one(noun, value, all) {
-  const match = all.find((name) => name.toLowerCase() === value);
-  if (match === undefined) throw new BadQuery(`Unknown ${noun} “${value}”. Choose from ${all.join(", ")}.`);
+function lookUp(noun, value, choices) {
+  const match = choices.find((name) => name.toLowerCase() === value);
+  if (match === undefined) throw new BadQuery(`Unknown ${noun} “${value}”. Choose from ${choices.join(", ")}.`);
   return match;
 }
 
 /** The event kinds that involve a message. */
-const TELLS = new Set(["send", "deliver", "duplicate", "drop"]);
+const MESSAGE_KINDS = new Set(["send", "deliver", "duplicate", "drop"]);
 
 /** @param {TraceEvent} event an event that involves a message */
 const message = ({ kind, fields }) => (kind === "drop" ? fields[0] : fields);
 
 /** The event kinds that involve log entries. */
-const HANDLES = new Set([...TELLS, "write", "commit", "apply"]);
+const ENTRY_KINDS = new Set([...MESSAGE_KINDS, "write", "commit", "apply"]);
 
 /**
  * Return the first and last log index that an event involves. If it involves no entries, the first index is greater
@@ -110,6 +110,6 @@ function entries(event, committed) {
 
 /** Return the event's term, if it has one. @param {TraceEvent} event @returns {number | undefined} */
 function term(event) {
-  const sent = message(event);
-  return sent?.term ?? sent?.hard?.term;
+  const payload = message(event);
+  return payload?.term ?? payload?.hard?.term;
 }

@@ -10,10 +10,10 @@ import { LinearizationPoints } from "./linearization_points.js";
 /** @typedef {import("./linearization_points.js").Call} Call */
 
 /** @type {Record<string, string>} */
-const ASKS = { Query: "read", Command: "write" };
+const OPERATIONS = { Query: "read", Command: "write" };
 
 /** The event kinds that affect the history. */
-const TELLING = new Set(["role", "start", "crash", "wipe", "pause", "resume", "request", "outcome"]);
+const RELEVANT_KINDS = new Set(["role", "start", "crash", "wipe", "pause", "resume", "request", "outcome"]);
 
 export class ServerHistory {
   /** @type {Map<string, Span[]>} */
@@ -30,7 +30,7 @@ export class ServerHistory {
   note(event) {
     this.effects.note(event);
     const { seq, node, kind, cause, fields } = event;
-    if (!TELLING.has(kind)) return;
+    if (!RELEVANT_KINDS.has(kind)) return;
     const spans = this.spans.get(node) ?? [];
     const last = spans[spans.length - 1];
     const span = (/** @type {string} */ role, term = last?.term ?? 0) => {
@@ -45,7 +45,7 @@ export class ServerHistory {
     } else if (kind === "pause") span("frozen");
     else if (kind === "resume") span(spans[spans.length - 2]?.role ?? "follower");
     else if (kind === "request") {
-      const asks = (cause === null && ASKS[fields[1].type]) || "";
+      const asks = (cause === null && OPERATIONS[fields[1].type]) || "";
       const stale = fields[1].stale === true;
       const says = asks && requestText(fields[1]);
       const call = { node, from: seq, to: 0, outcome: "", asks, stale, effect: 0, says, answer: "", client: 0 };
@@ -79,10 +79,10 @@ export class ServerHistory {
   leaderless(seq) {
     let since = 0;
     for (const spans of this.spans.values()) {
-      const here = spans.findLastIndex((span) => span.seq <= seq);
-      if (spans[here]?.role === "leader") return 0;
-      const led = spans.findLastIndex(({ role }, place) => place < here && role === "leader");
-      if (led >= 0) since = Math.max(since, spans[led + 1].seq);
+      const current = spans.findLastIndex((span) => span.seq <= seq);
+      if (spans[current]?.role === "leader") return 0;
+      const lastLeaderSpan = spans.findLastIndex(({ role }, index) => index < current && role === "leader");
+      if (lastLeaderSpan >= 0) since = Math.max(since, spans[lastLeaderSpan + 1].seq);
     }
     return since;
   }
@@ -124,7 +124,7 @@ export class ServerHistory {
   /** @param {string} key @param {number} seq @param {string} outcome @param {any} [value] */
   #answer(key, seq, outcome, value) {
     const call = this.#open.get(key);
-    if (call) call.answer = answerText(call, outcome, value);
+    if (call) call.answer = responseText(call, outcome, value);
     if (call) Object.assign(call, { to: seq, outcome, effect: outcome === "ok" ? this.effects.of(call, seq) : 0 });
     this.#open.delete(key);
   }
@@ -140,7 +140,7 @@ function requestText({ data, query }) {
 }
 
 /** @param {Call} call @param {string} outcome @param {any} value */
-function answerText({ asks, says }, outcome, value) {
+function responseText({ asks, says }, outcome, value) {
   if (outcome !== "ok") return outcome;
   const [read] = Object.values(value?.variable?.Items ?? {});
   return asks === "read" ? says.replace("?", String(read ?? "nothing")) : "ok";

@@ -35,10 +35,10 @@ export class SimulatedClock {
    * Rewind the cluster to an earlier point and pause its clock there.
    * @param {import("../page/server_requests.js").GoBack} request
    */
-  async back(wish) {
-    const answer = await goBack(wish);
-    this.speed = answer.speed ?? this.speed;
-    return answer;
+  async back(request) {
+    const response = await goBack(request);
+    this.speed = response.speed ?? this.speed;
+    return response;
   }
 
   /** Advance to the next event. */

@@ -7,10 +7,10 @@
 
 /** @typedef {import("./run.js").Run} Run */
 
-const SAMPLE = 500; // how many messages to sample
-const USUAL_S = 0.001;
-const NEWS = 12; // an event counts as recent for this many units, or for RECENT_S seconds on a linear axis
-const NEWS_S = 2;
+const SAMPLE_SIZE = 500; // how many messages to sample
+const DEFAULT_FLIGHT_S = 0.001;
+const RECENT_UNITS = 12; // an event counts as recent for this many units, or for RECENT_S seconds on a linear axis
+const RECENT_S = 2;
 
 export class TimeScale {
   #run;
@@ -61,7 +61,7 @@ export class TimeScale {
    * @param {number} time @param {number} place
    */
   isNews(time, place) {
-    return this.even ? this.time(place) - time < NEWS_S : place - this.at(time) < NEWS;
+    return this.even ? this.time(place) - time < RECENT_S : place - this.at(time) < RECENT_UNITS;
   }
 
   /** Convert a time to an axis position. @param {number} time */
@@ -101,10 +101,10 @@ export const shortened = (gap) => (gap <= 1 ? gap : 1 + Math.log(gap));
  */
 export function flight(run, first = run.first + 1, last = run.count) {
   const times = [];
-  for (let seq = first; seq <= last && times.length < SAMPLE; seq++) {
+  for (let seq = first; seq <= last && times.length < SAMPLE_SIZE; seq++) {
     const arrival = run.arrival(seq);
     if (arrival && run.kind(arrival) === "deliver") times.push(run.time(arrival) - run.time(seq));
   }
-  times.sort((one, other) => one - other);
-  return times[times.length >> 1] || USUAL_S;
+  times.sort((a, b) => a - b);
+  return times[times.length >> 1] || DEFAULT_FLIGHT_S;
 }

@@ -12,10 +12,10 @@ import { Elections } from "./elections.js";
  */
 /** @typedef {{invariant: string, time: number, sentence: string, seq: number}} Violation */
 
-const DONE = new Set(["fault", "crash", "pause", "resume", "error", "halt", "wipe", "memory"]);
-const ALWAYS = new Set([...DONE, "start", "restore"]);
-const TOLD_S = 1e-6; // precision of a violation's time in the trace
-const BROKEN = /^invariant (.+?), at ([\d.]+) s: (.*)$/s;
+const FAULT_KINDS = new Set(["fault", "crash", "pause", "resume", "error", "halt", "wipe", "memory"]);
+const HIGHLIGHT_KINDS = new Set([...FAULT_KINDS, "start", "restore"]);
+const PRECISION_S = 1e-6; // precision of a violation's time in the trace
+const VIOLATION = /^invariant (.+?), at ([\d.]+) s: (.*)$/s;
 
 export class TimelineMarkers {
   /**
@@ -52,7 +52,7 @@ export class TimelineMarkers {
     const { seq, time, node, kind, fields } = event;
     const { by } = this;
     this.elections.note(event);
-    let isHighlight = ALWAYS.has(kind);
+    let isHighlight = HIGHLIGHT_KINDS.has(kind);
     if (kind === "role") {
       isHighlight = fields.role !== (this.#roles.get(node) ?? "follower");
       this.#roles.set(node, fields.role);
@@ -80,14 +80,14 @@ export class TimelineMarkers {
     }
     this.#cuts = verb === "cut" ? time : -1;
     this.#isAnyCut = verb === "cut" || (this.#isAnyCut && verb !== "heal");
-    if (DONE.has(kind)) by.fault.push(seq);
+    if (FAULT_KINDS.has(kind)) by.fault.push(seq);
     if (kind === "drop") {
-      const others = this.lost.get(fields[1]);
-      if (others) others.push(seq);
+      const drops = this.lost.get(fields[1]);
+      if (drops) drops.push(seq);
       else this.lost.set(fields[1], [seq]);
     }
-    const goesOn = kind === "commit" && node === this.#committer;
-    if (isHighlight && goesOn) by.interesting.pop(); // keep only the last of several consecutive commits
+    const isRepeatedCommit = kind === "commit" && node === this.#committer;
+    if (isHighlight && isRepeatedCommit) by.interesting.pop(); // keep only the last of several consecutive commits
     if (isHighlight) {
       by.interesting.push(seq);
       this.#committer = kind === "commit" ? node : "";
@@ -122,12 +122,12 @@ export class TimelineMarkers {
    * @param {import("../trace/trace_format.js").Ending} ending @param {Events} run
    */
   end({ reason }, run) {
-    const [, invariant, time, sentence] = BROKEN.exec(reason) ?? [];
+    const [, invariant, time, sentence] = VIOLATION.exec(reason) ?? [];
     const watched = INVARIANTS.find(({ name }) => name === invariant)?.watches;
     if (!watched) return;
-    let seq = run.seqAt(Number(time) + TOLD_S);
-    for (let place = seq; run.time(place) > Number(time) - TOLD_S && place > 0; place--) {
-      if (watched.includes(run.kind(place)) && sentence.includes(run.node(place))) seq = place;
+    let seq = run.seqAt(Number(time) + PRECISION_S);
+    for (let candidate = seq; run.time(candidate) > Number(time) - PRECISION_S && candidate > 0; candidate--) {
+      if (watched.includes(run.kind(candidate)) && sentence.includes(run.node(candidate))) seq = candidate;
     }
     this.violation = { invariant, time: run.time(seq), sentence, seq };
     this.by.violation.push(seq);
@@ -137,12 +137,12 @@ export class TimelineMarkers {
   /** Discard the markers up to and including this event. @param {number} first */
   forget(first) {
     this.elections.forget(first);
-    for (const [kind, places] of Object.entries(this.by)) this.by[kind] = places.filter((seq) => seq > first);
+    for (const [kind, events] of Object.entries(this.by)) this.by[kind] = events.filter((seq) => seq > first);
     for (const seq of this.details.keys()) if (seq <= first) this.details.delete(seq);
-    for (const [why, places] of this.lost)
+    for (const [reason, events] of this.lost)
       this.lost.set(
-        why,
-        places.filter((seq) => seq > first),
+        reason,
+        events.filter((seq) => seq > first),
       );
   }
 
@@ -151,7 +151,9 @@ export class TimelineMarkers {
    * @param {string} kind @param {number} seq @param {1 | -1} step
    */
   beside(kind, seq, step) {
-    const places = this.by[kind] ?? [];
-    return (step > 0 ? places.find((place) => place > seq) : places.findLast((place) => place < seq)) ?? 0;
+    const events = this.by[kind] ?? [];
+    return (
+      (step > 0 ? events.find((candidate) => candidate > seq) : events.findLast((candidate) => candidate < seq)) ?? 0
+    );
   }
 }

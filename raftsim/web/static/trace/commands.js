@@ -5,10 +5,10 @@
 
 import { unpacked } from "./msgpack.js";
 
-const READ = 10_000; // for longer commands, only the length is shown
-const LONG = 100; // longer descriptions are truncated
-const SHORT = 14; // the most characters that a value's label can have in the diagram
-const TIMES = 1e6; // integers this large are assumed to be times in nanoseconds and are omitted
+const MAX_DECODED_BYTES = 10_000; // for longer commands, only the length is shown
+const MAX_CHARACTERS = 100; // longer descriptions are truncated
+const MAX_LABEL_LENGTH = 14; // the most characters that a value's label can have in the diagram
+const TIME_THRESHOLD = 1e6; // integers this large are assumed to be times in nanoseconds and are omitted
 const PREFIX = 0xc1; // first byte of session commands and of named commands for state machine wrappers
 const TEXT = /^[ -~]+$/;
 const NAME = /^[a-z]+/;
@@ -16,12 +16,15 @@ const NAME = /^[a-z]+/;
 /** Describe a hex-encoded command, which may contain arbitrary bytes. @param {string} data */
 export function command(data) {
   const size = data.length >> 1;
-  let words = "";
+  let description = "";
   try {
-    if (size <= READ) words = commandWords(bytes(data));
+    if (size <= MAX_DECODED_BYTES) description = describe(bytes(data));
   } catch {} // not valid MessagePack
-  const letters = [...words];
-  return (letters.length > LONG ? `${letters.slice(0, LONG).join("")}…` : words) || `a ${size}-byte command`;
+  const characters = [...description];
+  return (
+    (characters.length > MAX_CHARACTERS ? `${characters.slice(0, MAX_CHARACTERS).join("")}…` : description) ||
+    `a ${size}-byte command`
+  );
 }
 
 /**
@@ -31,7 +34,7 @@ export function command(data) {
  * @param {string} data hex-encoded
  */
 export function assignment(data) {
-  if (data.length > 4 * LONG) return "";
+  if (data.length > 4 * MAX_CHARACTERS) return "";
   try {
     const [verb, , name, items] = /** @type {any[]} */ (unpacked(bytes(data)));
     return verb === "put" && items instanceof Map && items.size === 1 ? valueText(name, ...items.values()) : "";
@@ -46,18 +49,19 @@ export function assignment(data) {
  */
 export function valueText(name, value = "nothing") {
   const text = `${name} = ${value}`;
-  return text.length <= SHORT && !text.startsWith("scenario/") ? text : "";
+  return text.length <= MAX_LABEL_LENGTH && !text.startsWith("scenario/") ? text : "";
 }
 
 /** @param {string} data hex-encoded */
 function bytes(data) {
-  const all = new Uint8Array(data.length >> 1);
-  for (let place = 0; place < all.length; place++) all[place] = parseInt(data.slice(2 * place, 2 * place + 2), 16);
-  return all;
+  const decoded = new Uint8Array(data.length >> 1);
+  for (let index = 0; index < decoded.length; index++)
+    decoded[index] = parseInt(data.slice(2 * index, 2 * index + 2), 16);
+  return decoded;
 }
 
 /** Describe a command. If it isn't recognized, this returns an empty string or throws. @param {Uint8Array} data */
-function commandWords(data) {
+function describe(data) {
   let inner = data;
   if (data[0] === PREFIX) {
     const name = NAME.exec(String.fromCharCode(...data.subarray(1)));
@@ -69,19 +73,21 @@ function commandWords(data) {
   const text = String.fromCharCode(...inner);
   if (TEXT.test(text)) return text;
   const parts = unpacked(inner);
-  return Array.isArray(parts) && typeof parts[0] === "string" ? parts.filter(tells).map(word).join(" ") : "";
+  return Array.isArray(parts) && typeof parts[0] === "string"
+    ? parts.filter(isInformative).map(formatPart).join(" ")
+    : "";
 }
 
 /** @param {unknown} part */
-function tells(part) {
-  if (typeof part === "number") return Math.abs(part) < TIMES;
+function isInformative(part) {
+  if (typeof part === "number") return Math.abs(part) < TIME_THRESHOLD;
   const inner = part instanceof Map ? [...part].flat() : part;
   if (Array.isArray(inner)) return inner.every((item) => typeof item === "string");
   return typeof part === "string" || typeof part === "boolean";
 }
 
 /** Return strings unchanged and format other values as JSON. @param {unknown} part */
-function word(part) {
+function formatPart(part) {
   if (!(part instanceof Map)) return typeof part === "string" ? part : JSON.stringify(part);
   // Converting the map to an object could reorder its keys.
   return `{${[...part].map((pair) => pair.map((text) => JSON.stringify(text)).join(":")).join(",")}}`;

@@ -7,17 +7,21 @@
  * @param {any} message @returns {Glyph}
  */
 export function glyph(message) {
-  const sign = SIGNS[message.type] ?? "•";
+  const baseLetter = LETTERS[message.type] ?? "•";
   const letter =
-    message.type === "Append" && !message.entries.length ? HEARTBEAT : message.pre ? sign.toLowerCase() : sign;
-  const says = message.granted ?? message.ok ?? message.done;
-  return { letter, reply: message.type.endsWith("Reply"), result: says === undefined ? "" : says ? "+" : "−" };
+    message.type === "Append" && !message.entries.length
+      ? HEARTBEAT
+      : message.pre
+        ? baseLetter.toLowerCase()
+        : baseLetter;
+  const accepted = message.granted ?? message.ok ?? message.done;
+  return { letter, reply: message.type.endsWith("Reply"), result: accepted === undefined ? "" : accepted ? "+" : "−" };
 }
 
 export const HEARTBEAT = "♥";
 
 /** @type {Record<string, string>} */
-const SIGNS = {
+const LETTERS = {
   Vote: "V",
   VoteReply: "V",
   Append: "A",

@@ -22,7 +22,7 @@ export function sentence({ node, kind, fields }, names) {
  * Replace invisible characters, some of which could reverse the direction of the text that follows.
  * @param {string} text
  */
-export const printable = (words) => words.replace(/(?! )[\p{C}\p{Z}]/gu, "\ufffd");
+export const printable = (text) => text.replace(/(?! )[\p{C}\p{Z}]/gu, "\ufffd");
 
 /** Describe a message as a noun phrase. @param {any} message @param {Names} names */
 export const messageText = (message, names) => phrase("message", message.type, message, names);
@@ -41,15 +41,16 @@ export const root = ({ kind }) => WORDS.root[kind] ?? WORDS.root.other;
  * @param {string} table @param {string} key @param {any} value @param {Names} [names]
  */
 function phrase(table, key, value, names) {
-  return Object.hasOwn(WORDS[table], key) ? filled(WORDS[table][key], value, names) : key;
+  return Object.hasOwn(WORDS[table], key) ? fillTemplate(WORDS[table][key], value, names) : key;
 }
 
 /** @param {string} template @param {any} value @param {Names} [names] @returns {string} */
-function filled(template, value, names) {
-  return template.replace(FIELD, (_, path, wanted, form, yes, no = "") => {
+function fillTemplate(template, value, names) {
+  return template.replace(FIELD, (_, path, expected, form, yes, no = "") => {
     let part = value;
     for (const key of path.split(".").filter(Boolean)) part = part?.[key];
-    if (yes !== undefined) return filled((wanted ? part === wanted : !isEmpty(part)) ? yes : no, value, names);
+    if (yes !== undefined)
+      return fillTemplate((expected ? part === expected : !isEmpty(part)) ? yes : no, value, names);
     return form ? FORMS[form](part, names) : String(part ?? "");
   });
 }
@@ -94,10 +95,10 @@ const FORMS = {
       .join(", "),
   request({ type, ...others }, names) {
     if (Object.hasOwn(WORDS.request, type)) return phrase("request", type, others, names);
-    const given = Object.entries(others).filter(
+    const present = Object.entries(others).filter(
       ([, value]) => value !== null && /** @type {any} */ (value).length !== 0,
     );
-    return `${type}${given.length ? ": " : ""}${given.map(([key, value]) => `${key} ${word(value)}`).join(", ")}`;
+    return `${type}${present.length ? ": " : ""}${present.map(([key, value]) => `${key} ${word(value)}`).join(", ")}`;
   },
   role: (change, names) => phrase("role", change.role, change, names),
   server: (id, names) => names.of(id),
@@ -115,16 +116,18 @@ const FORMS = {
  */
 function cutsText(cuts, names) {
   /** @type {Map<string, Set<string>>} */
-  const away = new Map();
-  for (const [src, dst] of cuts) away.set(src, (away.get(src) ?? new Set()).add(dst));
-  const isSame = (/** @type {Iterable<string>} */ one, /** @type {Iterable<string>} */ other) =>
-    String([...one].sort()) === String([...other].sort());
-  const all = [...away.keys()];
-  const peers = (/** @type {string} */ name) => away.get(name) ?? [];
-  const one = all.filter((name) => isSame(peers(name), peers(all[0])));
-  const other = all.filter((name) => !one.includes(name));
-  const isWhole = one.every((name) => isSame(peers(name), other)) && other.every((name) => isSame(peers(name), one));
-  if (!other.length || !isWhole) return phrase("cuts", "links", cuts.length, names);
-  const [few, many] = one.length <= other.length ? [one, other] : [other, one];
-  return phrase("cuts", "apart", { few, others: all.length === names.ids.size ? null : many }, names);
+  const unreachable = new Map();
+  for (const [src, dst] of cuts) unreachable.set(src, (unreachable.get(src) ?? new Set()).add(dst));
+  const isSame = (/** @type {Iterable<string>} */ a, /** @type {Iterable<string>} */ b) =>
+    String([...a].sort()) === String([...b].sort());
+  const sources = [...unreachable.keys()];
+  const peers = (/** @type {string} */ name) => unreachable.get(name) ?? [];
+  const firstSide = sources.filter((name) => isSame(peers(name), peers(sources[0])));
+  const secondSide = sources.filter((name) => !firstSide.includes(name));
+  const isPartition =
+    firstSide.every((name) => isSame(peers(name), secondSide)) &&
+    secondSide.every((name) => isSame(peers(name), firstSide));
+  if (!secondSide.length || !isPartition) return phrase("cuts", "links", cuts.length, names);
+  const [few, many] = firstSide.length <= secondSide.length ? [firstSide, secondSide] : [secondSide, firstSide];
+  return phrase("cuts", "apart", { few, others: sources.length === names.ids.size ? null : many }, names);
 }

@@ -19,26 +19,26 @@ const TYPES = {
   null: (value) => value === null,
   anything: (value) => value !== undefined,
   map: isMap,
-  typed: (value) => isMap(value) && typeof value.type === "string" && isKnown(value),
+  typed: (value) => isMap(value) && typeof value.type === "string" && matchesType(value),
 };
 
 /** Compile a shape into a function that validates a value. @param {any} shape @returns {Fits} */
 export function checker(shape) {
   if (typeof shape === "string")
-    return TYPES[shape] ?? ((value) => isMap(value) && value.type === shape && isKnown(value));
+    return TYPES[shape] ?? ((value) => isMap(value) && value.type === shape && matchesType(value));
   if ("all" in shape) {
     const fits = checker(shape.all);
     return (value) => Array.isArray(value) && value.every(fits);
   }
   if ("any" in shape) {
-    const some = shape.any.map(checker);
-    return (value) => some.some((/** @type {Fits} */ fits) => fits(value));
+    const alternatives = shape.any.map(checker);
+    return (value) => alternatives.some((/** @type {Fits} */ fits) => fits(value));
   }
-  const each = shape.each.map(checker);
+  const itemChecks = shape.each.map(checker);
   return (value) =>
     Array.isArray(value) &&
-    value.length === each.length &&
-    each.every((/** @type {Fits} */ fits, /** @type {number} */ place) => fits(value[place]));
+    value.length === itemChecks.length &&
+    itemChecks.every((/** @type {Fits} */ fits, /** @type {number} */ index) => fits(value[index]));
 }
 
 /** Compile the shapes for an object's keys into a single check. @param {Record<string, any>} shapes @returns {Fits} */
@@ -47,10 +47,10 @@ export function objectChecker(shapes) {
   return (object) => parts.every(({ key, fits }) => fits(object[key]));
 }
 
-const KNOWN = new Map(Object.entries(OBJECTS).map(([name, shapes]) => [name, objectChecker(shapes)]));
+const OBJECT_CHECKS = new Map(Object.entries(OBJECTS).map(([name, shapes]) => [name, objectChecker(shapes)]));
 
 /**
  * Return whether an object has the keys that its type requires. Objects of unknown types always pass.
  * @param {any} value @returns {boolean}
  */
-const isKnown = (value) => KNOWN.get(value.type)?.(value) ?? true;
+const matchesType = (value) => OBJECT_CHECKS.get(value.type)?.(value) ?? true;

@@ -47,13 +47,13 @@ const CHECKS = new Map(Object.entries(FIELDS).map(([kind, shape]) => [kind, chec
 
 /** @param {string} line @returns {Header} */
 export function parseHeader(line) {
-  const header = { lease_s: 0, ...document(line, "not a raftsim trace (expected a JSON object)") };
+  const header = { lease_s: 0, ...parseObject(line, "not a raftsim trace (expected a JSON object)") };
   if (typeof header.schema === "string" && header.schema !== SCHEMA) {
     throw new BadTrace(`unsupported schema “${header.schema.slice(0, 40)}” (expected “${SCHEMA}”)`);
   }
   const isServer = (/** @type {[string, unknown]} */ [name, id]) => isName(name) && typeof id === "string";
-  const fine = isHeader(header) && Number.isFinite(header.lease_s) && Object.entries(header.servers).every(isServer);
-  if (!fine) throw new BadTrace("not a valid raftsim trace header");
+  const isValid = isHeader(header) && Number.isFinite(header.lease_s) && Object.entries(header.servers).every(isServer);
+  if (!isValid) throw new BadTrace("not a valid raftsim trace header");
   if (Object.keys(header.servers).length > MAX_SERVERS) throw new BadTrace(TOO_MANY);
   return { ...header, seed: /"seed":\s*(-?\d+)/.exec(line)?.[1] ?? "" };
 }
@@ -64,7 +64,7 @@ export function parseHeader(line) {
  * @param {number} time the previous event's time @returns {{event: TraceEvent} | {ending: Ending}}
  */
 export function parseLine(line, seq, time) {
-  const record = document(line, "not a JSON object");
+  const record = parseObject(line, "not a JSON object");
   if ("events" in record) {
     if (!isEnding(record) || record.events !== seq - 1)
       throw new BadTrace(`expected an event, or a closing line with an event count of ${seq - 1}`);
@@ -92,24 +92,24 @@ export function checkedEvent(event, seq, time) {
 const isName = (value) => typeof value === "string" && value.length <= MAX_NAME;
 
 /** @param {string} line @param {string} errorMessage @returns {any} */
-function document(line, complaint) {
+function parseObject(line, errorMessage) {
   if (line.length > 2 * MAX_DEPTH && depth(line) > MAX_DEPTH) throw new BadTrace("the JSON is nested too deeply");
   try {
     const parsed = JSON.parse(line);
     if (parsed !== null && typeof parsed === "object" && !Array.isArray(parsed)) return parsed;
   } catch {}
-  throw new BadTrace(complaint);
+  throw new BadTrace(errorMessage);
 }
 
 /** Return the maximum nesting depth of the arrays and objects in a JSON string. @param {string} line */
 function depth(line) {
-  let [now, most, quoted] = [0, 0, false];
-  for (let place = 0; place < line.length; place++) {
-    const sign = line[place];
-    if (sign === "\\") place += 1;
-    else if (sign === '"') quoted = !quoted;
-    else if (!quoted && (sign === "[" || sign === "{")) most = Math.max(most, ++now);
-    else if (!quoted && (sign === "]" || sign === "}")) now -= 1;
+  let [current, deepest, inString] = [0, 0, false];
+  for (let index = 0; index < line.length; index++) {
+    const character = line[index];
+    if (character === "\\") index += 1;
+    else if (character === '"') inString = !inString;
+    else if (!inString && (character === "[" || character === "{")) deepest = Math.max(deepest, ++current);
+    else if (!inString && (character === "]" || character === "}")) current -= 1;
   }
-  return most;
+  return deepest;
 }
