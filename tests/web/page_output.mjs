@@ -46,7 +46,7 @@ function faults(run, seq) {
   const moment = { run, axis, state: run.stateAfter(seq), time: run.time(seq), place: axis.of(seq) };
   const servers = [...moment.state.servers.keys()].map((name) => [
     name,
-    serverStatus(name, moment).map(({ says }) => says),
+    serverStatus(name, moment).map(({ description }) => description),
   ]);
   return { ...Object.fromEntries(servers), links: linkSentences(linkFaults(moment.state, moment.time)) };
 }

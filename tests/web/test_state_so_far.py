@@ -17,7 +17,7 @@ from tests.web.node import page_output
 STORED = Path(__file__).parents[1] / "compatibility" / "0.1.0"
 TRACES = ("everything.jsonl.gz", "live.jsonl.gz", "retried.jsonl.gz")
 # Votes under way and messages in flight are over soon.
-SHOWN = ("up", "paused", "trouble", "term", "vote", "leader", "role", "voters", "configIndex", "commit", "applied")
+SHOWN = ("up", "paused", "error", "term", "vote", "leader", "role", "voters", "configIndex", "commit", "applied")
 
 
 @pytest.mark.parametrize("name", TRACES)

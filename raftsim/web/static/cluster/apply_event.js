@@ -116,8 +116,8 @@ const HANDLERS = {
   },
   pause: (server) => void (server.paused = true),
   resume: (server) => void (server.paused = false),
-  error: (server, text) => void (server.trouble = text),
-  halt: (server, text) => void (server.trouble = text),
+  error: (server, text) => void (server.error = text),
+  halt: (server, text) => void (server.error = text),
   wipe: (server) => void Object.assign(server, newServer()),
   fault(_, words, { time }, state) {
     const [verb, src, dst] = words;

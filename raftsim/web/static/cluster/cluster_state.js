@@ -16,9 +16,9 @@ import { EMPTY } from "./log.js";
  * @typedef {{round: number, incarnation: number, at: number}} Proof
  */
 /**
- * A leader's lease. `begun` holds the start times of the leader's most recent rounds. `proven` holds the latest round
+ * A leader's lease. `roundStarts` holds the start times of the leader's most recent rounds. `proven` holds the latest round
  * that each peer has acknowledged, keyed by ID.
- * @typedef {{begun: readonly {round: number, at: number}[], proven: Readonly<Record<string, Proof>>}} Lease
+ * @typedef {{roundStarts: readonly {round: number, at: number}[], proven: Readonly<Record<string, Proof>>}} Lease
  */
 /**
  * The state of one server.
@@ -30,7 +30,7 @@ import { EMPTY } from "./log.js";
  * - `votes` lists the servers that voted for it, and `match` holds each peer's match index. Both are reset when its
  *   role changes.
  * @typedef {{
- *   up: boolean, paused: boolean, trouble: string, role: string, term: number, vote: string | null,
+ *   up: boolean, paused: boolean, error: string, role: string, term: number, vote: string | null,
  *   leader: string | null, configIndex: number, config: any, log: Log, disk: Log, pending: readonly Pending[],
  *   commit: number, applied: number, snapshot: number, heard: number, cut: {time: number, log: Log} | null,
  *   votes: readonly string[], match: Readonly<Record<string, number>>, lease: Lease | null,
@@ -52,7 +52,7 @@ import { EMPTY } from "./log.js";
 export const newServer = () => ({
   up: false,
   paused: false,
-  trouble: "",
+  error: "",
   role: "follower",
   term: 0,
   vote: null,
@@ -87,7 +87,7 @@ export const initialState = (names, lease_s) => ({
 });
 
 /** Return the names of all servers and clients. @param {State} state */
-export const machines = ({ servers, clients }) => [...servers.keys(), ...clients];
+export const hostNames = ({ servers, clients }) => [...servers.keys(), ...clients];
 
 /** Return a copy of the state that later events won't affect. @param {State} state @returns {State} */
 export const copyState = (state) => ({

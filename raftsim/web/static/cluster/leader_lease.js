@@ -15,7 +15,7 @@ import { at } from "./log.js";
 const ROUNDS = 64; // how many rounds to remember; replies to older rounds are too stale to be useful
 
 /** The initial lease of a newly elected leader. @type {Lease} */
-export const NEW_LEASE = { begun: [], proven: {} };
+export const NEW_LEASE = { roundStarts: [], proven: {} };
 
 /**
  * Return the lease after the leader sends a message. TimeoutNow ends the lease for the rest of the term.
@@ -23,15 +23,15 @@ export const NEW_LEASE = { begun: [], proven: {} };
  */
 export function withSent(lease, { type, round }, now) {
   if (type === "TimeoutNow") return null;
-  if (!(round > (lease.begun.at(-1)?.round ?? 0))) return lease;
-  return { ...lease, begun: [...lease.begun.slice(1 - ROUNDS), { round, at: now }] };
+  if (!(round > (lease.roundStarts.at(-1)?.round ?? 0))) return lease;
+  return { ...lease, roundStarts: [...lease.roundStarts.slice(1 - ROUNDS), { round, at: now }] };
 }
 
 /** Return the lease after a reply arrives in the leader's term. @param {Lease} lease @param {any} message */
 export function withReply(lease, { src, round, incarnation }) {
   const previous = lease.proven[src];
   if (!(round > (previous?.incarnation === incarnation ? previous.round : 0))) return lease;
-  const startedAt = lease.begun.find((start) => start.round === round)?.at ?? -Infinity;
+  const startedAt = lease.roundStarts.find((start) => start.round === round)?.at ?? -Infinity;
   return { ...lease, proven: { ...lease.proven, [src]: { round, incarnation, at: startedAt } } };
 }
 

@@ -1,6 +1,6 @@
 /** Sets up a canvas at the screen's resolution and reads the theme colors for drawing on it. */
 
-/** @typedef {Record<string, string>} Colours */
+/** @typedef {Record<string, string>} Colors */
 
 const NAMES = [
   "ink",
@@ -23,7 +23,7 @@ const NAMES = [
  * Clear a canvas and return its context, scaled to CSS pixels. Returns null if the canvas has no size.
  * @param {HTMLCanvasElement} canvas
  */
-export function clean(canvas) {
+export function clearCanvas(canvas) {
   const { clientWidth: width, clientHeight: height } = canvas;
   const context = canvas.getContext("2d");
   if (!width || !height || !context) return null;
@@ -50,14 +50,14 @@ export function drawLine(context, start, end) {
 /** Return the kind of lesson being presented (`plain`, `lesson`, or `lecture`), or an empty string if there is none. */
 export const lessonKind = () => (document.body.hasAttribute("data-presents") && document.body.dataset.tour) || "";
 
-/** @type {Colours | null} */
+/** @type {Colors | null} */
 let cached = null;
 for (const query of ["(prefers-color-scheme: dark)", "(forced-colors: active)"]) {
   matchMedia(query).addEventListener("change", () => (cached = null));
 }
 
-/** Return the current theme colors, keyed by name. @returns {Colours} */
-export function colours() {
+/** Return the current theme colors, keyed by name. @returns {Colors} */
+export function colors() {
   if (!cached) {
     const style = getComputedStyle(document.documentElement);
     cached = Object.fromEntries(NAMES.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));

@@ -6,8 +6,8 @@
  * the first event and the response just after the second.
  */
 
-import { colours, drawLine } from "./canvas.js";
-import { CENTRE, CROWD, RADIUS, WIDTH } from "./geometry.js";
+import { colors, drawLine } from "./canvas.js";
+import { CENTER, CROWDED_ABOVE, RADIUS, WIDTH } from "./geometry.js";
 import { pointBetween } from "./moving_messages.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
@@ -41,13 +41,13 @@ export function sceneCalls({ history: { staged }, markers }) {
 export function drawClients(context, moment, points, top) {
   const { run, axis, seq, place, state } = moment;
   const calls = sceneCalls(run);
-  if (!calls.length || calls.length > MAX_REQUESTS || points.size > CROWD) return;
+  if (!calls.length || calls.length > MAX_REQUESTS || points.size > CROWDED_ABOVE) return;
   context.textAlign = "center";
   context.globalAlpha = 1;
   for (const [name, { up, log, applied }] of state.servers) {
     const { x, y, size } = /** @type {Place} */ (points.get(name));
     const text = up && short(run.variants.value(log, applied));
-    const side = x < CENTRE.x - 1 ? -1 : 1;
+    const side = x < CENTER.x - 1 ? -1 : 1;
     if (text) drawPill(context, { x: x + side * VALUE_OFFSET * size, y: y - 14 }, text, side, "committed", false);
   }
   for (const client of new Set(calls.map(({ client }) => client))) {
@@ -80,7 +80,7 @@ const isAnswered = ({ to }, seq) => to > 0 && to <= seq;
  * @param {boolean} isOver whether the response has arrived or will never arrive
  */
 function drawClient(context, { x, y }, call, isOver) {
-  const { ink, card, quiet } = colours();
+  const { ink, card, quiet } = colors();
   context.fillStyle = card;
   context.strokeStyle = ink;
   context.lineWidth = 2;
@@ -107,23 +107,23 @@ function drawRequest(context, client, server, call, { run, axis, seq, place }) {
   const clearance = context.measureText(text).width / 2 + PILL.height - 4; // keeps the label clear of the server
   const edge = { ...server, size: server.size + clearance / RADIUS };
   const [start, end, point] = [0, 1, progress].map((fraction) => pointBetween(client, edge, fraction, 0));
-  const responseColour = isWrong ? "violation" : call.outcome === "ok" ? "committed" : "fault";
-  const colour = isResponse ? responseColour : "accent";
-  context.strokeStyle = colours()[colour];
+  const responseColor = isWrong ? "violation" : call.outcome === "ok" ? "committed" : "fault";
+  const color = isResponse ? responseColor : "accent";
+  context.strokeStyle = colors()[color];
   context.globalAlpha = 0.5;
   context.lineWidth = 1.5;
   drawLine(context, start, end);
   context.globalAlpha = 1;
-  drawPill(context, point, text, 0, colour, true);
+  drawPill(context, point, text, 0, color, true);
 }
 
 /**
  * Draw text in a pill-shaped frame. Depending on `side`, the pill starts at the point (1), ends at it (-1), or is
  * centered on it (0).
  * @param {CanvasRenderingContext2D} context @param {Point} point @param {string} text @param {-1 | 0 | 1} side
- * @param {string} colour @param {boolean} isFilled
+ * @param {string} color @param {boolean} isFilled
  */
-function drawPill(context, { x, y }, text, side, colour, isFilled) {
+function drawPill(context, { x, y }, text, side, color, isFilled) {
   context.font = BOLD;
   const half = context.measureText(text).width / 2;
   const center = x + side * (half + PILL.margin);
@@ -131,11 +131,11 @@ function drawPill(context, { x, y }, text, side, colour, isFilled) {
   context.arc(center - half, y, PILL.height, Math.PI / 2, 1.5 * Math.PI);
   context.arc(center + half, y, PILL.height, -Math.PI / 2, Math.PI / 2);
   context.closePath();
-  context.fillStyle = colours()[isFilled ? colour : "card"];
-  context.strokeStyle = colours()[colour];
+  context.fillStyle = colors()[isFilled ? color : "card"];
+  context.strokeStyle = colors()[color];
   context.lineWidth = 1.5;
   context.fill();
   context.stroke();
-  context.fillStyle = colours()[isFilled ? "on-role" : colour];
+  context.fillStyle = colors()[isFilled ? "on-role" : color];
   context.fillText(text, center, y + 5.5);
 }

@@ -5,15 +5,15 @@ import { leaseLeft } from "../cluster/leader_lease.js";
 import { newestConfig, quorumText, votesText } from "../cluster/quorum.js";
 import { classNames, h, setAttributes, setText, svg } from "../page/dom.js";
 import { timerEnd } from "../run/elections.js";
-import { clean, colours, lessonKind } from "./canvas.js";
+import { clearCanvas, colors, lessonKind } from "./canvas.js";
 import { drawClients } from "./clients.js";
 import { SvgContext, styledCopy } from "./diagram_file.js";
-import { CENTRE, CROWD, LABEL, RADIUS, SHAPES, serverPoints, WIDTH } from "./geometry.js";
+import { CENTER, CROWDED_ABOVE, LABEL, RADIUS, SHAPES, serverPoints, WIDTH } from "./geometry.js";
 import { linkFaults, linkLine, linkSentences } from "./link_faults.js";
 import { draw as drawDots } from "./moving_messages.js";
 import { serverStatus, statusText } from "./server_status.js";
 import { StatusIcons } from "./status_icons.js";
-import { EDGE, ZoneAreas } from "./zone_areas.js";
+import { ZONE_MARGIN, ZoneAreas } from "./zone_areas.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("../cluster/cluster_state.js").Server} Server */
@@ -25,7 +25,7 @@ const GAUGE_WIDTH = 30;
 const MAX_WITH_ICON_TEXT = 6; // with more servers than this, there's no space for text next to the icons
 const PROGRAM = { ...newServer(), up: true, role: "program" };
 const MARGIN = 6; // space above and below the diagram
-const PLAIN_MARGIN = 14; // labels sit farther out in the introductory lesson
+const PLAIN_MARGIN = 14; // labels sit farther out in the opening lessons
 const SERVER_CLEARANCE = 70; // space to leave to the side of and above a server's center when it has no label there
 
 export class ClusterDiagram {
@@ -59,7 +59,7 @@ export class ClusterDiagram {
 
   /** Draw the messages, election timers, and leases. This is called on every frame. @param {Moment} moment */
   move(moment) {
-    const canvas = clean(this.#canvas);
+    const canvas = clearCanvas(this.#canvas);
     if (!canvas) return;
     const points = serverPoints(moment);
     const { context, width, height } = canvas;
@@ -95,8 +95,8 @@ export class ClusterDiagram {
   #drawElectionTimers(context, moment, points) {
     const { state, time, run } = moment;
     const isVoter = voterTest(newestConfig([...state.servers.values()]), run);
-    // In the introductory lesson, the user has to compare the timers, so draw them with more contrast.
-    context.strokeStyle = colours()[lessonKind() === "plain" ? "ink" : "follower"];
+    // In the opening lessons, the user has to compare the timers, so draw them with more contrast.
+    context.strokeStyle = colors()[lessonKind() === "plain" ? "ink" : "follower"];
     const isLarge = document.body.hasAttribute("data-presents");
     context.lineWidth = isLarge ? 5 : 3;
     context.lineCap = "round";
@@ -131,7 +131,7 @@ export class ClusterDiagram {
       const place = /** @type {Place} */ (points.get(name));
       const isPlain = lessonKind() === "plain";
       const hideRole = isPlain && server.up && (server.role === "follower" || points.size === 1);
-      const text = hideRole ? "" : roleText(server, points.size > CROWD);
+      const text = hideRole ? "" : roleText(server, points.size > CROWDED_ABOVE);
       const inside = isPlain ? (server.up && run.variants.value(server.log, server.commit)) || "" : String(server.term);
       const around = { place, end, text, inside, votes: votes(name), signs: serverStatus(name, moment) };
       this.#drawServer(name, server, moment.chosen === name, around);
@@ -198,7 +198,7 @@ export class ClusterDiagram {
  */
 function drawLeases(context, { state, time, run }, points) {
   if (!state.lease_s) return;
-  context.strokeStyle = colours().leader;
+  context.strokeStyle = colors().leader;
   context.lineWidth = 1.5;
   context.globalAlpha = 1;
   for (const name of state.servers.keys()) {
@@ -213,12 +213,12 @@ function drawLeases(context, { state, time, run }, points) {
 
 /** Return the visible area of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
 function visibleArea({ run }, points) {
-  const labelCenters = [CENTRE.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
-  const margin = LABEL.height / 2 + (run.zones.size ? EDGE : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
-  const top = Math.min(Math.min(...labelCenters) - margin, CENTRE.y - SERVER_CLEARANCE);
-  const reach = Math.max(SERVER_CLEARANCE, ...[...points.values()].map(({ x }) => x - CENTRE.x)) + SERVER_CLEARANCE;
+  const labelCenters = [CENTER.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
+  const margin = LABEL.height / 2 + (run.zones.size ? ZONE_MARGIN : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
+  const top = Math.min(Math.min(...labelCenters) - margin, CENTER.y - SERVER_CLEARANCE);
+  const reach = Math.max(SERVER_CLEARANCE, ...[...points.values()].map(({ x }) => x - CENTER.x)) + SERVER_CLEARANCE;
   const wide = lessonKind() === "plain" ? 2 * reach : WIDTH;
-  return { left: CENTRE.x - wide / 2, top, wide, high: Math.max(...labelCenters) + margin - top };
+  return { left: CENTER.x - wide / 2, top, wide, high: Math.max(...labelCenters) + margin - top };
 }
 
 /**

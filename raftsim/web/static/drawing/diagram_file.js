@@ -37,7 +37,7 @@ export class SvgContext {
   textAlign = "center";
   #dash = "";
   #path = "";
-  #moves = [""];
+  #transforms = [""];
 
   beginPath() {
     this.#path = "";
@@ -75,21 +75,21 @@ export class SvgContext {
   }
 
   save() {
-    this.#moves.push(this.#moves[this.#moves.length - 1]);
+    this.#transforms.push(this.#transforms[this.#transforms.length - 1]);
   }
 
   restore() {
-    this.#moves.pop();
+    this.#transforms.pop();
   }
 
   /** @param {number} x @param {number} y */
   translate(x, y) {
-    this.#moves[this.#moves.length - 1] += ` translate(${x} ${y})`;
+    this.#transforms[this.#transforms.length - 1] += ` translate(${x} ${y})`;
   }
 
   /** @param {number} x @param {number} y */
   scale(x, y) {
-    this.#moves[this.#moves.length - 1] += ` scale(${x} ${y})`;
+    this.#transforms[this.#transforms.length - 1] += ` scale(${x} ${y})`;
   }
 
   fill() {
@@ -118,7 +118,7 @@ export class SvgContext {
   /** @param {SVGElement} element */
   #add(element) {
     element.setAttribute("opacity", String(this.globalAlpha));
-    element.setAttribute("transform", this.#moves[this.#moves.length - 1]);
+    element.setAttribute("transform", this.#transforms[this.#transforms.length - 1]);
     this.layer.append(element);
   }
 }

@@ -1,6 +1,6 @@
 /** Positions the servers and their labels in the diagram, and defines the shape for each role. */
 
-import { machines } from "../cluster/cluster_state.js";
+import { hostNames } from "../cluster/cluster_state.js";
 import { byZone } from "../cluster/server_groups.js";
 
 /** @typedef {{x: number, y: number}} Point */
@@ -11,12 +11,12 @@ import { byZone } from "../cluster/server_groups.js";
  */
 
 export const WIDTH = 510;
-export const CENTRE = { x: WIDTH / 2, y: 180 };
+export const CENTER = { x: WIDTH / 2, y: 180 };
 export const RADIUS = 31; // server radius
 export const LABEL = { width: 96, height: 32 }; // size of the longest label
 const RING = { x: 158, height: 224 };
 // With more servers than this, the ring is taller, the servers are smaller, and the labels move to the sides.
-export const CROWD = 7;
+export const CROWDED_ABOVE = 7;
 const CROWDED_RING = { x: 148, height: 300 };
 const TIMER = 11; // distance from a server's edge to the outer edge of its election timer
 const GAP = 4; // distance from the timer to the label
@@ -37,7 +37,7 @@ export const SHAPES = {
  * @param {import("../run/player.js").Moment} moment @returns {Map<string, Place>}
  */
 export function serverPoints({ state, run: { zones } }) {
-  const names = machines(state);
+  const names = hostNames(state);
   const zoned = [...byZone(names, zones).values()].flat();
   const order = [...zoned, ...names.filter((name) => !zones.has(name))];
   return new Map(order.map((name, index) => [name, onRing(index, order.length)]));
@@ -45,19 +45,19 @@ export function serverPoints({ state, run: { zones } }) {
 
 /** @param {number} place @param {number} count @returns {Place} */
 function onRing(place, count) {
-  const ring = count > CROWD ? CROWDED_RING : RING;
+  const ring = count > CROWDED_ABOVE ? CROWDED_RING : RING;
   const lowest = count % 2 ? Math.cos(Math.PI / count) : 1; // with an odd count, two servers share the bottom
   const radius = count > 1 ? ring.height / (1 + lowest) : 0;
   const at = (/** @type {number} */ number) => {
     const angle = (2 * Math.PI * number) / count - Math.PI / 2;
-    return { x: CENTRE.x + Math.cos(angle) * ring.x, y: CENTRE.y + Math.sin(angle) * radius };
+    return { x: CENTER.x + Math.cos(angle) * ring.x, y: CENTER.y + Math.sin(angle) * radius };
   };
   const size = Math.min(1, 10.5 / count);
   const point = at(place);
   return {
     ...point,
     size,
-    label: count > CROWD ? crowdedLabel(point, size) : outerLabel(point, [at(place - 1), at(place + 1)]),
+    label: count > CROWDED_ABOVE ? crowdedLabel(point, size) : outerLabel(point, [at(place - 1), at(place + 1)]),
   };
 }
 
@@ -68,13 +68,13 @@ function onRing(place, count) {
  * clears one of those lines.
  * @param {Point} point @param {Point[]} neighbors
  */
-function outerLabel({ x, y }, neighbours) {
-  const down = (y < CENTRE.y - 1 ? -1 : 1) * (RADIUS + TIMER + GAP + LABEL.height / 2);
-  const isFree = neighbours.every((other) => (other.y - y) * down <= 0);
-  const shifts = neighbours.map((other) => {
+function outerLabel({ x, y }, neighbors) {
+  const down = (y < CENTER.y - 1 ? -1 : 1) * (RADIUS + TIMER + GAP + LABEL.height / 2);
+  const isFree = neighbors.every((other) => (other.y - y) * down <= 0);
+  const shifts = neighbors.map((other) => {
     if (isFree) return 0;
     const length = Math.hypot(other.x - x, other.y - y) || 1;
-    const inward = Math.sign((other.y - y) * (CENTRE.x - x) - (other.x - x) * (CENTRE.y - y));
+    const inward = Math.sign((other.y - y) * (CENTER.x - x) - (other.x - x) * (CENTER.y - y));
     const normal = { x: (-inward * (other.y - y)) / length, y: (inward * (other.x - x)) / length };
     const reach = (Math.abs(normal.x) * LABEL.width + Math.abs(normal.y) * LABEL.height) / 2;
     const overlap = MESSAGE_CLEARANCE + reach - down * normal.y;
@@ -87,14 +87,14 @@ function outerLabel({ x, y }, neighbours) {
 /** Position a label in a crowded ring, facing away from the center. @param {Point} point @param {number} size */
 function crowdedLabel({ x, y }, size) {
   const distance = RADIUS * size + TIMER + GAP;
-  const steep = (2 * (y - CENTRE.y)) / CROWDED_RING.height;
+  const steep = (2 * (y - CENTER.y)) / CROWDED_RING.height;
   if (Math.abs(steep) > STEEP) {
     return { x: 0, y: Math.sign(steep) * (distance + LABEL.height / 2), side: /** @type {const} */ (0) };
   }
   return {
-    x: Math.sign(x - CENTRE.x) * distance,
+    x: Math.sign(x - CENTER.x) * distance,
     y: 0,
-    side: x > CENTRE.x ? /** @type {const} */ (1) : /** @type {const} */ (-1),
+    side: x > CENTER.x ? /** @type {const} */ (1) : /** @type {const} */ (-1),
   };
 }
 

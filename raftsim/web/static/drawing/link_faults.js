@@ -7,35 +7,43 @@ import { RADIUS } from "./geometry.js";
 
 /** @typedef {import("./geometry.js").Place} Place */
 /**
- * A fault in one direction, or in both if `both` is set. `looks` holds its CSS classes, `text` is its short label in
- * the diagram, and `says` describes it in a sentence.
- * @typedef {{src: string, dst: string, both: boolean, looks: string, text: string, says: string}} LinkFault
+ * A fault in one direction, or in both if `both` is set. `classes` lists its CSS classes, `text` is its short label in
+ * the diagram, and `description` completes a sentence about the link.
+ * @typedef {{src: string, dst: string, both: boolean, classes: string, text: string, description: string}} LinkFault
  */
-/** @typedef {Pick<LinkFault, "looks" | "text" | "says">} Look */
+/** @typedef {Pick<LinkFault, "classes" | "text" | "description">} Appearance */
 
 const OFFSET = 6; // a one-way fault is offset this far to the sender's right
-const LABEL_POSITION = 0.36; // its label is this far along the link, to avoid overlapping the opposite direction's label
+const LABEL_POSITION = 0.36; // how far along the link its label goes, to avoid the opposite direction's label
 const GAP = 15; // half the width of the gap in a cut link
 const ARROWHEAD = "M-4-5L5 0L-4 5z"; // arrowhead
-/** @type {Look} */
-const CUT = { looks: "cut", text: "✕", says: "is cut" };
+/** @type {Appearance} */
+const CUT = { classes: "cut", text: "✕", description: "is cut" };
 
 /**
  * Formatters for link settings, keyed by the setting's name in the trace.
- * @type {Record<string, (numbers: number[]) => Look>}
+ * @type {Record<string, (numbers: number[]) => Appearance>}
  */
 const FORMATTERS = {
   delay: ([first, second]) => {
     const text = second ? `${duration(first)}…` : duration(first);
-    return { looks: "slow", text, says: `delays messages by ${text}` };
+    return { classes: "slow", text, description: `delays messages by ${text}` };
   },
-  loss: ([fraction]) => ({ looks: "lossy", text: percent(fraction), says: `drops ${percent(fraction)} of messages` }),
-  duplicate: ([fraction]) => ({
-    looks: "",
-    text: `2 × ${percent(fraction)}`,
-    says: `duplicates ${percent(fraction)} of messages`,
+  loss: ([fraction]) => ({
+    classes: "lossy",
+    text: percent(fraction),
+    description: `drops ${percent(fraction)} of messages`,
   }),
-  bytes_per_s: ([rate]) => ({ looks: "thin", text: bandwidth(rate), says: `is limited to ${bandwidth(rate)}` }),
+  duplicate: ([fraction]) => ({
+    classes: "",
+    text: `2 × ${percent(fraction)}`,
+    description: `duplicates ${percent(fraction)} of messages`,
+  }),
+  bytes_per_s: ([rate]) => ({
+    classes: "thin",
+    text: bandwidth(rate),
+    description: `is limited to ${bandwidth(rate)}`,
+  }),
 };
 
 /** @param {number} fraction */
@@ -50,45 +58,45 @@ const bandwidth = (rate) =>
  * @param {import("../cluster/cluster_state.js").State} state @param {number} time
  */
 export function linkFaults({ cuts, faults }, time) {
-  /** Keyed by source and destination. @type {Map<string, Look>} */
-  const lookOf = new Map();
+  /** Keyed by source and destination. @type {Map<string, Appearance>} */
+  const appearances = new Map();
   for (const { target, values } of activeFaults(faults, time)) {
-    if (target[0] === "link") lookOf.set(`${target[1]} ${target[2]}`, look(values[0]));
+    if (target[0] === "link") appearances.set(`${target[1]} ${target[2]}`, describeSettings(values[0]));
     if (target[0] === "clog")
-      lookOf.set(`${target[1]} ${target[2]}`, { looks: "cut", text: "❚❚", says: "holds all messages" });
+      appearances.set(`${target[1]} ${target[2]}`, { classes: "cut", text: "❚❚", description: "holds all messages" });
   }
-  for (const pair of cuts) lookOf.set(pair, CUT);
+  for (const pair of cuts) appearances.set(pair, CUT);
   /** @type {LinkFault[]} */
   const result = [];
-  for (const [pair, { looks, text, says }] of lookOf) {
+  for (const [pair, { classes, text, description }] of appearances) {
     const [src, dst] = pair.split(" ");
-    const both = lookOf.get(`${dst} ${src}`)?.says === says;
-    if (!both || src < dst) result.push({ src, dst, both, looks, text, says });
+    const both = appearances.get(`${dst} ${src}`)?.description === description;
+    if (!both || src < dst) result.push({ src, dst, both, classes, text, description });
   }
   return result;
 }
 
 /**
  * Describe a link's settings from the trace, such as `delay 0.3 s, loss 0.1`.
- * @param {string} changes @returns {Look}
+ * @param {string} changes @returns {Appearance}
  */
-function look(changes) {
+function describeSettings(changes) {
   const parts = changes.split(", ").flatMap((part) => {
     const [name, ...numbers] = part.split(" ");
     return Object.hasOwn(FORMATTERS, name) ? FORMATTERS[name](numbers.map(Number).filter((number) => number >= 0)) : [];
   });
-  if (!parts.length) return { looks: "slow", text: "≈", says: "has custom settings" };
-  const join = (/** @type {keyof Look} */ key, /** @type {string} */ separator) =>
+  if (!parts.length) return { classes: "slow", text: "≈", description: "has custom settings" };
+  const join = (/** @type {keyof Appearance} */ key, /** @type {string} */ separator) =>
     parts.map((setting) => setting[key]).join(separator);
-  return { looks: join("looks", " "), text: join("text", ", "), says: join("says", " and ") };
+  return { classes: join("classes", " "), text: join("text", ", "), description: join("description", " and ") };
 }
 
 /** Describe each fault in a sentence. @param {LinkFault[]} faults */
 export const linkSentences = (faults) =>
   faults
     .map(
-      ({ src, dst, both, says }) =>
-        `The link ${both ? "between" : "from"} ${src} ${both ? "and" : "to"} ${dst} ${says}.`,
+      ({ src, dst, both, description }) =>
+        `The link ${both ? "between" : "from"} ${src} ${both ? "and" : "to"} ${dst} ${description}.`,
     )
     .join(" ");
 
@@ -96,7 +104,7 @@ export const linkSentences = (faults) =>
  * Return the lines for a fault, and its label, which is drawn on top of the messages.
  * @param {LinkFault} fault @param {Map<string, Place>} points
  */
-export function linkLine({ src, dst, both, looks, text }, points) {
+export function linkLine({ src, dst, both, classes, text }, points) {
   const [from, to] = [points.get(src), points.get(dst)];
   if (!from || !to) return { lines: [], texts: [] };
   const [x, y] = [to.x - from.x, to.y - from.y];
@@ -107,10 +115,10 @@ export function linkLine({ src, dst, both, looks, text }, points) {
     `${from.x + (x * distance - y * offset) / length} ${from.y + (y * distance + x * offset) / length}`;
   const middle = length * (both ? 0.5 : LABEL_POSITION);
   const [start, end] = [from, to].map(({ size }) => RADIUS * size);
-  const gap = looks === "cut" ? `L${at(middle - GAP)}M${at(middle + GAP)}` : "";
+  const gap = classes === "cut" ? `L${at(middle - GAP)}M${at(middle + GAP)}` : "";
   const d = `M${at(start)}${gap}L${at(length - end)}`;
   const angle = (Math.atan2(y, x) * 180) / Math.PI;
-  const lines = [svg("path", { class: classNames("link", looks), d })];
+  const lines = [svg("path", { class: classNames("link", classes), d })];
   if (!both) {
     const transform = `translate(${at(length - end - 2 * OFFSET)}) rotate(${angle})`;
     lines.push(svg("path", { class: "head", d: ARROWHEAD, transform }));

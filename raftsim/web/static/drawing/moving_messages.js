@@ -7,7 +7,7 @@
 
 import { assignment } from "../trace/commands.js";
 import { glyph, HEARTBEAT } from "../trace/messages.js";
-import { colours, drawLine, lessonKind } from "./canvas.js";
+import { colors, drawLine, lessonKind } from "./canvas.js";
 import { RADIUS } from "./geometry.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
@@ -31,7 +31,7 @@ const FAST_S = 0.05; // heartbeats would overlap if messages were shown for long
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 /** Keyed by message type. @type {Record<string, string>} */
-const COLOURS = { Vote: "candidate", Append: "leader", Install: "committed", TimeoutNow: "accent" };
+const COLORS = { Vote: "candidate", Append: "leader", Install: "committed", TimeoutNow: "accent" };
 
 /**
  * @param {CanvasRenderingContext2D} context scaled to diagram units @param {Moment} moment
@@ -67,7 +67,7 @@ function messageText(run, seq) {
   if (fields.type === "Vote") return "vote?";
   if (fields.type === "VoteReply") return fields.granted ? "yes" : "no";
   const write = fields.type === "Append" && assignment(String(fields.entries.at(-1).data));
-  if (write || kind === "plain") return write || HEARTBEAT; // the introductory lesson only shows writes
+  if (write || kind === "plain") return write || HEARTBEAT; // the opening lessons only show writes
   return fields.type === "Append" ? "entry" : { "+": "ok", "−": "no", "": letter }[result];
 }
 
@@ -79,8 +79,8 @@ function drawLetter(context, start, point, run, seq, text) {
   const { fields } = run.event(seq);
   const { reply } = glyph(fields);
   const isLost = run.kind(run.arrival(seq)) === "drop";
-  const colour = colours()[isLost ? "fault" : (COLOURS[fields.type.replace("Reply", "")] ?? "follower")];
-  context.strokeStyle = colour;
+  const color = colors()[isLost ? "fault" : (COLORS[fields.type.replace("Reply", "")] ?? "follower")];
+  context.strokeStyle = color;
   context.lineWidth = 1;
   context.globalAlpha = 0.35;
   context.setLineDash(reply ? [2, 3] : []);
@@ -98,10 +98,10 @@ function drawLetter(context, start, point, run, seq, text) {
   context.arc(-half, 0, 9, Math.PI / 2, 1.5 * Math.PI);
   context.arc(half, 0, 9, -Math.PI / 2, Math.PI / 2);
   context.closePath();
-  context.fillStyle = reply ? colours().card : colour;
+  context.fillStyle = reply ? colors().card : color;
   context.fill();
   context.stroke();
-  context.fillStyle = reply ? colour : colours()["on-role"];
+  context.fillStyle = reply ? color : colors()["on-role"];
   context.fillText(text, 0, 3.5);
   context.restore();
 }
@@ -114,7 +114,7 @@ function drawHeartbeat(context, point, isRequest) {
   context.globalAlpha = 1;
   context.beginPath();
   context.arc(point.x, point.y, isRequest ? 4 : 3, 0, 2 * Math.PI);
-  context.fillStyle = colours()[isRequest ? "leader" : "follower"];
+  context.fillStyle = colors()[isRequest ? "leader" : "follower"];
   context.fill();
 }
 
@@ -122,7 +122,7 @@ function drawHeartbeat(context, point, isRequest) {
 function drawPulses(context, { state, run, time, seen_s }, points) {
   const period = PULSE_PERIOD * seen_s;
   const phase = reducedMotion.matches ? 1 : (time / period - Math.floor(time / period)) / PULSE_TRAVEL;
-  context.strokeStyle = context.fillStyle = colours().leader;
+  context.strokeStyle = context.fillStyle = colors().leader;
   context.lineCap = "round";
   for (const [name, { up, role, leader, heard }] of state.servers) {
     const [from, to] = [points.get(run.names.of(leader ?? "")), points.get(name)];

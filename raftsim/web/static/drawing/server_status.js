@@ -6,8 +6,8 @@ import { duration } from "../page/number_format.js";
 import { diskText } from "../trace/sentences.js";
 
 /**
- * `text` appears next to the icon for this `kind`. `says` is the description for screen readers.
- * @typedef {{kind: string, text: string, says: string}} Status
+ * `text` appears next to the icon for this `kind`. `description` is for screen readers.
+ * @typedef {{kind: string, text: string, description: string}} Status
  */
 
 const MIN_CLOCK_OFFSET_S = 0.001; // smaller clock offsets aren't shown
@@ -32,20 +32,20 @@ export function serverStatus(name, { state, time, place, axis, run }) {
   const ahead_s = clockOffset(faults, name, time);
   const statuses = [];
   if (disk.length) {
-    const says = disk.map(({ target, values }) => diskText([...target, ...values])).join(" and ");
-    statuses.push({ kind: "disk", text: DISK_LABELS[disk[0].target[2]] ?? "", says: `disk ${says}` });
+    const faultText = disk.map(({ target, values }) => diskText([...target, ...values])).join(" and ");
+    statuses.push({ kind: "disk", text: DISK_LABELS[disk[0].target[2]] ?? "", description: `disk ${faultText}` });
   }
-  if (rate !== 1) statuses.push({ kind: "clock", text: `${rate}×`, says: `clock runs at ${rate}x speed` });
+  if (rate !== 1) statuses.push({ kind: "clock", text: `${rate}×`, description: `clock runs at ${rate}x speed` });
   else if (clock && ahead_s > MIN_CLOCK_OFFSET_S && axis.isNews(clock.since, place)) {
     statuses.push({
       kind: "clock",
       text: `+${duration(ahead_s)}`,
-      says: `clock is ${duration(ahead_s)} ahead`,
+      description: `clock is ${duration(ahead_s)} ahead`,
     });
   }
   if (busy) {
     const perEntry = duration(Number(busy.values[0]));
-    statuses.push({ kind: "busy", text: "busy", says: `takes ${perEntry} to apply each entry` });
+    statuses.push({ kind: "busy", text: "busy", description: `takes ${perEntry} to apply each entry` });
   }
   const { incoming, up } = /** @type {import("../cluster/cluster_state.js").Server} */ (state.servers.get(name));
   if (incoming && up) {
@@ -53,10 +53,10 @@ export function serverStatus(name, { state, time, place, axis, run }) {
     statuses.push({
       kind: "snapshot",
       text: received,
-      says: `has received ${received} of the snapshot at index ${incoming.index}`,
+      description: `has received ${received} of the snapshot at index ${incoming.index}`,
     });
   }
-  if (leaseLeft(name, state, time, run.names)) statuses.push({ kind: "lease", text: "", says: "holds a lease" });
+  if (leaseLeft(name, state, time, run.names)) statuses.push({ kind: "lease", text: "", description: "holds a lease" });
   return statuses;
 }
 
@@ -67,8 +67,10 @@ const bytes = (size) => (size < 1e6 ? `${(size / 1e3).toPrecision(2)} kB` : `${(
  * Describe a server's role (or that it's down), whether it's paused, and any other statuses.
  * @param {import("../cluster/cluster_state.js").Server} server @param {Status[]} [statuses]
  */
-export function statusText({ up, paused, role, trouble }, statuses = []) {
-  const down = trouble ? "stopped" : "down";
+export function statusText({ up, paused, role, error }, statuses = []) {
+  const down = error ? "stopped" : "down";
   const label = up ? role : down;
-  return [label, up && paused && "paused", ...statuses.map(({ says }) => says)].filter(Boolean).join(", ");
+  return [label, up && paused && "paused", ...statuses.map(({ description }) => description)]
+    .filter(Boolean)
+    .join(", ");
 }

@@ -20,12 +20,12 @@ export const sign = (kind) =>
 export class StatusIcons {
   group = svg("g");
   /** The icons created so far. @type {Map<string, {icon: SVGGElement, label: SVGTextElement}>} */
-  #made = new Map();
+  #icons = new Map();
 
   /** @param {import("./server_status.js").Status[]} statuses */
   draw(statuses) {
-    for (const { kind } of statuses) if (kind in ICONS && !this.#made.has(kind)) this.#make(kind);
-    for (const [kind, { icon, label }] of this.#made) {
+    for (const { kind } of statuses) if (kind in ICONS && !this.#icons.has(kind)) this.#create(kind);
+    for (const [kind, { icon, label }] of this.#icons) {
       const status = statuses.find((other) => other.kind === kind);
       setAttributes(icon, { display: status ? null : "none" });
       if (status) setText(label, status.text);
@@ -33,11 +33,11 @@ export class StatusIcons {
   }
 
   /** @param {string} kind */
-  #make(kind) {
+  #create(kind) {
     const { x, y, side, d } = ICONS[kind];
     const label = svg("text", { x: 9 * side, y: 4, class: side > 0 ? "after" : "before" });
     const icon = svg("g", { class: `badge ${kind}`, transform: `translate(${x} ${y})` }, svg("path", { d }), label);
-    this.#made.set(kind, { icon, label });
+    this.#icons.set(kind, { icon, label });
     this.group.append(icon);
   }
 }

@@ -1,8 +1,8 @@
 /** Draws the timeline, with one lane per server, time running left to right, and messages as diagonal lines. */
 
-import { machines } from "../cluster/cluster_state.js";
+import { hostNames } from "../cluster/cluster_state.js";
 import { duration } from "../page/number_format.js";
-import { clean, colours } from "./canvas.js";
+import { clearCanvas, colors } from "./canvas.js";
 import { TimelineMessages } from "./timeline_messages.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
@@ -33,7 +33,7 @@ export class Timeline {
   #seq = -1;
   /** The inputs to the last redraw, for detecting changes. @type {unknown[]} */
   #drawn = [];
-  #traffic = new TimelineMessages();
+  #messages = new TimelineMessages();
   /** @type {Moment | null} */
   #moment = null;
 
@@ -111,10 +111,10 @@ export class Timeline {
     this.#moment = moment;
     const band = this.#drag?.marks ? [this.#time(this.#drag.x), this.#time(this.#drag.now)] : selection;
     if (!this.#isOutdated(band, bookmarks)) return;
-    const canvas = clean(this.canvas);
+    const canvas = clearCanvas(this.canvas);
     if (!canvas) return;
     const { context } = canvas;
-    const names = machines(moment.state);
+    const names = hostNames(moment.state);
     context.save();
     context.beginPath();
     context.rect(LEFT, 0, canvas.width, canvas.height);
@@ -122,20 +122,20 @@ export class Timeline {
     if (band) this.#drawInterval(canvas, band);
     for (const [lane, name] of names.entries()) this.#drawLane(canvas, name, lane, names.length);
     const [width, height] = [canvas.width - LEFT, canvas.height - FOOTER_HEIGHT];
-    this.#traffic.draw(context, LEFT, moment, { from: this.#from, scale: this.#scale, width, height }, this.beats);
+    this.#messages.draw(context, LEFT, moment, { from: this.#from, scale: this.#scale, width, height }, this.beats);
     this.#drawTimes(canvas);
-    context.fillStyle = colours().ink;
+    context.fillStyle = colors().ink;
     for (const { time, word } of bookmarks) {
       const x = this.#x(axis.at(time));
       context.fillRect(x, 0, 1, canvas.height - FOOTER_HEIGHT);
       context.fillText(`⚑ ${word}`, x - 2, 9);
     }
-    context.fillStyle = colours().accent;
+    context.fillStyle = colors().accent;
     context.fillRect(this.#x(place) - 1, 0, 2, canvas.height - FOOTER_HEIGHT + 4);
     context.restore();
     context.font = "600 12px system-ui, sans-serif";
     names.forEach((name, lane) => {
-      context.fillStyle = name === moment.chosen ? colours().accent : colours().ink;
+      context.fillStyle = name === moment.chosen ? colors().accent : colors().ink;
       context.fillText(name, 2, this.#y(canvas, lane, names.length) + 4, LEFT - 6);
     });
   }
@@ -151,7 +151,7 @@ export class Timeline {
     this.#scale = (width - LEFT) / this.width;
     const pixels = [this.#from, place].map((at) => Math.round(at * this.#scale * devicePixelRatio));
     const marks = [String(band), bookmarks.map(({ time, word }) => `${time} ${word}`).join("\n")];
-    const settings = [run.first, run.count, axis, this.width, this.beats, chosen, machines(state).length, colours()];
+    const settings = [run.first, run.count, axis, this.width, this.beats, chosen, hostNames(state).length, colors()];
     const inputs = [...pixels, width, height, devicePixelRatio, ...marks, ...settings];
     if (inputs.every((value, index) => value === this.#drawn[index])) return false;
     this.#drawn = inputs;
@@ -173,7 +173,7 @@ export class Timeline {
   #drawInterval({ context, height }, selection) {
     const { axis } = /** @type {Moment} */ (this.#moment);
     const [from, to] = selection.map((time) => this.#x(axis.at(time)));
-    context.fillStyle = colours().accent;
+    context.fillStyle = colors().accent;
     context.globalAlpha = 0.12;
     context.fillRect(from, 0, to - from, height - FOOTER_HEIGHT);
     context.globalAlpha = 1;
@@ -202,12 +202,12 @@ export class Timeline {
       const to = index + 1 < spans.length ? this.#x(axis.of(spans[index + 1].seq)) : this.#x(axis.end);
       if (from > width) break;
       const style = BARS[role] ?? BARS.follower;
-      context.fillStyle = colours()[style.colour];
+      context.fillStyle = colors()[style.color];
       context.globalAlpha = style.alpha;
       context.fillRect(from, y - style.high / 2, Math.max(1, to - from), style.high);
       context.globalAlpha = 1;
       if (term !== spans[index - 1]?.term && to - from > 14) {
-        context.fillStyle = colours().quiet;
+        context.fillStyle = colors().quiet;
         context.font = "10px system-ui, sans-serif";
         context.fillText(String(term), from + 3, y - 10);
       }
@@ -217,7 +217,7 @@ export class Timeline {
   /** Draw the time labels below the lanes. @param {Canvas} canvas */
   #drawTimes({ context, width, height }) {
     const { axis } = /** @type {Moment} */ (this.#moment);
-    context.fillStyle = colours().quiet;
+    context.fillStyle = colors().quiet;
     context.font = "11px system-ui, sans-serif";
     for (let x = LEFT + 50; x < width - 20; x += 110) {
       const place = this.#from + (x - LEFT) / this.#scale;
@@ -235,7 +235,7 @@ export class Timeline {
   #nearest(x, y) {
     if (!this.#moment) return 0;
     const { run, axis, state } = this.#moment;
-    const names = machines(state);
+    const names = hostNames(state);
     const name = names[Math.floor((y / (this.canvas.clientHeight - FOOTER_HEIGHT)) * names.length)];
     const radius = CLICK_RADIUS / this.#scale;
     const place = this.#from + (x - LEFT) / this.#scale;
@@ -248,12 +248,12 @@ export class Timeline {
   }
 }
 
-/** @type {Record<string, {colour: string, alpha: number, high: number}>} */
+/** @type {Record<string, {color: string, alpha: number, high: number}>} */
 const BARS = {
-  leader: { colour: "leader", alpha: 0.95, high: 10 },
-  candidate: { colour: "candidate", alpha: 0.95, high: 8 },
-  "pre-candidate": { colour: "candidate", alpha: 0.5, high: 6 },
-  follower: { colour: "follower", alpha: 0.5, high: 3 },
-  frozen: { colour: "fault", alpha: 0.5, high: 6 },
-  down: { colour: "fault", alpha: 0, high: 0 },
+  leader: { color: "leader", alpha: 0.95, high: 10 },
+  candidate: { color: "candidate", alpha: 0.95, high: 8 },
+  "pre-candidate": { color: "candidate", alpha: 0.5, high: 6 },
+  follower: { color: "follower", alpha: 0.5, high: 3 },
+  frozen: { color: "fault", alpha: 0.5, high: 6 },
+  down: { color: "fault", alpha: 0, high: 0 },
 };

@@ -5,14 +5,14 @@
  * Playback then just scrolls that image.
  */
 
-import { machines } from "../cluster/cluster_state.js";
+import { hostNames } from "../cluster/cluster_state.js";
 import { HEARTBEAT } from "../trace/messages.js";
-import { colours } from "./canvas.js";
+import { colors } from "./canvas.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /**
  * The visible part of the axis, which starts at `from` and has `scale` pixels per unit.
- * @typedef {{from: number, scale: number, width: number, height: number}} Sight
+ * @typedef {{from: number, scale: number, width: number, height: number}} Viewport
  */
 /** @typedef {{x: number, end: number, node: string, outcome: string}} Bar */
 
@@ -32,7 +32,7 @@ export class TimelineMessages {
 
   /**
    * @param {CanvasRenderingContext2D} context @param {number} left the x coordinate where `viewport` starts
-   * @param {Moment} moment @param {Sight} viewport @param {boolean} showHeartbeats
+   * @param {Moment} moment @param {Viewport} viewport @param {boolean} showHeartbeats
    */
   draw(context, left, moment, viewport, showHeartbeats) {
     const { run, axis, state } = moment;
@@ -41,7 +41,7 @@ export class TimelineMessages {
     const imageWidth = WIDTH_FACTOR * width;
     if (from < this.#from || (from - this.#from) * scale > imageWidth - width) this.#from = from;
     const isFilled = axis.end > this.#from + imageWidth / scale + LOOKBACK; // if so, new events fall outside the image
-    const names = machines(state);
+    const names = hostNames(state);
     const inputs = [
       this.#from,
       scale,
@@ -50,7 +50,7 @@ export class TimelineMessages {
       pixelRatio,
       showHeartbeats,
       axis,
-      colours(),
+      colors(),
       String(names),
       isFilled || run.count,
     ];
@@ -63,10 +63,10 @@ export class TimelineMessages {
       const imageContext = /** @type {CanvasRenderingContext2D} */ (this.#picture.getContext("2d"));
       imageContext.scale(pixelRatio, pixelRatio);
       const picture = new Picture(imageContext, moment, names, { from: this.#from, scale, width: imageWidth, height });
-      picture.calls();
-      picture.signs();
-      picture.messages(showHeartbeats);
-      picture.effects();
+      picture.drawRequests();
+      picture.drawMarkers();
+      picture.drawMessages(showHeartbeats);
+      picture.drawEffects();
     }
     const x = left - Math.round((from - this.#from) * scale * pixelRatio) / pixelRatio;
     context.drawImage(this.#picture, x, 0, this.#picture.width / pixelRatio, this.#picture.height / pixelRatio);
@@ -77,10 +77,10 @@ export class TimelineMessages {
 class Picture {
   #first;
   #last;
-  /** The vertical centre of each server's lane. @type {Map<string, number>} */
+  /** The vertical center of each server's lane. @type {Map<string, number>} */
   #lanes;
 
-  /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {string[]} names @param {Sight} sight */
+  /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {string[]} names @param {Viewport} sight */
   constructor(context, { run, axis }, names, sight) {
     this.context = context;
     this.run = run;
@@ -101,7 +101,7 @@ class Picture {
   }
 
   /** Draw requests as bars. Overlapping requests with the same outcome are merged into one bar. */
-  calls() {
+  drawRequests() {
     const { run } = this;
     /** Keyed by server and outcome. @type {Map<string, Bar>} */
     const bars = new Map();
@@ -113,37 +113,37 @@ class Picture {
       const bar = bars.get(key);
       if (bar && x < bar.end) bar.end = Math.max(bar.end, end);
       else {
-        if (bar) this.#bar(bar);
+        if (bar) this.#drawBar(bar);
         bars.set(key, { x, end, node, outcome });
       }
     }
-    for (const bar of bars.values()) this.#bar(bar);
+    for (const bar of bars.values()) this.#drawBar(bar);
   }
 
   /** @param {Bar} bar */
-  #bar({ x, end, node, outcome }) {
+  #drawBar({ x, end, node, outcome }) {
     const { context } = this;
-    context.fillStyle = colours()[outcome === "ok" ? "committed" : outcome === "refused" ? "candidate" : "fault"];
+    context.fillStyle = colors()[outcome === "ok" ? "committed" : outcome === "refused" ? "candidate" : "fault"];
     context.globalAlpha = 0.7;
     context.fillRect(x, (this.#lanes.get(node) ?? 0) + BAR_OFFSET, Math.max(2, end - x), BAR_HEIGHT);
   }
 
   /** Draw a marker wherever a write became durable or a server's commit index advanced. */
-  signs() {
+  drawMarkers() {
     const { context, run } = this;
     if (this.#isCrowded) return;
     for (let seq = Math.max(run.first, this.#first) + 1; seq <= this.#last; seq++) {
       const kind = run.kind(seq);
       if (kind !== "commit" && kind !== "synced") continue;
       const [x, y] = [this.#x(seq), this.#lanes.get(run.node(seq)) ?? 0];
-      context.fillStyle = colours()[kind === "commit" ? "committed" : "quiet"];
+      context.fillStyle = colors()[kind === "commit" ? "committed" : "quiet"];
       if (kind === "commit") context.fillRect(x - 1, y - 5, 2, 10);
       else context.fill(new Path2D(`M${x - 3} ${y - 8}h6l-3 5z`));
     }
   }
 
   /** @param {boolean} showHeartbeats */
-  messages(showHeartbeats) {
+  drawMessages(showHeartbeats) {
     const { context, run, axis, sight } = this;
     const first = Math.max(run.first + 1, axis.seqAt(sight.from - LOOKBACK));
     const isCrowded = this.#last - first > WIDTH_FACTOR * MAX_EVENTS;
@@ -158,7 +158,7 @@ class Picture {
       const fraction = isLost ? 0.8 : 1;
       const toX = x + (this.#x(arrival) - x) * fraction;
       const toY = y + ((this.#lanes.get(run.node(arrival)) ?? 0) - y) * fraction;
-      context.strokeStyle = context.fillStyle = colours()[isLost ? "fault" : (LINE_COLORS[letter] ?? "quiet")];
+      context.strokeStyle = context.fillStyle = colors()[isLost ? "fault" : (LINE_COLORS[letter] ?? "quiet")];
       context.globalAlpha = letter === HEARTBEAT ? 0.35 : 0.8;
       context.beginPath();
       context.moveTo(x, y);
@@ -174,10 +174,10 @@ class Picture {
   }
 
   /** Mark the points where requests took effect, if there's enough space. */
-  effects() {
+  drawEffects() {
     const { context, run } = this;
     if (this.#isCrowded) return;
-    context.fillStyle = colours().ink;
+    context.fillStyle = colors().ink;
     context.globalAlpha = 1;
     for (const { node, from, to, effect } of run.history.calls) {
       if (from > this.#last) break;

@@ -2,7 +2,7 @@
 
 import { byZone, groups } from "../cluster/server_groups.js";
 import { setText, svg } from "../page/dom.js";
-import { CENTRE, LABEL } from "./geometry.js";
+import { CENTER, LABEL } from "./geometry.js";
 
 /** @typedef {import("./geometry.js").Place} Place */
 
@@ -10,7 +10,7 @@ const PADDING = 44; // distance from the center of a server or label to the edge
 const LINE = 2; // outline width
 const NAME_HEIGHT = 12; // height of a zone's name
 const PATTERNS = ["M0 10L10 0", "M0 0L10 10", "M0 5H10", "M5 0V10", "M5 4V6"]; // partitions cycle through these
-export const EDGE = PADDING - LABEL.height / 2 + NAME_HEIGHT; // space outside the labels for areas and their names
+export const ZONE_MARGIN = PADDING - LABEL.height / 2 + NAME_HEIGHT; // space outside the labels for areas and their names
 
 export class ZoneAreas {
   layer = svg("g", { class: "grounds", "aria-hidden": "true" });
@@ -66,8 +66,8 @@ function adjacentGroups(members, points) {
 /** @param {string} zone @param {Place[][]} places */
 function area(zone, places) {
   const outer = places.flat().map(({ x, y, label }) => ({ x: x + label.x, y: y + label.y }));
-  const outermost = outer.reduce((a, b) => (Math.abs(b.y - CENTRE.y) > Math.abs(a.y - CENTRE.y) ? b : a));
-  const direction = Math.sign(outermost.y - CENTRE.y);
+  const outermost = outer.reduce((a, b) => (Math.abs(b.y - CENTER.y) > Math.abs(a.y - CENTER.y) ? b : a));
+  const direction = Math.sign(outermost.y - CENTER.y);
   return [
     svg("path", { class: "edge", d: outline(places), "stroke-width": 2 * PADDING }),
     svg("path", { class: "zone", d: outline(places), "stroke-width": 2 * (PADDING - LINE) }),

@@ -13,7 +13,8 @@
 
 const SAME_ATTEMPT_S = 0.02; // servers that campaign within this time of a vote are competing in the same attempt
 const LATE_S = 0.5; // a vote that arrives more than this long after the others isn't part of any attempt
-const MAX_FAILED_SHOWN = 2; // how many consecutive failed attempts to show; slowing down for all of them would stall playback
+// How many consecutive failed attempts to show. Slowing down for all of them would stall playback.
+const MAX_FAILED_SHOWN = 2;
 
 export class Elections {
   /** All attempts, in order. @type {Attempt[]} */
@@ -24,7 +25,7 @@ export class Elections {
 
   /** @param {TraceEvent} event */
   note({ seq, time, node, kind, fields }) {
-    if (kind === "role" && fields.role.endsWith("candidate")) this.#stand(seq, time, node, fields.role);
+    if (kind === "role" && fields.role.endsWith("candidate")) this.#addCandidate(seq, time, node, fields.role);
     const attempt = this.attempts.at(-1);
     if (!attempt || attempt.won || time - this.#time > LATE_S) return;
     const isVote = kind === "send" || kind === "deliver" ? fields.type.startsWith("Vote") : false;
@@ -36,7 +37,7 @@ export class Elections {
   }
 
   /** @param {number} seq @param {number} time @param {string} node @param {string} role */
-  #stand(seq, time, node, role) {
+  #addCandidate(seq, time, node, role) {
     const previous = this.attempts.at(-1);
     const previousRole = this.#candidates.get(node);
     const wonPreVote = previousRole === "pre-candidate" && role === "candidate";

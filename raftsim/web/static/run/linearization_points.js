@@ -51,7 +51,7 @@ export class LinearizationPoints {
    */
   #entries = new Recent();
   /** The index where each session command first appeared. Duplicates have no effect. @type {Recent<string, number>} */
-  #firsts = new Recent();
+  #firstIndexes = new Recent();
 
   /** @param {import("../trace/trace_format.js").TraceEvent} event */
   note({ seq, node, kind, cause, fields }) {
@@ -61,7 +61,7 @@ export class LinearizationPoints {
     else if (kind === "apply") {
       const [index, { data }] = fields;
       this.#applied.set(node, index);
-      this.#entries.set(seq, this.#first(index, data));
+      this.#entries.set(seq, this.#firstIndex(index, data));
     } else if (kind === "deliver" || kind === "outcome") {
       const index = this.#entries.get(cause ?? 0);
       if (index) this.#entries.set(seq, index);
@@ -107,10 +107,10 @@ export class LinearizationPoints {
   }
 
   /** @param {number} index @param {unknown} data */
-  #first(index, data) {
+  #firstIndex(index, data) {
     if (typeof data !== "string" || !data.startsWith(SESSION)) return index;
-    const first = this.#firsts.get(data) ?? index;
-    this.#firsts.set(data, first);
+    const first = this.#firstIndexes.get(data) ?? index;
+    this.#firstIndexes.set(data, first);
     return first;
   }
 }

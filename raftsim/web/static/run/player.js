@@ -58,14 +58,14 @@ export class Player {
   frameGap_ms = 0;
   /** The event whose causes are shown, or 0 for the current event. */
   #origin = 0;
-  #jumps = false; // whether playback is jumping to the present, as it does at startup
-  #silent_s = 0; // how long the followed cluster has gone without events, in seconds of the run
+  #isJumping = false; // whether playback is jumping to the present, as it does at startup
+  #idle_s = 0; // how long the followed cluster has gone without events, in seconds of the run
   #nextFrame = 0; // animation frame request ID
   #frameTime = 0; // timestamp of the previous frame
   #reached = 0; // the time playback has reached; with reduced motion, the last event before it is shown
   #seen_s = 0;
   #since = 0; // when `#seen_s` took effect
-  #still = matchMedia("(prefers-reduced-motion: reduce)");
+  #reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
   /**
    * @param {Run} run @param {() => void} changed called after every change, and on every frame during playback
@@ -98,7 +98,7 @@ export class Player {
   }
 
   /** Set the minimum display time for messages sent from this point on. @param {number} seen_s */
-  #show(seen_s) {
+  #setDisplayTime(seen_s) {
     if (!seen_s !== !this.#seen_s) this.#since = this.time;
     this.#seen_s = seen_s;
   }
@@ -119,7 +119,7 @@ export class Player {
   /** Play up to this event, or jump straight to it if the user prefers reduced motion. @param {number} seq */
   playTo(seq, seconds = ANIMATION_S) {
     const distance = this.axis.of(seq) - this.axis.at(this.time);
-    if (distance <= 0 || this.#still.matches) return this.go(seq);
+    if (distance <= 0 || this.#reducedMotion.matches) return this.go(seq);
     this.#stop();
     this.toggle();
     this.goal = { seq, speed: distance / seconds };
@@ -133,7 +133,7 @@ export class Player {
 
   #stop() {
     this.playing = this.ended = this.live = this.returns = false;
-    this.#show(0);
+    this.#setDisplayTime(0);
   }
 
   /** @param {number} time */
@@ -180,9 +180,9 @@ export class Player {
 
   /** Start following a running cluster. */
   follow() {
-    this.live = this.#jumps = true;
+    this.live = this.#isJumping = true;
     this.returns = false;
-    this.#silent_s = 0;
+    this.#idle_s = 0;
     this.pace.skip();
     if (!this.playing) this.toggle();
   }
@@ -226,7 +226,7 @@ export class Player {
     const elapsed_s = Math.max(0, now - this.#frameTime) / 1000;
     this.#frameTime = now;
     if (this.live) this.#followFor(elapsed_s);
-    else if (this.goal) this.#glideFor(elapsed_s, this.goal);
+    else if (this.goal) this.#animateFor(elapsed_s, this.goal);
     else this.#playFor(elapsed_s);
     if (this.playing) this.#awaitFrame();
   };
@@ -247,19 +247,19 @@ export class Player {
     const speed = this.clock?.speed ?? 1;
     const expected = this.#reached + elapsed_s * speed;
     const next = Math.max(expected, this.#present);
-    const lag_s = next - expected - this.#silent_s; // the idle time before an election doesn't count as lag
-    if (this.run.count) this.#jumps = lag_s > (this.#jumps ? STEADY_S : JUMP_S);
-    this.#silent_s = this.run.count && next > this.#latest ? this.#silent_s + elapsed_s * speed : 0;
-    const election = this.#jumps ? null : this.pace.nextElection(this.seq, next, speed);
+    const lag_s = next - expected - this.#idle_s; // the idle time before an election doesn't count as lag
+    if (this.run.count) this.#isJumping = lag_s > (this.#isJumping ? STEADY_S : JUMP_S);
+    this.#idle_s = this.run.count && next > this.#latest ? this.#idle_s + elapsed_s * speed : 0;
+    const election = this.#isJumping ? null : this.pace.nextElection(this.seq, next, speed);
     if (election !== null) {
       this.live = false;
       this.returns = true;
-    } else this.#show(speed >= SLOW ? SEEN_S * speed : 0);
-    this.#reach(election ?? next);
+    } else this.#setDisplayTime(speed >= SLOW ? SEEN_S * speed : 0);
+    this.#advanceTo(election ?? next);
   }
 
   /** @param {number} elapsed_s @param {{seq: number, speed: number}} goal */
-  #glideFor(elapsed_s, goal) {
+  #animateFor(elapsed_s, goal) {
     const place = this.axis.at(this.time) + elapsed_s * goal.speed;
     if (place >= this.axis.of(goal.seq)) this.go(goal.seq);
     else this.#setTime(this.axis.time(place));
@@ -271,18 +271,18 @@ export class Player {
     const normalSpeed = this.returns ? (this.clock?.usual ?? 1) : this.speed;
     const lag_s = this.returns ? Math.max(0, this.#present - this.#reached) : 0;
     const time = pace.after(this.#reached, elapsed_s, normalSpeed, lag_s);
-    this.#show(pace.election ? 0 : SEEN_S * normalSpeed);
+    this.#setDisplayTime(pace.election ? 0 : SEEN_S * normalSpeed);
     if (run.live && !pace.election && (time >= this.#present || lag_s > LATE_S * normalSpeed)) return this.follow();
     this.playing = time < run.end;
     this.ended = !this.playing;
-    this.#reach(time);
+    this.#advanceTo(time);
   }
 
   /** Advance playback to a time. With reduced motion, show the last event before that time. @param {number} time */
-  #reach(time) {
+  #advanceTo(time) {
     this.#reached = Math.min(time, this.#latest);
     const seq = this.run.seqAt(time);
-    if (!this.#still.matches) this.#setTime(time);
+    if (!this.#reducedMotion.matches) this.#setTime(time);
     else if (seq !== this.seq) this.#setTime(this.run.time(seq));
   }
 }

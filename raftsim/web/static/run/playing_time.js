@@ -3,7 +3,7 @@
  * milliseconds, and long idle periods are compressed.
  */
 
-import { flight, shortened } from "./time_scale.js";
+import { medianFlightTime, compressGap } from "./time_scale.js";
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./elections.js").Attempt} Attempt */
@@ -25,11 +25,11 @@ export class PlayingTime {
   /** The attempt that the user chose to skip. @type {Attempt | null} */
   #skipped = null;
   /** @type {{attempt: Attempt | null, last: number, pace: Pace}} */
-  #known = { attempt: null, last: 0, pace: { unit_s: 1, step_s: 1 } };
+  #cached = { attempt: null, last: 0, pace: { unit_s: 1, step_s: 1 } };
 
   /** A vote's typical time in flight during the last election, or 0 before the first election. */
   get vote_s() {
-    return this.#known.attempt ? this.#known.pace.unit_s : 0;
+    return this.#cached.attempt ? this.#cached.pace.unit_s : 0;
   }
 
   /** @param {Run} run */
@@ -48,7 +48,7 @@ export class PlayingTime {
    * @param {number} seq the last event shown @param {number} end @param {number} speed
    */
   nextElection(seq, end, speed) {
-    const first = (speed && speed <= FASTEST && this.#after(seq)?.first) || 0;
+    const first = (speed && speed <= FASTEST && this.#nextAttempt(seq)?.first) || 0;
     return first > seq && this.run.time(first) <= end ? this.run.time(first) : null;
   }
 
@@ -61,10 +61,10 @@ export class PlayingTime {
   after(time, elapsed_s, speed, lag_s = 0) {
     const { run } = this;
     let seq = run.seqAt(time);
-    let attempt = speed <= FASTEST ? this.#after(seq) : null;
+    let attempt = speed <= FASTEST ? this.#nextAttempt(seq) : null;
     let reached = time;
     for (let remaining_s = elapsed_s; seq < run.count; seq++) {
-      if (attempt && attempt.last <= seq) attempt = this.#after(seq);
+      if (attempt && attempt.last <= seq) attempt = this.#nextAttempt(seq);
       this.election = attempt && attempt.first <= seq ? attempt : null;
       const end = run.time(seq + 1);
       const gap = end - run.time(seq);
@@ -82,7 +82,7 @@ export class PlayingTime {
   }
 
   /** Return the first unfinished attempt, unless the user skipped it. @param {number} seq */
-  #after(seq) {
+  #nextAttempt(seq) {
     const election = this.run.markers.elections.after(seq);
     return election === this.#skipped ? null : election;
   }
@@ -92,19 +92,19 @@ export class PlayingTime {
     const normal_s = Math.min(gap_s / speed, QUIET_S);
     if (!this.election) return normal_s;
     const { unit_s, step_s } = this.#pace(this.election);
-    return Math.max(normal_s, step_s * shortened(gap_s / unit_s));
+    return Math.max(normal_s, step_s * compressGap(gap_s / unit_s));
   }
 
   /** @param {Attempt} attempt @returns {Pace} */
   #pace(attempt) {
     const { first, last } = attempt;
-    if (this.#known.attempt !== attempt || this.#known.last !== last) {
+    if (this.#cached.attempt !== attempt || this.#cached.last !== last) {
       const { run } = this;
-      const unit_s = flight(run, first, last);
+      const unit_s = medianFlightTime(run, first, last);
       let steps = 0;
-      for (let seq = first; seq < last; seq++) steps += shortened((run.time(seq + 1) - run.time(seq)) / unit_s);
-      this.#known = { attempt, last, pace: { unit_s, step_s: Math.min(VOTE_S, ELECTION_S / steps) } };
+      for (let seq = first; seq < last; seq++) steps += compressGap((run.time(seq + 1) - run.time(seq)) / unit_s);
+      this.#cached = { attempt, last, pace: { unit_s, step_s: Math.min(VOTE_S, ELECTION_S / steps) } };
     }
-    return this.#known.pace;
+    return this.#cached.pace;
   }
 }

@@ -12,7 +12,14 @@ import { EntryVariants } from "../cluster/log.js";
 import { zonesOf } from "../cluster/server_groups.js";
 import { glyph, HEARTBEAT } from "../trace/messages.js";
 import { Names } from "../trace/names.js";
-import { BadTrace, checkedEvent, MAX_SERVERS, parseHeader, parseLine, TOO_MANY } from "../trace/trace_format.js";
+import {
+  BadTrace,
+  checkedEvent,
+  MAX_SERVERS,
+  parseHeader,
+  parseLine,
+  TOO_MANY_SERVERS,
+} from "../trace/trace_format.js";
 import { Lines, PART } from "./lines.js";
 import { ServerHistory } from "./server_history.js";
 import { TimelineMarkers } from "./timeline_markers.js";
@@ -42,7 +49,7 @@ export class Run {
    */
   #rows = { time: [0], node: [""], kind: [""], letter: [""], cause: [0], arrival: [0] };
   #lines = new Lines();
-  #begins = 0; // the time of event 1
+  #startTime = 0; // the time of event 1
   /** The state at the start of each part. @type {State[]} */
   #keyframes;
   /** @type {State} */
@@ -61,13 +68,13 @@ export class Run {
     this.markers = new TimelineMarkers();
     this.history = new ServerHistory();
     this.#newest = initialState(this.names.ids.keys(), this.header.lease_s);
-    if (this.header.so_far) this.#begin(this.header.so_far);
+    if (this.header.so_far) this.#startMidRun(this.header.so_far);
     this.#keyframes = [copyState(this.#newest)];
     this.#state = copyState(this.#newest);
   }
 
   /** Start in the middle of a long run. @param {import("../trace/trace_format.js").SoFar} so_far */
-  #begin({ before, time, events }) {
+  #startMidRun({ before, time, events }) {
     for (const [node, kind, fields] of events) {
       const event = checkedEvent({ time, seq: before, node, kind, cause: null, fields }, before, time);
       applyEvent(this.#newest, event, this.variants);
@@ -120,10 +127,10 @@ export class Run {
     const { event } = record;
     const { time, node, kind, fields } = event;
     const cause = event.cause ?? 0;
-    if (seq === 1) this.#begins = this.#rows.time[0] = time; // a browser that connects late has no earlier history
+    if (seq === 1) this.#startTime = this.#rows.time[0] = time; // a browser that connects late has no earlier history
     this.names.learn(event);
     applyEvent(this.#newest, event, this.variants);
-    if (this.#newest.servers.size > MAX_SERVERS) throw new BadTrace(TOO_MANY);
+    if (this.#newest.servers.size > MAX_SERVERS) throw new BadTrace(TOO_MANY_SERVERS);
     if (seq % PART === 0) this.#keyframes.push(copyState(this.#newest));
     const letter = kind === "send" ? this.#letter(fields, cause) : "";
     const rows = this.#rows;
@@ -198,7 +205,7 @@ export class Run {
    * @param {number} seq
    */
   isBefore(seq) {
-    return this.served && this.#begins > 0 && this.time(seq) === this.#begins;
+    return this.served && this.#startTime > 0 && this.time(seq) === this.#startTime;
   }
 
   /** Return the last event at or before this time, or the earliest event if there isn't one. @param {number} time */

@@ -41,7 +41,7 @@ export class ServerHistory {
     else if (kind === "start") span("follower", fields.hard.term);
     else if (kind === "crash" || kind === "wipe") {
       span("down");
-      this.#leave(node, seq);
+      this.#abandonRequests(node, seq);
     } else if (kind === "pause") span("frozen");
     else if (kind === "resume") span(spans[spans.length - 2]?.role ?? "follower");
     else if (kind === "request") {
@@ -49,13 +49,13 @@ export class ServerHistory {
       const stale = fields[1].stale === true;
       const says = asks && requestText(fields[1]);
       const call = { node, from: seq, to: 0, outcome: "", asks, stale, effect: 0, says, answer: "", client: 0 };
-      if (says) this.#stage(call);
-      this.#ask(`${node} ${fields[0]}`, call);
-    } else if (kind === "outcome") this.#answer(`${node} ${fields[0]}`, seq, fields[1].kind, fields[1].value);
+      if (says) this.#assignClient(call);
+      this.#openRequest(`${node} ${fields[0]}`, call);
+    } else if (kind === "outcome") this.#closeRequest(`${node} ${fields[0]}`, seq, fields[1].kind, fields[1].value);
   }
 
   /** Assign a request to a client that isn't waiting for a response. @param {Call} call */
-  #stage(call) {
+  #assignClient(call) {
     call.client = Number([...this.#open.values()].some(({ says, client }) => says && client === 0));
     this.staged.push(call);
   }
@@ -104,7 +104,7 @@ export class ServerHistory {
   }
 
   /** @param {string} key @param {Call} call */
-  #ask(key, call) {
+  #openRequest(key, call) {
     this.#open.set(key, call);
     this.calls.push(call);
   }
@@ -113,16 +113,16 @@ export class ServerHistory {
    * Mark a server's pending requests as having an unknown outcome, since a server that's down can't respond.
    * @param {string} node @param {number} seq
    */
-  #leave(node, seq) {
+  #abandonRequests(node, seq) {
     for (const [key, call] of this.#open) {
       if (call.node !== node) continue;
-      this.#answer(key, seq, "unknown");
+      this.#closeRequest(key, seq, "unknown");
       call.answer = "";
     }
   }
 
   /** @param {string} key @param {number} seq @param {string} outcome @param {any} [value] */
-  #answer(key, seq, outcome, value) {
+  #closeRequest(key, seq, outcome, value) {
     const call = this.#open.get(key);
     if (call) call.answer = responseText(call, outcome, value);
     if (call) Object.assign(call, { to: seq, outcome, effect: outcome === "ok" ? this.effects.of(call, seq) : 0 });

@@ -23,7 +23,7 @@ export class TimeScale {
     this.#run = run;
     this.#first = run.first;
     this.even = even;
-    this.unit_s = flight(run);
+    this.unit_s = medianFlightTime(run);
     this.#places = [even ? run.time(run.first) / this.unit_s : 0];
     this.extend();
   }
@@ -33,7 +33,7 @@ export class TimeScale {
     const run = this.#run;
     for (let seq = this.#first + this.#places.length; seq <= run.count; seq++) {
       const gap = (run.time(seq) - run.time(seq - 1)) / this.unit_s;
-      this.#places.push(this.end + (this.even ? gap : shortened(gap)));
+      this.#places.push(this.end + (this.even ? gap : compressGap(gap)));
     }
     this.#places.splice(0, run.first - this.#first);
     this.#first = run.first;
@@ -93,13 +93,13 @@ export class TimeScale {
 }
 
 /** Return a gap's length on the axis, which is linear up to one unit and logarithmic beyond. @param {number} gap */
-export const shortened = (gap) => (gap <= 1 ? gap : 1 + Math.log(gap));
+export const compressGap = (gap) => (gap <= 1 ? gap : 1 + Math.log(gap));
 
 /**
  * Return the median flight time of a sample of messages.
  * @param {Run} run @param {number} [first] the first event to sample @param {number} [last]
  */
-export function flight(run, first = run.first + 1, last = run.count) {
+export function medianFlightTime(run, first = run.first + 1, last = run.count) {
   const times = [];
   for (let seq = first; seq <= last && times.length < SAMPLE_SIZE; seq++) {
     const arrival = run.arrival(seq);

@@ -41,7 +41,7 @@ export class TimelineMarkers {
   /** The vote rejections that each current candidate has received. @type {Map<string, Record<string, string>>} */
   #refusals = new Map();
   #term = 0;
-  #cuts = -1; // time of the previous event, if it cut a link
+  #lastCutTime = -1; // time of the previous event, if it cut a link
   #isAnyCut = false;
   #committer = ""; // if the last interesting event was a commit, the server that committed
   /** @type {Map<string, string>} */
@@ -74,11 +74,11 @@ export class TimelineMarkers {
       return;
     }
     if (verb === "heal" && !this.#isAnyCut) return; // there was nothing to heal
-    if (verb === "cut" && time === this.#cuts) {
+    if (verb === "cut" && time === this.#lastCutTime) {
       by.fault.pop(); // when several links are cut simultaneously, keep only the last event
       by.interesting.pop();
     }
-    this.#cuts = verb === "cut" ? time : -1;
+    this.#lastCutTime = verb === "cut" ? time : -1;
     this.#isAnyCut = verb === "cut" || (this.#isAnyCut && verb !== "heal");
     if (FAULT_KINDS.has(kind)) by.fault.push(seq);
     if (kind === "drop") {

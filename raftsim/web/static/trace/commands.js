@@ -3,7 +3,7 @@
  * rules and the reasoning behind them.
  */
 
-import { unpacked } from "./msgpack.js";
+import { decode } from "./msgpack.js";
 
 const MAX_DECODED_BYTES = 10_000; // for longer commands, only the length is shown
 const MAX_CHARACTERS = 100; // longer descriptions are truncated
@@ -36,7 +36,7 @@ export function command(data) {
 export function assignment(data) {
   if (data.length > 4 * MAX_CHARACTERS) return "";
   try {
-    const [verb, , name, items] = /** @type {any[]} */ (unpacked(bytes(data)));
+    const [verb, , name, items] = /** @type {any[]} */ (decode(bytes(data)));
     return verb === "put" && items instanceof Map && items.size === 1 ? valueText(name, ...items.values()) : "";
   } catch {
     return "";
@@ -66,13 +66,13 @@ function describe(data) {
   if (data[0] === PREFIX) {
     const name = NAME.exec(String.fromCharCode(...data.subarray(1)));
     if (name) return `an internal command (${name[0]})`;
-    const parts = unpacked(data.subarray(1));
+    const parts = decode(data.subarray(1));
     if (!Array.isArray(parts) || parts.length !== 4 || !(parts[3] instanceof Uint8Array)) return "a session command";
     inner = parts[3];
   }
   const text = String.fromCharCode(...inner);
   if (TEXT.test(text)) return text;
-  const parts = unpacked(inner);
+  const parts = decode(inner);
   return Array.isArray(parts) && typeof parts[0] === "string"
     ? parts.filter(isInformative).map(formatPart).join(" ")
     : "";

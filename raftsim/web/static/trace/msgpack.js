@@ -7,7 +7,7 @@ const UTF_8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  * contains exactly one value.
  * @param {Uint8Array} bytes @returns {unknown}
  */
-export function unpacked(bytes) {
+export function decode(bytes) {
   let offset = 0;
   const take = (/** @type {number} */ size) => {
     if (offset + size > bytes.length) throw new RangeError("unexpected end of data");

@@ -38,7 +38,7 @@ export const root = ({ kind }) => WORDS.root[kind] ?? WORDS.root.other;
 
 /**
  * Fill in the template for `key` using the fields of `value`. If there's no such template, return the key.
- * @param {string} table @param {string} key @param {any} value @param {Names} [names]
+ * @param {string} table @param {string} key @param {any} [value] @param {Names} [names]
  */
 function phrase(table, key, value, names) {
   return Object.hasOwn(WORDS[table], key) ? fillTemplate(WORDS[table][key], value, names) : key;

@@ -5,12 +5,12 @@
 
 import { OBJECTS } from "./event_schema.js";
 
-/** @typedef {(value: any) => boolean} Fits */
+/** @typedef {(value: any) => boolean} Validator */
 
 /** @param {any} value */
 const isMap = (value) => value !== null && typeof value === "object" && !Array.isArray(value);
 
-/** @type {Record<string, Fits>} */
+/** @type {Record<string, Validator>} */
 const TYPES = {
   str: (value) => typeof value === "string",
   int: Number.isInteger,
@@ -22,7 +22,7 @@ const TYPES = {
   typed: (value) => isMap(value) && typeof value.type === "string" && matchesType(value),
 };
 
-/** Compile a shape into a function that validates a value. @param {any} shape @returns {Fits} */
+/** Compile a shape into a function that validates a value. @param {any} shape @returns {Validator} */
 export function checker(shape) {
   if (typeof shape === "string")
     return TYPES[shape] ?? ((value) => isMap(value) && value.type === shape && matchesType(value));
@@ -32,16 +32,16 @@ export function checker(shape) {
   }
   if ("any" in shape) {
     const alternatives = shape.any.map(checker);
-    return (value) => alternatives.some((/** @type {Fits} */ fits) => fits(value));
+    return (value) => alternatives.some((/** @type {Validator} */ fits) => fits(value));
   }
   const itemChecks = shape.each.map(checker);
   return (value) =>
     Array.isArray(value) &&
     value.length === itemChecks.length &&
-    itemChecks.every((/** @type {Fits} */ fits, /** @type {number} */ index) => fits(value[index]));
+    itemChecks.every((/** @type {Validator} */ fits, /** @type {number} */ index) => fits(value[index]));
 }
 
-/** Compile the shapes for an object's keys into a single check. @param {Record<string, any>} shapes @returns {Fits} */
+/** Compile the shapes for an object's keys into a single check. @param {Record<string, any>} shapes @returns {Validator} */
 export function objectChecker(shapes) {
   const parts = Object.entries(shapes).map(([key, shape]) => ({ key, fits: checker(shape) }));
   return (object) => parts.every(({ key, fits }) => fits(object[key]));

@@ -26,7 +26,7 @@ export const SCHEMA = "raftsim.trace/2";
 export const CAPTIONS = new Set(["say", "ask", "note"]);
 
 export const MAX_SERVERS = 500; // every copy of the state includes every server
-export const TOO_MANY = `the trace has more than ${MAX_SERVERS} servers`;
+export const TOO_MANY_SERVERS = `the trace has more than ${MAX_SERVERS} servers`;
 const MAX_NAME = 253; // the maximum length of a hostname
 const MAX_DEPTH = 1000; // nesting is limited because values are processed recursively
 
@@ -54,7 +54,7 @@ export function parseHeader(line) {
   const isServer = (/** @type {[string, unknown]} */ [name, id]) => isName(name) && typeof id === "string";
   const isValid = isHeader(header) && Number.isFinite(header.lease_s) && Object.entries(header.servers).every(isServer);
   if (!isValid) throw new BadTrace("not a valid raftsim trace header");
-  if (Object.keys(header.servers).length > MAX_SERVERS) throw new BadTrace(TOO_MANY);
+  if (Object.keys(header.servers).length > MAX_SERVERS) throw new BadTrace(TOO_MANY_SERVERS);
   return { ...header, seed: /"seed":\s*(-?\d+)/.exec(line)?.[1] ?? "" };
 }
 
