@@ -45,12 +45,12 @@ export class ClusterDiagram {
 
   /**
    * @param {{ring: Element, quorum: Element, standing: Element, flaws: Element}} places
-   * @param {(name: string) => void} choose @param {number} patience_s the longest election timeout
+   * @param {(name: string) => void} choose @param {number} maxTimeout_s the longest election timeout
    */
-  constructor(places, choose, patience_s) {
+  constructor(places, choose, maxTimeout_s) {
     this.places = places;
     this.choose = choose;
-    this.patience_s = patience_s;
+    this.maxTimeout_s = maxTimeout_s;
     this.#zoneAreas = new ZoneAreas(places.standing);
     this.#background.append(this.#zoneAreas.layer, this.#links);
     this.#foreground.append(this.#linkTexts);
@@ -104,7 +104,7 @@ export class ClusterDiagram {
     for (const [name, { up, role, heard }] of state.servers) {
       const expiry = timerEnd(name, moment);
       if (expiry === null && lessonKind()) continue; // lessons only show timers whose exact length is known
-      const remaining = ((expiry ?? heard + this.patience_s) - time) / this.patience_s;
+      const remaining = ((expiry ?? heard + this.maxTimeout_s) - time) / this.maxTimeout_s;
       if (!up || role === "leader" || remaining <= 0 || !isVoter(name)) continue;
       const { x, y, size } = /** @type {Place} */ (points.get(name));
       context.beginPath();

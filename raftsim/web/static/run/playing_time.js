@@ -3,7 +3,7 @@
  * milliseconds, and long idle periods are compressed.
  */
 
-import { medianFlightTime, compressGap } from "./time_scale.js";
+import { compressGap, medianFlightTime } from "./time_scale.js";
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./elections.js").Attempt} Attempt */
