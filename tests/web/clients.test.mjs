@@ -1,4 +1,4 @@
-/** What the clients of a lecture say. */
+/** Tests the client labels in a lecture. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,18 +8,18 @@ globalThis.document = {};
 globalThis.getComputedStyle = () => ({ getPropertyValue: () => "" });
 const { drawClients } = await import("../../raftsim/web/static/drawing/clients.js");
 
-test("a request is shown from its event on, and a server that dies gives no answer", () => {
+test("a request appears at its event, and a crashed server doesn't reply", () => {
   const call = { client: 0, node: "a", from: 3, to: 4, says: "x = 5", outcome: "unknown", answer: "" };
   const run = { history: { staged: [call] }, markers: { by: { caption: [5] } }, time: () => 0 };
   const points = new Map([["a", { x: 0, y: 0, size: 1 }]]);
-  const said = (seq) => {
+  const labels = (seq) => {
     const texts = [];
     const fillText = (text) => texts.push(text);
     const context = new Proxy({ fillText }, { get: (own, name) => own[name] ?? (() => ({ width: 0 })) });
     drawClients(context, { run, seq, place: 0, axis: { of: () => 0 }, state: { servers: new Map() } }, points, 0);
     return texts;
   };
-  assert.deepEqual(said(2), ["client"]); // at the same time as the request
-  assert.deepEqual(said(3), ["client", "x = 5", "x = 5"]);
-  assert.deepEqual(said(4), ["client", "no answer"]);
+  assert.deepEqual(labels(2), ["client"]); // at the same time as the request
+  assert.deepEqual(labels(3), ["client", "x = 5", "x = 5"]);
+  assert.deepEqual(labels(4), ["client", "no reply"]);
 });

@@ -1,4 +1,4 @@
-/** The result of a rehearsal, and the times of a past that begins in the middle. */
+/** Tests outage summaries, including for a history that starts mid-run. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,21 +27,24 @@ function live(...events) {
   return run;
 }
 
-test("a kill has the time without a leader, and the time without writes", () => {
+test("killing the leader reports the leaderless time and the write downtime", () => {
   assert.equal(lastOutage(live(...LED)), "");
-  assert.match(lastOutage(live(...KILLED)), /Since then there is no leader/);
+  assert.match(lastOutage(live(...KILLED)), /There has been no leader since/);
   assert.equal(
     lastOutage(live(...KILLED, ...ELECTED)),
-    "n1 stopped leading at 825.2 s: no leader for 87 ms, no write possible for 92 ms.",
+    "n1 lost leadership at 825.2 s: no leader for 87 ms, writes unavailable for 92 ms.",
   );
   assert.match(lastOutage(live(...KILLED, ...ELECTED), true), /no leader for at most 87 ms/);
 });
 
 test("a leader that steps down may have lost its majority earlier", () => {
-  assert.match(lastOutage(live(...LED, role(825.2, "n1", "follower", 1), ...ELECTED)), /possible for at least 92 ms/);
+  assert.match(
+    lastOutage(live(...LED, role(825.2, "n1", "follower", 1), ...ELECTED)),
+    /unavailable for at least 92 ms/,
+  );
 });
 
-test("the state with which the kept past begins has no time", () => {
+test("the initial state of the retained history has no known time", () => {
   const run = live(role(825.2, "n1", "leader", 1), KILLED[1], ...ELECTED);
   assert.deepEqual(
     [1, 2, 3].map((seq) => run.isBefore(seq)),

@@ -8,36 +8,39 @@ import { Names } from "../../raftsim/web/static/trace/names.js";
 const names = new Names({ a: "1", b: "2", c: "3", d: "4" });
 
 function state(...cuts) {
-  const found = initialState(names.ids.keys());
-  for (const server of found.servers.values()) server.up = true;
-  found.cuts = new Set(cuts);
-  return found;
+  const result = initialState(names.ids.keys());
+  for (const server of result.servers.values()) server.up = true;
+  result.cuts = new Set(cuts);
+  return result;
 }
 
 const config = (voters, outgoing = [], learners = []) => ({ voters, outgoing, learners });
 
-test("servers that are down, cut off, or have a hanging disk do not count", () => {
+test("servers don't count if they're down, isolated, or have a hung disk", () => {
   const all = state();
-  assert.equal(quorumText(config(["3", "1", "2"]), all, names), "A quorum needs 2 of a, b, c; 1 more may fail.");
+  assert.equal(quorumText(config(["3", "1", "2"]), all, names), "Quorum: 2 of a, b, c. Tolerates 1 failure.");
   all.servers.get("a").up = false;
-  assert.match(quorumText(config(["1", "2", "3"]), all, names), /no more may fail/);
-  assert.match(quorumText(config(["1", "2", "3"]), state("a b", "a c"), names), /no more may fail/);
+  assert.match(quorumText(config(["1", "2", "3"]), all, names), /No fault tolerance/);
+  assert.match(quorumText(config(["1", "2", "3"]), state("a b", "a c"), names), /No fault tolerance/);
   const hung = { ...state(), faults: withFault(new Map(), ["disk", "a", "stall", "inf"], 0) };
-  assert.match(quorumText(config(["1", "2", "3"]), hung, names), /no more may fail/);
+  assert.match(quorumText(config(["1", "2", "3"]), hung, names), /No fault tolerance/);
   all.servers.get("b").paused = true;
-  assert.match(quorumText(config(["1", "2", "3"]), all, names), /too few reach each other: nothing can be committed/);
+  assert.match(
+    quorumText(config(["1", "2", "3"]), all, names),
+    /Too few voters can reach each other to commit anything/,
+  );
 });
 
 test("a joint configuration needs both halves", () => {
   assert.equal(
     quorumText(config(["1", "2", "3"], ["3", "4"], ["4"]), state(), names),
-    "While the voters change, a quorum needs 2 of a, b, c, and 2 of c, d; no more may fail. d has no vote.",
+    "Quorum during the membership change: 2 of a, b, c, and 2 of c, d. No fault tolerance. Non-voter: d.",
   );
 });
 
-test("any servers of that number may fail, in both halves", () => {
+test("the reported fault tolerance holds for any set of failures, in both halves", () => {
   const ids = ["1", "2", "3", "4"];
-  const parts = [...Array(16).keys()].map((bits) => ids.filter((_, place) => bits & (1 << place)));
+  const parts = [...Array(16).keys()].map((bits) => ids.filter((_, index) => bits & (1 << index)));
   const commits = (half, up) => 2 * half.filter((id) => up.includes(id)).length > half.length;
   for (const voters of parts.slice(1)) {
     for (const outgoing of parts) {
@@ -52,13 +55,16 @@ test("any servers of that number may fail, in both halves", () => {
           ),
       );
       const most = Math.min(...stops.map((down) => down.length)) - 1;
-      const told = most ? `${most} more may fail` : "no more may fail";
-      assert.ok(quorumText(config(voters, outgoing), state(), names).includes(`; ${told}.`), `${voters} ${outgoing}`);
+      const expected = most ? `Tolerates ${most} failure${most > 1 ? "s" : ""}` : "No fault tolerance";
+      assert.ok(
+        quorumText(config(voters, outgoing), state(), names).includes(`. ${expected}.`),
+        `${voters} ${outgoing}`,
+      );
     }
   }
 });
 
-test("a configuration that only a dead server has is not in force", () => {
+test("a configuration that only a dead server has isn't active", () => {
   const { servers } = state();
   const [a, b] = servers.values();
   Object.assign(a, { config: config(["1"]), configIndex: 9 });
@@ -68,7 +74,7 @@ test("a configuration that only a dead server has is not in force", () => {
   assert.deepEqual(newestConfig([a, b]).voters, ["2"]);
 });
 
-test("the votes of a candidate", () => {
+test("a candidate's vote count", () => {
   const candidate = { up: true, role: "candidate", votes: [], config: config(["1", "2", "3", "4"]) };
   assert.equal(votesText(candidate), "1 vote, needs 3");
   assert.equal(votesText({ ...candidate, role: "pre-candidate", votes: ["2"] }), "2 pre-votes, needs 3");

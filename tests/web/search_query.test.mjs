@@ -20,16 +20,16 @@ const runOf = (events) => ({
   kind: (seq) => events[seq].kind,
 });
 
-const found = (query, events = EVENTS) => {
+const search = (query, events = EVENTS) => {
   const test = parse(query, names.ids.keys());
   return [...events.keys()].filter((seq) => test(runOf(events), seq));
 };
 
 test("an event must match all parts", () => {
-  assert.deepEqual(found("kind:vote"), [0, 1, 2]);
-  assert.deepEqual(found("node:N2 kind:Vote term:7"), [1, 2]);
-  assert.deepEqual(found("term:8"), [4]);
-  assert.deepEqual(found("kind:synced"), [5]);
+  assert.deepEqual(search("kind:vote"), [0, 1, 2]);
+  assert.deepEqual(search("node:N2 kind:Vote term:7"), [1, 2]);
+  assert.deepEqual(search("term:8"), [4]);
+  assert.deepEqual(search("kind:synced"), [5]);
 });
 
 test("an entry is found where it is written, sent, first committed, and applied", () => {
@@ -48,22 +48,22 @@ test("an entry is found where it is written, sent, first committed, and applied"
     { node: "n1", kind: "apply", fields: [5, {}] },
     { node: "n1", kind: "apply", fields: [6, {}] },
   ];
-  assert.deepEqual(found("entry:6", events), [0, 2, 4, 6, 7, 10]);
-  assert.deepEqual(found("entry:7", events), [7, 8]);
+  assert.deepEqual(search("entry:6", events), [0, 2, 4, 6, 7, 10]);
+  assert.deepEqual(search("entry:7", events), [7, 8]);
 });
 
-test("words are searched in the sentences", () => {
-  assert.deepEqual(found("N1 term"), [0, 1, 2, 3, 4]);
-  assert.deepEqual(found('"n1 is the leader"'), [3]);
-  assert.deepEqual(found("leader is cut"), []);
+test("free text matches event descriptions", () => {
+  assert.deepEqual(search("N1 term"), [0, 1, 2, 3, 4]);
+  assert.deepEqual(search('"n1 is the leader"'), [3]);
+  assert.deepEqual(search("leader is cut"), []);
 });
 
-test("an invalid query gives the reason", () => {
+test("an invalid query is rejected with a reason", () => {
   for (const [query, why] of [
-    ["node:n9", /no server “n9”, but n1, n2\./],
-    ["kind:", /no kind “”, but write, .*Vote, Append,/],
-    ["term:x", /A term is a number, not “x”/],
-    ["from:n1", /no “from:”, but node:, kind:, term: and entry:/],
+    ["node:n9", /Unknown server “n9”\. Choose from n1, n2\./],
+    ["kind:", /Unknown kind “”\. Choose from write, .*Vote, Append,/],
+    ["term:x", /The term must be a number, got “x”/],
+    ["from:n1", /Unknown filter “from:”\. Use node:, kind:, term:, or entry:/],
   ]) {
     assert.throws(() => parse(query, names.ids.keys()), BadQuery);
     assert.throws(() => parse(query, names.ids.keys()), { message: why });

@@ -1,4 +1,4 @@
-"""The scripts of the page and the Python code give the same results for a trace."""
+"""Test that the web UI's scripts and the Python code produce the same results for a trace."""
 
 from __future__ import annotations
 
@@ -43,26 +43,26 @@ def test_generated_scripts_are_up_to_date() -> None:
 
 @pytest.mark.slow
 def test_javascript_tests() -> None:
-    """All files in one process: `node --test` would start one for each."""
+    """Run all files in one process, because `node --test` would start a process per file."""
     first, *others = map(str, HERE.glob("*.test.mjs"))
     node(*(f"--import={path}" for path in others), first)
 
 
 @pytest.mark.slow
-def test_the_page_has_the_same_state_as_the_checkers(trace: Path, ghosts: Ghosts) -> None:
-    """From the last event to the first, so that the page has to go back in time."""
+def test_the_web_ui_has_the_same_state_as_the_checkers(trace: Path, ghosts: Ghosts) -> None:
+    """Visit the events in reverse order, so that the web UI has to rewind."""
     moments = sorted(ghosts.states, reverse=True)
     assert len(moments) > 50
     for found in page_output("states", trace, *map(str, moments)):
-        wanted = ghosts.states[found["seq"]]
-        assert {name: _like(found["servers"][name], wanted[name]) for name in wanted} == wanted, found["seq"]
+        expected = ghosts.states[found["seq"]]
+        assert {name: _like(found["servers"][name], expected[name]) for name in expected} == expected, found["seq"]
 
 
-def _like(found: dict[str, Any], wanted: dict[str, Any]) -> dict[str, Any]:
-    """Only the expected fields. The checkers also know entries before the snapshot at the start of a log."""
+def _like(found: dict[str, Any], expected: dict[str, Any]) -> dict[str, Any]:
+    """Return only the expected fields, filling in the compacted entries that only the checkers know about."""
     return {
         key: value[: found[key]["base"]] + found[key]["terms"] if key in ("log", "disk") else found[key]
-        for key, value in wanted.items()
+        for key, value in expected.items()
     }
 
 
@@ -75,17 +75,17 @@ def test_every_event_has_the_same_sentence(trace: Path, troubled: Path) -> None:
         assert page_output("sentences", path) == [sentence(record, names) for record in records]
 
 
-def test_every_command_has_the_same_words(tmp_path: Path) -> None:
+def test_every_command_has_the_same_description(tmp_path: Path) -> None:
     path = tmp_path / "commands.jsonl"
     with TraceWriter(str(path), runs.header()) as trace:
         for number, data in enumerate(TOLD):
             trace(Event(0.0, "n1", REQUEST, (number, Command(data))))
         trace.end("pass", "")
-    wanted = [f"n1 receives a request: {words} (request {number})" for number, words in enumerate(TOLD.values())]
-    assert page_output("sentences", path) == list(map(printable, wanted))
+    expected = [f"n1 receives a request: {words} (request {number})" for number, words in enumerate(TOLD.values())]
+    assert page_output("sentences", path) == list(map(printable, expected))
 
 
-def test_every_loss_has_words_at_both_ends(tmp_path: Path) -> None:
+def test_every_loss_is_described_at_both_ends(tmp_path: Path) -> None:
     path, reasons = tmp_path / "losses.jsonl", get_args(LossReason)
     assert set(WORDS["loss"]) == set(reasons)
     servers = runs.header().servers
@@ -102,7 +102,7 @@ def test_every_loss_has_words_at_both_ends(tmp_path: Path) -> None:
     assert [sentence(record, Names(servers)) for record in runs.read(path)] == told
 
 
-def test_the_story_says_why_a_candidate_lost(tmp_path: Path) -> None:
+def test_the_event_list_shows_why_a_candidate_lost(tmp_path: Path) -> None:
     path, servers = tmp_path / "lost.jsonl", runs.header().servers
     refusals = [
         VoteReply(1, servers[name], servers["n1"], granted=False, pre=False, reason=reason)
@@ -113,7 +113,7 @@ def test_the_story_says_why_a_candidate_lost(tmp_path: Path) -> None:
             trace(Event(0.0, "n1", ROLE, RoleChanged(role, 1, None)))
             for reply in replies:
                 trace(Event(0.0, "n1", DELIVER, reply))
-        trace(Event(0.0, "n1", ROLE, RoleChanged("follower", 2, None)))  # it leads no more
+        trace(Event(0.0, "n1", ROLE, RoleChanged("follower", 2, None)))  # no longer the leader
         trace.end("pass", "")
     told = [sentence(record, Names(servers)) for record in highlights(runs.read(path))]
     assert page_output("story", path) == told
@@ -132,7 +132,7 @@ SEPARATED = {
 }
 
 
-def test_servers_that_are_cut_off(tmp_path: Path) -> None:
+def test_isolated_servers(tmp_path: Path) -> None:
     path = tmp_path / "cuts.jsonl"
     with TraceWriter(str(path), runs.header()) as trace:
         for links in SEPARATED:
@@ -143,21 +143,23 @@ def test_servers_that_are_cut_off(tmp_path: Path) -> None:
 
 
 def test_active_faults(troubled: Path, tmp_path: Path) -> None:
-    """A trace that begins later describes the same faults."""
+    """A trace that starts later describes the same faults."""
     faults = [record for record in runs.read(troubled) if record.kind == FAULT]
     looks = page_output("faults", troubled, *(str(record.seq) for record in faults))
     assert looks[9] == {
-        "n1": ["its disk hangs and is 50x slower", "its clock runs 2 times as fast"],
-        "n2": ["its clock is 500 ms ahead", "it takes 50 ms to apply an entry"],
+        "n1": ["disk hangs and is 50x slower", "clock runs at 2x speed"],
+        "n2": ["clock is 500 ms ahead", "takes 50 ms to apply each entry"],
         "n3": [],
-        "links": "The link between n1 and n2 takes 300 ms. The link from n3 to n1 loses 10 %, carries 200 kbit/s. "
-        "The link from n3 to n2 lets nothing through. The link from n1 to n3 is cut.",
+        "links": "The link between n1 and n2 delays messages by 300 ms. "
+        "The link from n3 to n1 drops 10% of messages and is limited to 200 kbit/s. "
+        "The link from n3 to n2 holds all messages. The link from n1 to n3 is cut.",
     }
     assert looks[-1] == {
-        "n1": ["its clock is 7.70 s ahead"],
-        "n2": ["its clock is 500 ms ahead"],
-        "n3": ["its disk fails every sync with EIO"],
-        "links": "The link from n1 to n2 takes 300 ms. The link from n3 to n1 loses 10 %, carries 200 kbit/s. "
+        "n1": ["clock is 7.70 s ahead"],
+        "n2": ["clock is 500 ms ahead"],
+        "n3": ["disk fails every sync with EIO"],
+        "links": "The link from n1 to n2 delays messages by 300 ms. "
+        "The link from n3 to n1 drops 10% of messages and is limited to 200 kbit/s. "
         "The link from n1 to n3 is cut.",
     }
     standing = ActiveFaults()
@@ -171,7 +173,7 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     assert page_output("faults", later, "1000") == looks[-1:]
 
 
-def test_the_event_that_broke_an_invariant_is_found(tmp_path: Path) -> None:
+def test_the_event_that_violated_an_invariant_is_found(tmp_path: Path) -> None:
     path = tmp_path / "figure-8.jsonl"
     mutant = "commit-prior-term"
     report = play_traced(load(str(FIGURE_8)), 1, lambda _: None, str(path), player(mutant), mutant)
@@ -183,51 +185,51 @@ def test_the_event_that_broke_an_invariant_is_found(tmp_path: Path) -> None:
     assert found["sentence"] == "n1, the leader in term 3, committed index 3, whose entry is from term 1"
 
 
-Spoil = Callable[[list[bytes]], list[bytes]]
-SPOILT: tuple[tuple[Spoil, str], ...] = (
+Corruption = Callable[[list[bytes]], list[bytes]]
+INVALID_TRACES: tuple[tuple[Corruption, str], ...] = (
     (lambda _: [], "The file is empty."),
-    (lambda _: [b"\x00\xff garbage"], "Line 1: this is no trace of raftsim: its first line is not JSON."),
-    (lambda _: [b"[]"], "Line 1: this is no trace of raftsim: its first line is not JSON."),
-    (lambda _: [b'{"schema":"other/2"}'], "Line 1: its schema is “other/2”; this page reads “raftsim.trace/2”."),
-    (lambda lines: lines[:40], "The file was cut off: it ends after 39 events."),
-    (lambda lines: [*lines[:40], lines[40][:-9]], "Line 41: not JSON."),
-    (lambda lines: [*lines[:2], *lines[3:]], "Line 3: not event 2, which is due."),
-    (lambda lines: [*lines, lines[-1]], "there is more after the end of the trace."),
-    (lambda lines: [lines[0], lines[1].replace(b'"start"', b'"constructor"')], "no kind of event “constructor”."),
+    (lambda _: [b"\x00\xff garbage"], "Line 1: not a raftsim trace (expected a JSON object)."),
+    (lambda _: [b"[]"], "Line 1: not a raftsim trace (expected a JSON object)."),
+    (lambda _: [b'{"schema":"other/2"}'], "Line 1: unsupported schema “other/2” (expected “raftsim.trace/2”)."),
+    (lambda lines: lines[:40], "The trace is incomplete: the file ends after 39 events."),
+    (lambda lines: [*lines[:40], lines[40][:-9]], "Line 41: not a JSON object."),
+    (lambda lines: [*lines[:2], *lines[3:]], "Line 3: expected event 2."),
+    (lambda lines: [*lines, lines[-1]], "unexpected data after the end of the trace."),
+    (lambda lines: [lines[0], lines[1].replace(b'"start"', b'"constructor"')], "unknown event kind “constructor”."),
     (
         lambda lines: [lines[0], lines[1].replace(b'"entries":[', b'"entries":[7,')],
-        "fields of the kind “start”.",
+        "invalid fields for event kind “start”.",
     ),
-    (lambda lines: [lines[0], lines[1].replace(b'"cause":null', b'"cause":9')], "is an earlier event, or null."),
-    (lambda lines: [lines[0], b'{"a":' + b"[" * 9999], "Line 2: nested too deeply."),
+    (lambda lines: [lines[0], lines[1].replace(b'"cause":null', b'"cause":9')], "must be an earlier event or null."),
+    (lambda lines: [lines[0], b'{"a":' + b"[" * 9999], "Line 2: the JSON is nested too deeply."),
     (
         lambda lines: [
             lines[0].replace(b'"servers":{', b'"servers":{' + b"".join(map(b'"s%d":"",'.__mod__, range(500))))
         ],
-        "Line 1: there are more than 500 servers.",
+        "Line 1: the trace has more than 500 servers.",
     ),
 )
 
 
-def test_invalid_traces_end_in_clear_messages(trace: Path, tmp_path: Path) -> None:
+def test_invalid_traces_produce_clear_errors(trace: Path, tmp_path: Path) -> None:
     lines = gzip.decompress(trace.read_bytes()).splitlines()
-    paths = [tmp_path / f"{number}.jsonl" for number in range(len(SPOILT))]
-    for path, (spoil, _) in zip(paths, SPOILT, strict=True):
-        path.write_bytes(b"\n".join(spoil(lines)))
-    for found, (_, message) in zip(page_output("errors", *paths), SPOILT, strict=True):
+    paths = [tmp_path / f"{number}.jsonl" for number in range(len(INVALID_TRACES))]
+    for path, (corrupt, _) in zip(paths, INVALID_TRACES, strict=True):
+        path.write_bytes(b"\n".join(corrupt(lines)))
+    for found, (_, message) in zip(page_output("errors", *paths), INVALID_TRACES, strict=True):
         assert found.endswith(message)
 
 
-def test_a_compressed_file_that_was_cut_off(trace: Path, tmp_path: Path) -> None:
+def test_a_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
     path = tmp_path / "short.jsonl.gz"
     path.write_bytes(trace.read_bytes()[:-1000])
-    assert page_output("errors", path) == ["The file cannot be read to its end: it is damaged, or was cut off."]
+    assert page_output("errors", path) == ["Can't read the whole file. It's corrupt or truncated."]
 
 
-# The page finds the same first difference of two runs as `raftsim diff`.
+# The web UI finds the same first difference between two runs as `raftsim diff`.
 
 
-def test_the_first_difference_of_two_runs(trace: Path, tmp_path: Path) -> None:
+def test_the_first_difference_between_two_runs(trace: Path, tmp_path: Path) -> None:
     calm = tmp_path / "calm.jsonl"
     runs.calm(calm)
     lines = calm.read_text().splitlines()
@@ -240,12 +242,12 @@ def test_the_first_difference_of_two_runs(trace: Path, tmp_path: Path) -> None:
     for name, text in others.items():
         (tmp_path / name).write_text("\n".join(text) + "\n")
     paths = [*(tmp_path / name for name in others), trace]
-    wanted = [_parting(calm, path) for path in paths]
-    assert wanted[:3] == [0, 300, 400]
-    assert page_output("difference", calm, *map(str, paths)) == wanted
+    expected = [_first_differing_event(calm, path) for path in paths]
+    assert expected[:3] == [0, 300, 400]
+    assert page_output("difference", calm, *map(str, paths)) == expected
 
 
-def _parting(one: Path, other: Path) -> int:
+def _first_differing_event(one: Path, other: Path) -> int:
     with TraceReader(str(one)) as left, TraceReader(str(other)) as right:
         found = first_difference(left, right)
     if found is None:

@@ -1,4 +1,4 @@
-"""The situations of `headlines.json`, in which `raftsim why` and the page must say the same."""
+"""The situations in `headlines.json`, with the expected headlines of `raftsim why` (`says`) and the web UI."""
 
 from __future__ import annotations
 

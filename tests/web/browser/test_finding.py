@@ -60,7 +60,7 @@ async def test_the_events_panel_lists_search_results(visit: Visit, alone: str) -
     field, found, what = page.get_by_role("searchbox"), page.locator("#found"), page.locator("#what")
     await expect(field).to_be_focused()
     await page.keyboard.type("kind:nonsense")
-    await expect(found).to_contain_text("There is no kind “nonsense”, but write, synced, role,")
+    await expect(found).to_contain_text("Unknown kind “nonsense”. Choose from write, synced, role,")
     await assert_accessible(page)
     await field.fill('kind:role "is the leader"')
     await expect(found).to_have_text("4 events")
@@ -210,7 +210,7 @@ async def test_bookmarking_while_the_trace_loads(visit: Visit, alone: str) -> No
 async def test_two_runs(visit: Visit, address: str) -> None:
     page = await visit(address, width=360)
     said, clock = page.locator("#pair-text"), page.locator("#clock")
-    await expect(said).to_contain_text("A is figure-8, seed 1; B is figure-8, seed 2.")
+    await expect(said).to_contain_text("A: figure-8, seed 1. B: figure-8, seed 2.")
     event, what = page.locator("#pair-events li").first, page.locator("#what")
     async with asyncio.timeout(180):  # the page may still move to its first moment
         while await what.inner_text() not in await event.inner_text():  # noqa: ASYNC110 - there is no event to wait for
@@ -225,5 +225,5 @@ async def test_two_runs(visit: Visit, address: str) -> None:
     await expect(page.locator("#facts")).to_contain_text("seed 1")
     await page.get_by_role("button", name="Stop comparing").click()
     await page.keyboard.press("d")
-    await expect(said).to_contain_text("Which run shall this one be compared with?")
+    await expect(said).to_contain_text("To compare this run with another,")
     await assert_accessible(page)

@@ -29,7 +29,7 @@ def address() -> Iterator[str]:
 
 async def test_status_actions_and_events_fit_without_scrolling(visit: Visit, address: str) -> None:
     page = await visit(address)
-    await expect(page.locator("#headline")).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
+    await expect(page.locator("#headline")).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
     for (width, height), parts in SCREENS.items():
         await page.set_viewport_size({"width": width, "height": height})
         for part in parts:
@@ -42,35 +42,35 @@ async def test_common_actions_work_without_a_selection(visit: Visit, address: st
     page = await visit(address)
     headline, done = page.locator("#headline"), page.locator("#done")
     act = page.get_by_role("region", name="Actions")
-    await expect(headline).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
+    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
     await act.get_by_role("button", name="Write").click()
     await expect(done).to_have_text(re.compile("n[123] responded: value=1 was written and committed by a majority."))
     await expect(act.get_by_label("Value")).to_have_value("2")
     await act.get_by_role("button", name="Kill the leader").click()
     await expect(done).to_have_text(re.compile("killed n[123]."))
-    await expect(headline).to_have_text(re.compile("n[123] leads, 2 of 3 run"))
+    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(2/3 servers up\)"))
     await expect(page.locator("#result")).to_have_text(
-        re.compile(r"n[123] stopped leading at [\d.]+ s: no leader for [\d.]+ m?s, no write possible for [\d.]+ m?s")
+        re.compile(r"n[123] lost leadership at [\d.]+ s: no leader for [\d.]+ m?s, writes unavailable for [\d.]+ m?s")
     )
     await act.get_by_role("button", name="Split the vote").click()
     await expect(done).to_have_text("A split vote needs at least two running servers besides the leader.")
     await act.get_by_role("button", name="Repair everything").click()
     await expect(done).to_have_text(re.compile("restarted n[123]."))
-    await expect(headline).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
+    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
     await act.get_by_role("button", name="Split the vote").click()
     await expect(done).to_have_text(re.compile("n[123] and n[123] request votes at the same time"))
-    # Each has its own vote only, so nobody leads in the next term.
+    # Each candidate gets only its own vote, so the next term has no leader.
     await expect(page.locator("#told")).to_contain_text(
         re.compile("starts an election in term (\\d+).*starts an election in term \\1")
     )
-    await expect(headline).to_have_text(re.compile("n[123] leads, 2 of 3 answer"))
+    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(2/3 servers reachable\)"))
     await page.keyboard.press("Shift+H")
-    await expect(headline).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
+    await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
 
 
 async def test_presentation_mode(visit: Visit, address: str) -> None:
     page = await visit(address, width=1280)
-    await expect(page.locator("#headline")).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
+    await expect(page.locator("#headline")).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
     await page.keyboard.press("Shift+P")
     for part in ("#headline", "#ring", "#rows", "#what"):
         await expect(page.locator(part)).to_be_in_viewport(ratio=1)

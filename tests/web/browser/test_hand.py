@@ -125,9 +125,11 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         await page.keyboard.press(first[1])
         await page.get_by_text("Disk and clock").click()
         await press(page, "Fast clock", f"adjusted the clock on {first}.")
-        fast = re.compile(f"{first}, .*its clock runs 2 times as fast")
+        fast = re.compile(f"{first}, .*clock runs at 2x speed")
         await expect(page.get_by_role("button", name=fast)).to_be_visible()
-        await expect(page.locator("#flaws")).to_have_text(f"The link from {first} to {other} takes 300 ms.")
+        await expect(page.locator("#flaws")).to_have_text(
+            f"The link from {first} to {other} delays messages by 300 ms."
+        )
         await visit.leave()
 
 

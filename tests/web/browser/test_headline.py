@@ -1,4 +1,4 @@
-"""The headline of the page in the situations in which `raftsim why` is tested, too."""
+"""Test the web UI's headline in the same situations as `raftsim why`."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from raftsim.web.page_server import PageServer
 from tests.ops.why.situations import SITUATIONS, situation
 from tests.web.browser.visit import Visit
 
-UNNOTICED = {  # the page knows a cut at once, the servers notice it after three seconds
+UNNOTICED = {  # the web UI sees a partition immediately, but the servers take three seconds to notice
     "servers": 5,
     "steps": [["isolate", "n1"], ["run", 0.1]],
     "sign": "!",
-    "says": "No new leader yet: n1 (term 1) is cut off and does not know it",
+    "web_ui": "No new leader yet: n1 (term 1) is isolated but doesn't know it",
 }
 
 
@@ -30,7 +30,7 @@ def record(path: Path, row: dict[str, Any]) -> Path:
 
 
 @pytest.mark.slow
-async def test_the_headline_is_the_first_sentence_of_raftsim_why(visit: Visit, tmp_path: Path) -> None:
+async def test_the_headline_covers_the_same_cases_as_raftsim_why(visit: Visit, tmp_path: Path) -> None:
     rows = [*SITUATIONS, UNNOTICED]
     traces = [record(tmp_path / f"{number}.jsonl", row) for number, row in enumerate(rows)]
     with PageServer(0, traces[0]) as server:
@@ -39,6 +39,6 @@ async def test_the_headline_is_the_first_sentence_of_raftsim_why(visit: Visit, t
             await page.locator("#file").set_input_files(path)
             await expect(page.get_by_role("heading", level=1)).to_have_text(path.name)
             await page.keyboard.press("End")
-            await expect(page.locator("#headline")).to_have_text(f"{row['sign']}{row['says']}")
+            await expect(page.locator("#headline")).to_have_text(f"{row['sign']}{row['web_ui']}")
             await expect(page.locator("#headline")).to_be_in_viewport()
         await visit.leave()

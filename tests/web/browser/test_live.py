@@ -46,10 +46,10 @@ async def test_a_leader_is_killed_and_comes_back(visit: Visit, cluster: LocalClu
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
     await assert_accessible(page)
 
-    await page.locator("#told").get_by_role("button", name=f"{killed} is down").click()  # in the story
+    await page.locator("#told").get_by_role("button", name=f"{killed} is down").click()  # in the event list
     await expect(clock).to_have_text(re.compile("\u2212\\d+\\.\\d s"))
     await expect(page.locator("#what")).to_contain_text(f"{killed} is down")
-    cluster.restart(killed)  # the cluster goes on meanwhile
+    cluster.restart(killed)  # the cluster keeps running
     await expect(page.get_by_role("button", name=f"{killed} starts").nth(1)).to_be_visible()  # a second time
     await expect(page.get_by_role("button", name=f"{killed}, down")).to_be_visible()
     await page.keyboard.press("l")
@@ -62,10 +62,10 @@ async def test_a_leader_is_killed_and_comes_back(visit: Visit, cluster: LocalClu
 async def test_a_paused_server(visit: Visit, cluster: LocalCluster, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
-    frozen = cluster.pause("n2")
-    await expect(page.get_by_role("button", name=re.compile(f"{frozen}, .*frozen"))).to_be_visible()
+    paused = cluster.pause("n2")
+    await expect(page.get_by_role("button", name=re.compile(f"{paused}, .*paused"))).to_be_visible()
     cluster.resume("n2")
-    await expect(page.get_by_role("button", name=re.compile(f"{frozen}, .*frozen"))).not_to_be_visible()
+    await expect(page.get_by_role("button", name=re.compile(f"{paused}, .*paused"))).not_to_be_visible()
 
 
 async def test_history_stays_visible_after_the_cluster_exits(visit: Visit) -> None:

@@ -44,7 +44,7 @@ async def test_seeking_in_a_long_run(visit: Visit, trace: Path) -> None:
         await expect(page).to_have_url(re.compile("event=2000"))
         await assert_accessible(page)
         await page.get_by_role("button", name="Compare").click()
-        await expect(page.locator("#pair-text")).to_contain_text("Read the whole run")
+        await expect(page.locator("#pair-text")).to_contain_text("Load the full run to compare it.")
         await page.reload()
         await expect(player).to_have_attribute("data-event", "2000")
         await page.set_viewport_size({"width": 360, "height": 800})

@@ -48,10 +48,10 @@ async def test_a_press_on_a_step_shows_the_moment_after_it(visit: Visit, tmp_pat
     steps = found.get_by_role("list", name="The plan").get_by_role("button")
     await expect(steps).to_have_text(["Now✓ 1 may fail", "1. stop n2✖ 0 may fail", "2. start n2✖ not reached"])
     await expect(steps.nth(0)).to_have_attribute("aria-current", "step")
-    await expect(found.locator("#headline")).to_contain_text("3 of 3 run")
+    await expect(found.locator("#headline")).to_contain_text("3/3 servers up")
     await steps.nth(1).focus()
     await found.keyboard.press("Enter")
-    await expect(found.locator("#headline")).to_contain_text("2 of 3 run")
+    await expect(found.locator("#headline")).to_contain_text("2/3 servers up")
     await expect(steps.nth(1)).to_have_attribute("aria-current", "step")
     await expect(steps.nth(0)).not_to_have_attribute("aria-current", "step")
     await expect(found.locator("#plan-detail")).to_have_text(f"2 of 3 voters are up. {EVIL}")
@@ -73,7 +73,7 @@ async def test_the_failure_is_one_click_away(visit: Visit, tmp_path: Path, repor
 async def test_another_run_begins_at_its_own_moment(visit: Visit, tmp_path: Path, report: str) -> None:
     """Even if the page writes the moment of the first run into the URL after the press on the link."""
     found = await opened(visit, tmp_path, report)
-    await expect(found.locator("#headline")).to_contain_text("3 of 3 run")
+    await expect(found.locator("#headline")).to_contain_text("3/3 servers up")
     await found.evaluate("location.hash = 'play=2'; history.replaceState(null, '', '#play=2&event=1')")
     await expect(found.locator("#headline")).to_contain_text("No leader", timeout=30_000)
 

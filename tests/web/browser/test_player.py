@@ -139,14 +139,14 @@ async def test_rerun_with_a_mutant(visit: Visit, entrance: str) -> None:
     await expect(rule).to_be_focused()
     await expect(rule.locator(":checked")).to_have_text("no bug")
     await again.click()
-    await expect(compared).to_contain_text(f"planted bug {MUTANT}; B is figure-8, seed 1. ")
+    await expect(compared).to_contain_text(f"mutant {MUTANT}. B: figure-8, seed 1. ")
     await expect(page.locator("#facts")).to_contain_text("pass")
     await page.get_by_role("button", name="Stop comparing").click()
     await page.get_by_role("button", name="Menu").click()
     await page.get_by_role("button", name="Compare").click()
     await rule.select_option("chunks from two snapshots are mixed")
     await again.click()
-    await expect(compared).to_contain_text("are the same. That rule made no difference here.")
+    await expect(compared).to_contain_text("events match. The mutant made no difference in this run.")
     await rule.select_option("an entry from an older term is committed by counting replicas")
     treated = re.compile("^A leader treats an entry from an earlier term as committed")
     await expect(rule).to_have_accessible_description(treated)
@@ -177,7 +177,7 @@ async def test_all_playback_controls(visit: Visit, address: str) -> None:
     await page.get_by_role("button", name="Jump to").click()
     await page.get_by_role("button", name="fault", exact=True).click()
     await expect(page.locator("#what")).to_contain_text("messages (append) from n1 to n3, n4, n5 are held")
-    await page.get_by_role("button", name="n1 is down;").first.click()
+    await page.get_by_role("button", name="n1 is down (").first.click()
     await expect(page.get_by_role("button", name="n1, down")).to_be_visible()
     await page.keyboard.press("Home")
     await expect(page.locator("#what")).to_have_text("Nothing has happened yet.")
@@ -234,11 +234,11 @@ async def test_the_table_matches_the_diagram(visit: Visit, address: str, tmp_pat
     runs.troubled(troubled)
     await page.locator("#file").set_input_files(troubled)
     await expect(page.locator(".badge:visible")).to_have_text(["2\N{MULTIPLICATION SIGN}", "+500 ms"])
-    await expect(page.locator("#ring .flaw")).to_have_text(["300 ms", "10 %, 200 kbit/s", "❚❚", "✕"])
-    await expect(page.get_by_text("The link between n1 and n2 takes 300 ms.")).to_be_visible()
+    await expect(page.locator("#ring .flaw")).to_have_text(["300 ms", "10%, 200 kbit/s", "❚❚", "✕"])
+    await expect(page.get_by_text("The link between n1 and n2 delays messages by 300 ms.")).to_be_visible()
     await assert_table_as_picture(page)
     await page.keyboard.press("End")
-    await expect(page.get_by_role("button", name="n3, pre-candidate, its disk fails to sync (EIO)")).to_be_visible()
+    await expect(page.get_by_role("button", name="n3, pre-candidate, disk fails every sync with EIO")).to_be_visible()
     await assert_table_as_picture(page)
     await assert_accessible(page)
 
@@ -287,7 +287,7 @@ async def test_the_client_history_is_checked(visit: Visit, tmp_path: Path) -> No
         await wrote.click()
         await expect(page.locator("#what")).to_have_text(re.compile("^n1 receives a request"))
         await read.click()
-        await expect(page.locator("#what")).to_have_text(re.compile("^n2 answers"))
+        await expect(page.locator("#what")).to_have_text(re.compile("^n2 responds"))
         await visit.leave()
 
 
@@ -311,7 +311,9 @@ async def test_an_incomplete_trace_gives_the_reason(visit: Visit, figure_8: Path
     with served(short) as server:
         page = await visit(server.url)
         await expect(page.get_by_role("heading", name="Can't open this file")).to_be_visible()
-        await expect(page.locator("#welcome-text")).to_have_text("The file was cut off: it ends after 99 events.")
+        await expect(page.locator("#welcome-text")).to_have_text(
+            "The trace is incomplete: the file ends after 99 events."
+        )
         await assert_accessible(page)
         await page.locator("#file").set_input_files(figure_8)  # another file can be opened instead
         await expect(page.get_by_role("heading", level=1)).to_have_text("figure-8")

@@ -246,7 +246,7 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     await page.mouse.up()
     await expect(done).to_have_text("partition n1 | n2 n3.")
     await expect(page.locator("#ring .group")).to_have_count(2)
-    await expect(page.locator("#standing")).to_have_text("Parted: n1 | n2, n3.")
+    await expect(page.locator("#standing")).to_have_text("Partitioned: n1 | n2, n3.")
     await page.keyboard.press("g")
     await expect(act.get_by_role("checkbox", name="n1")).to_be_focused()
     await assert_accessible(page)
