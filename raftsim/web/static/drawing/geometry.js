@@ -80,7 +80,7 @@ function outerLabel({ x, y }, neighbors) {
     const overlap = MESSAGE_CLEARANCE + reach - down * normal.y;
     return overlap > 0 ? overlap / normal.x : 0;
   });
-  const shift = shifts.reduce((a, other) => (Math.abs(other) < Math.abs(a) ? other : a));
+  const shift = shifts.reduce((a, b) => (Math.abs(b) < Math.abs(a) ? b : a));
   return { x: shift, y: down, side: /** @type {const} */ (0) };
 }
 

@@ -16,7 +16,7 @@ import { RADIUS } from "./geometry.js";
 const OFFSET = 6; // a one-way fault is offset this far to the sender's right
 const LABEL_POSITION = 0.36; // how far along the link its label goes, to avoid the opposite direction's label
 const GAP = 15; // half the width of the gap in a cut link
-const ARROWHEAD = "M-4-5L5 0L-4 5z"; // arrowhead
+const ARROWHEAD = "M-4-5L5 0L-4 5z";
 /** @type {Appearance} */
 const CUT = { classes: "cut", text: "✕", description: "is cut" };
 

@@ -3,7 +3,7 @@
 import { setAttributes, setText, svg } from "../page/dom.js";
 
 /**
- * Each icon's position, which side its label goes on, and its SVG path, keyed by status kind.
+ * Each icon's position, the side for its label, and its SVG path, keyed by status kind.
  * @type {Record<string, {x: number, y: number, side: 1 | -1, d: string}>}
  */
 const ICONS = {

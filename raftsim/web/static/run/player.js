@@ -16,8 +16,7 @@ import { TimeScale } from "./time_scale.js";
  * - `flight_s` is a message's typical duration.
  * - `real` is whether the servers are live, in which case the trace doesn't record lost messages.
  * @typedef {{run: Run, axis: TimeScale, state: import("../cluster/cluster_state.js").State, seq: number, time: number,
- *   place: number,
- *   chosen: string | null, origin: number, live: boolean, returns: boolean, seen_s: number, since: number,
+ *   place: number, chosen: string | null, origin: number, live: boolean, returns: boolean, seen_s: number, since: number,
  *   flight_s: number, real: boolean}} Moment
  */
 
@@ -92,7 +91,7 @@ export class Player {
     return { run, axis, seq, time, place, chosen, state: run.stateAfter(seq), origin, live, returns, ...shown, real };
   }
 
-  /** Whether playback is showing the present or catching up to it after an election. */
+  /** Whether playback is at the present, or is catching up after an election. */
   get isPresent() {
     return this.live || (this.returns && !this.pace.election);
   }
@@ -247,7 +246,7 @@ export class Player {
     const speed = this.clock?.speed ?? 1;
     const expected = this.#reached + elapsed_s * speed;
     const next = Math.max(expected, this.#present);
-    const lag_s = next - expected - this.#idle_s; // the idle time before an election doesn't count as lag
+    const lag_s = next - expected - this.#idle_s; // the idle time before an election isn't lag
     if (this.run.count) this.#isJumping = lag_s > (this.#isJumping ? STEADY_S : JUMP_S);
     this.#idle_s = this.run.count && next > this.#latest ? this.#idle_s + elapsed_s * speed : 0;
     const election = this.#isJumping ? null : this.pace.nextElection(this.seq, next, speed);

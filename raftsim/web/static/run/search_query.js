@@ -10,7 +10,7 @@ import { sentence } from "../trace/sentences.js";
 /** Thrown for an invalid query. The message explains the problem. */
 export class BadQuery extends Error {}
 
-const PARTS = /(?:"[^"]*"?|[^\s"])+/g; // a quoted phrase counts as one part
+const PARTS = /(?:"[^"]*"?|[^\s"])+/g; // a quoted phrase is a single part
 const FIELD = /^([a-z]+):(.*)$/is;
 const REPLY = /Reply$/;
 
