@@ -29,7 +29,7 @@ steps:
   - until: {converged: true}
   - operator: {node: first, put: /v1/var/job?lock-acquire, send: {}}
     status: 500
-    body: every server must support peer protocol 7
+    body: it takes peer protocol 7 on every server
 
   # Roll the server back, which is still safe at this point.
   - stop: first
@@ -52,7 +52,7 @@ steps:
   - until: {leader: one, not: [chief]}
   - operator: {node: first, put: /v1/var/job?lock-acquire, send: {}}
     status: 500
-    body: every server must support peer protocol 7
+    body: it takes peer protocol 7 on every server
   - stop: chief
   - start: chief
     peer_protocol: 7

@@ -16,7 +16,7 @@ steps:
   - until: {leader: new}
   - operator: {put: /v1/var/job?lock-acquire, send: {}}
     status: 500
-    body: every server must support peer protocol 7
+    body: it takes peer protocol 7 on every server
   - until: {converged: true}
 
 expect:
