@@ -1,4 +1,4 @@
-"""Tests the implementation that a user writes in the web UI's editor. This code runs in a Web Worker."""
+"""Test the implementation that a user writes in the web UI's editor. This code runs in a Web Worker."""
 
 from __future__ import annotations
 
@@ -14,15 +14,18 @@ from raftsim.grader.run import Options
 from raftsim.grader.sweep_subject import UserRaft
 
 FILE: Final = "my_raft.py"
-SEEDS: Final = 200  # as many as the command plays
+SEEDS: Final = 200  # same as the default for `raftsim test`
 _TRACE: Final = "run.jsonl"
 
 
 def judge_text(text: str, only: str, progress: Callable[[str], None]) -> dict[str, Any]:
-    """The output of `raftsim test -json` for this source, with the text of a `trace`, and what the code `printed` last.
+    """Test the source code in `text` and return the same result as `raftsim test -json`, with two extra keys.
 
-    The trace is of the shortest run that fails, or of the first run. `{"error": …}` if the source cannot be used.
-    Writes files into the working folder. A process calls this once, as the command does: it keeps the user's modules.
+    `trace` holds the trace of the shortest failing run, or of the first run if none failed. `printed` holds the tail of
+    the code's output. If the source can't be tested, the result is `{"error": …}` instead.
+
+    This writes files to the working directory. Call it only once per process, as the command does, because the user's
+    modules stay loaded.
     """
     Path(FILE).write_text(text, encoding="utf-8")
     printed = StringIO()

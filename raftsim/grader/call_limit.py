@@ -1,4 +1,4 @@
-"""Interrupts a call into the user's code that doesn't return, such as an infinite loop or a deadlock."""
+"""Interrupt a call into the user's code that doesn't return, for example because of an infinite loop or a deadlock."""
 
 from __future__ import annotations
 
@@ -15,30 +15,32 @@ from typing import Any, Final, Protocol, Self
 from raftsim.base import system
 
 CALL_S: Final = 5
-COMPUTING_S: Final = 1.0  # of processor time, which no call needs: an endless loop is noticed soon
+COMPUTING_S: Final = 1.0  # far more CPU time than any call needs, yet short enough to catch an infinite loop quickly
 _STEP_S: Final = 0.25
 _AGAIN_S: Final = 0.05
-_JUMPS: Final = 1_000  # in loops of the user, between two looks at the clock
-PACKAGE: Final = str(Path((lambda: None).__code__.co_filename).parents[1])  # raftsim, as tracebacks name it
+_JUMPS: Final = 1_000  # number of jumps in the user's loops between clock checks
+# raftsim's directory, as it appears in tracebacks.
+PACKAGE: Final = str(Path((lambda: None).__code__.co_filename).parents[1])
 
 
 class CallTooLong(BaseException):
-    """A call ran for too long. `except Exception` in the user's code does not catch it."""
+    """Raised when a call runs for too long. It isn't caught by `except Exception` in the user's code."""
 
 
 class CallLimit:
-    """Raises CallTooLong inside a call after `limit_s` seconds (0: never): call `begin` before it and `end` after it.
+    """Raise CallTooLong inside any call that takes more than `limit_s` seconds. A limit of 0 disables the check.
 
-    A call that does not wait but compute is ended after COMPUTING_S.
+    Wrap each call in `begin` and `end`. A call that's computing rather than waiting is interrupted sooner, after
+    COMPUTING_S of CPU time.
 
-    Regular alarms measure the present call: to set one for each call would take longer than most calls. They also do
-    not count the time in which the process was stopped (Ctrl-Z).
+    Calls are timed with a periodic alarm, because setting a new alarm for each call would take longer than most calls
+    do. Counting alarms also excludes any time that the process spent suspended by Ctrl-Z.
     """
 
     def __init__(self, limit_s: int = CALL_S) -> None:
         self._limit_s = limit_s
         self._passed_s = 0.0
-        self._computed_s = 0.0  # by this process, at the first alarm in the call
+        self._computed_s = 0.0  # the process's CPU time at the first alarm during this call
         self._calling = False
         self._alarms = _platform_alarms()
 
@@ -66,7 +68,7 @@ class CallLimit:
         self._passed_s += _STEP_S
         computes = process_time() - self._computed_s > COMPUTING_S
         if computes or self._passed_s > self._limit_s:
-            self._alarms.hurry()  # a bare `except` in the loop may catch it
+            self._alarms.hurry()  # a bare `except` in the user's loop may swallow the exception
             limit = f"{COMPUTING_S:g} s of computing" if computes else f"{self._limit_s} s"
             raise CallTooLong(f"the call did not return within {limit}")
 
@@ -78,17 +80,20 @@ def _platform_alarms() -> _Alarms:
 
 
 class _Alarms(Protocol):
-    """Calls a function every _STEP_S, inside the code that is running."""
+    """A periodic alarm that interrupts the running code every _STEP_S to call a function."""
 
     def start(self, ring: Callable[[], None]) -> None: ...
     def stop(self) -> None: ...
     def hurry(self) -> None:
-        """Call it again soon. Without a timer this does nothing: the next step or jump comes soon enough."""
+        """Fire the alarm again soon.
+
+        Implementations without a timer do nothing here, because their next tick or jump comes soon enough.
+        """
         return
 
 
 class _TimerAlarms:
-    """Uses the alarm of the main thread, which gets its former use back at the end."""
+    """An alarm based on the main thread's interval timer. `stop` restores the previous timer and signal handler."""
 
     def start(self, ring: Callable[[], None]) -> None:
         self._former = system.setitimer(system.ITIMER_REAL, 0)
@@ -105,7 +110,10 @@ class _TimerAlarms:
 
 
 class _ThreadAlarms(_Alarms):
-    """For Windows, which has no alarm: a thread simulates SIGTERM, which Windows never sends. It ends no wait."""
+    """An alarm for Windows, which has no SIGALRM.
+
+    A thread simulates SIGTERM, which Windows itself never sends. This can't interrupt a blocking wait.
+    """
 
     def start(self, ring: Callable[[], None]) -> None:
         self._handler = signal.signal(signal.SIGTERM, lambda _, __: ring())
@@ -124,7 +132,7 @@ class _ThreadAlarms(_Alarms):
 
 
 class _LoopAlarms(_Alarms):
-    """For Python in a browser, which has no alarm: looks at the clock in the loops of all code but raftsim's."""
+    """An alarm for Python in a browser, which has no SIGALRM. It checks the clock from loops in non-raftsim code."""
 
     def start(self, ring: Callable[[], None]) -> None:
         self._ring = ring
@@ -141,7 +149,7 @@ class _LoopAlarms(_Alarms):
 
     def _jump(self, code: CodeType, _: int, __: int) -> object:
         if code.co_filename.startswith(PACKAGE):
-            return self._monitoring.DISABLE  # this jump is not reported again
+            return self._monitoring.DISABLE  # stop reporting this jump
         self._left -= 1
         if self._left <= 0:
             if process_time() >= self._due:

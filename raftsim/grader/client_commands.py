@@ -1,8 +1,10 @@
 """The commands that clients send to an implementation, and the state machine that applies them.
 
-An implementation receives a request as a dict such as `{"id": 7, "op": "put", "key": "x", "value": "c1-4"}`. Each
-attempt has a new id. In traces, a write is the same command as for raftsim's own servers, so every tool can read it.
-An implementation may add its own entries to the log. They are applied and change nothing.
+An implementation receives each request as a dict such as `{"id": 7, "op": "put", "key": "x", "value": "c1-4"}`. Every
+attempt gets a new ID. Traces record writes in the same format as for raftsim's own servers, so all the trace tools can
+read them.
+
+An implementation may also add its own entries to the log. Applying those has no effect.
 """
 
 from __future__ import annotations
@@ -17,17 +19,17 @@ from raftsim.server.requests import Command, Query
 from raftsim.sim.workload import ITEM, NAMESPACE
 from raftsim.trace.event_json import compact
 
-READ: Final = 4  # the kind of a log entry that changes nothing, in traces: a read, or an entry of the implementation
+READ: Final = 4  # the entry kind that traces use for reads and the implementation's own entries, which change nothing
 
 
 class ClientCommands:
-    """The commands of one run, by id."""
+    """The commands sent during one run, indexed by ID."""
 
     def __init__(self) -> None:
-        self._sent: dict[int, tuple[Mapping[str, Any], int, bytes]] = {}  # with the kind and the data of its entry
+        self._sent: dict[int, tuple[Mapping[str, Any], int, bytes]] = {}  # ID -> (command, entry kind, entry data)
 
     def new(self, request: Command | Query) -> dict[str, Any]:
-        """The command for a client's request."""
+        """Create the command for a client request."""
         id = len(self._sent) + 1
         if isinstance(request, Query):
             _, _, key = request.query
@@ -40,7 +42,7 @@ class ClientCommands:
         return {**command}
 
     def entry(self, term: int, command: Any) -> Entry:
-        """The log entry with this command, as traces show it."""
+        """Return the log entry for this command, as it appears in traces."""
         if isinstance(command, dict):
             sent = self._sent.get(command.get("id", 0))
             if sent is not None and sent[0] == command:
@@ -52,23 +54,23 @@ class ClientCommands:
 
 
 class KeyValueStore:
-    """The state machine of one server. It has the results in the form of raftsim's own machine."""
+    """One server's state machine. It returns results in the same format as raftsim's own state machine."""
 
     def __init__(self, state: Any = ()) -> None:
-        """`state`: as `state()` returned it."""
+        """Create a store, optionally from a snapshot that `state()` returned."""
         self._values: dict[str, tuple[str, int]] = {key: (value, index) for key, value, index in state}
 
     def state(self) -> list[tuple[str, str, int]]:
-        """The state for a snapshot."""
+        """Return the contents of the store, for use in a snapshot."""
         return [(key, *self._values[key]) for key in sorted(self._values)]
 
     def apply(self, index: int, command: Any) -> None:
-        """Apply the command of the entry at `index`, if it is a client's write."""
+        """Apply the command at `index`. Anything other than a client write is ignored."""
         if isinstance(command, dict) and command.get("op") == "put":
             self._values[command["key"]] = command["value"], index
 
     def result(self, index: int, command: Mapping[str, Any]) -> dict[str, Any]:
-        """The answer to the client of the command that was just applied."""
+        """Return the client's response for the command that was just applied."""
         key = command["key"]
         value, modified = self._values.get(key, (None, index))
         variable = {"Namespace": NAMESPACE, "Path": key, "ModifyIndex": modified, "Items": {ITEM: value}}

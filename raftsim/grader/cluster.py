@@ -17,24 +17,30 @@ from raftsim.sim.network import Network
 from raftsim.sim.server_config import Observer
 from raftsim.sim.virtual_time import Timeline
 
-MOST_CALLS: Final = 5_000  # of all servers in a tenth of an election timeout; usual are ten
+MOST_CALLS: Final = 5_000  # limit for all servers combined in a tenth of an election timeout; about ten is typical
 
 
 class Places:
-    """The places in the user's code, as `my_raft.py:57`. This class knows none: that is faster."""
+    """Finds source locations in the user's code, such as `my_raft.py:57`.
+
+    This base class doesn't track any locations, which makes runs faster.
+    """
 
     def calling(self) -> str:
-        """The line that is running."""
+        """Return the location that's currently executing."""
         return ""
 
     def changed(self, node: Raft | None, fact: str) -> str:  # noqa: ARG002
-        """The line that changed a fact of this object last."""
+        """Return the location where `node` last changed `fact`."""
         return ""
 
 
 @dataclass
 class Cluster:
-    """What the hosts of one run share. `texts` has the content of each message, by the message's identity."""
+    """The state shared by all hosts in one run.
+
+    `payloads` maps the `id()` of each message to the message and its serialized content.
+    """
 
     user: Implementation
     members: Config
@@ -43,23 +49,24 @@ class Cluster:
     network: Network
     listeners: Mapping[str, list[Observer]]
     places: Places = field(default_factory=Places)
-    persists: bool = True  # False: the state in memory counts as saved, because no server will crash
+    persists: bool = True  # if False, no server will crash, so in-memory state is treated as saved
     commands: ClientCommands = field(default_factory=ClientCommands)
-    applied: list[Entry] = field(default_factory=list)  # by any server first, from index 1 on
-    snapshot_entries: int = 0  # a server takes a snapshot after so many entries; 0: never
+    # The first entry that any server applied at each index, starting from index 1.
+    applied: list[Entry] = field(default_factory=list)
+    snapshot_entries: int = 0  # number of entries between snapshots, or 0 for no snapshots
     texts: dict[int, tuple[Sent, bytes]] = field(default_factory=dict)
     tracebacks: list[str] = field(default_factory=list)
     calls: int = 0
-    calling: str = ""  # the server whose code is running
-    timeout_s: float = 1.0  # the election timeout, when it is known
-    stall_s: float = 0.0  # how long a thread of a program may wait for a lock that is free
-    _period: tuple[int, int] = -1, 0  # the present tenth of it, and the number of calls before that
+    calling: str = ""  # the server whose code is currently running
+    timeout_s: float = 1.0  # the election timeout, once it has been measured
+    stall_s: float = 0.0  # the longest that a program's thread may be stalled before acquiring a free lock
+    _period: tuple[int, int] = -1, 0  # the current tenth of an election timeout, and the call count when it started
 
     def __post_init__(self) -> None:
         self.limit = CallLimit(self.user.limit_s)
 
     def count_call(self) -> None:
-        """Raises NeverRests when calls lead to ever more calls."""
+        """Count a call into the user's code. Raises NeverRests if calls keep triggering more calls."""
         self.calls += 1
         period = int(self.timeline.now * 10 / self.timeout_s)
         if period != self._period[0]:
@@ -69,4 +76,4 @@ class Cluster:
 
 
 class NeverRests(Exception):
-    """The servers call each other without end."""
+    """Raised when the servers keep triggering calls in an endless loop."""

@@ -17,47 +17,50 @@ APPLY: Final = "apply"
 SET_TIMER: Final = "set_timer"
 RESTORE: Final = "restore"
 
-SNAPSHOT: Final = "snapshot"  # a method that a class may have
+SNAPSHOT: Final = "snapshot"  # the name of an optional `Raft` method
 
 
 class Raft(Protocol):
-    """An implementation. raftsim makes a new object at each start of a server: `Raft(node, saved)`.
+    """A Raft implementation. raftsim calls `Raft(node, saved)` to create a new instance each time a server starts.
 
-    `saved` is the state of the last `node.save`, or None at the first start. The implementation uses no clock, no
-    randomness and no thread of its own. It needs no state machine.
+    `saved` is the state most recently passed to `node.save`, or None on the first start. The implementation must not
+    use its own clock, randomness, or threads. It doesn't need a state machine.
 
-    If it has a method `snapshot(index, state)`, raftsim calls that with the state after the entry at `index`, which is
-    applied. The implementation may drop its log up to there, and pass the state to `node.restore` on servers that need
-    it, also on its own after a restart.
+    If the class has a `snapshot(index, state)` method, raftsim calls it with the state machine's contents as of the
+    applied entry at `index`. The implementation may then discard its log up to that index. It passes the state to
+    `node.restore` on any server that needs it, including the same server after a restart.
     """
 
     def receive(self, sender: str, message: Any) -> object:
-        """Handle a message of a peer."""
+        """Handle a message from a peer."""
 
     def timeout(self) -> object:
-        """The timer that was set last has run out."""
+        """Handle the expiration of the most recently set timer."""
 
     def request(self, command: Any) -> object:
-        """Handle a client's command. Returns False if this server is not the leader."""
+        """Handle a client command. Return False if this server isn't the leader."""
 
 
 class Output(NamedTuple):
-    """A call of `node`. `value`: the bytes of a copy of the message or the state, or the command, or the seconds.
+    """A recorded call to a `Node` method.
 
-    `facts`: the message as raftsim shows it, or the facts in the state. `place`: the line of the user's code, if known.
+    `value` is the serialized message or state, the command, or the timer duration in seconds. `facts` is the message in
+    raftsim's format, or the facts found in the state. `place` is the source location of the call, if known.
     """
 
     kind: str
-    target: Any  # a peer, or an index
+    target: Any  # a peer or a log index
     value: Any
     facts: Any = None
     place: str = ""
 
 
 class Node:
-    """The server, as its implementation sees it: `id`, `peers`, `now` in seconds, `random`, and calls for all output.
+    """The implementation's interface to its server: `id`, `peers`, `now` (in seconds), `random`, and the output
+    methods.
 
-    Messages, states and commands are anything that JSON can express, and tuples. They are copied at the call.
+    Messages, states, and commands can be any JSON-serializable value, including tuples. They're copied when you pass
+    them in.
     """
 
     def __init__(self, id: str, peers: tuple[str, ...], random: Random, shift: int = 0) -> None:
@@ -65,16 +68,16 @@ class Node:
         self.peers = [*peers]
         self.now = 0.0
         self.random = random
-        self.stall_s = 0.0  # for programs: see `Cluster`
-        self.place = ""  # for programs: the line behind the next call
+        self.stall_s = 0.0  # only used by external programs; see `Cluster.stall_s`
+        self.place = ""  # the source location that an external program reported for the next call
         self._peers = frozenset(peers)
-        self._shift = shift  # 1 if the implementation applies from index 0 on
+        self._shift = shift  # 1 if the implementation's first applied index is 0
         self._outputs: list[Output] = []
         self._note: Callable[[str, Any, Any], Any] = lambda _, __, ___: None
         self._place: Callable[[], str] = str
 
     def send(self, peer: str, message: Any) -> None:
-        """Send a message to a peer. It may be lost, delayed, overtaken by others, or delivered twice."""
+        """Send a message to a peer. The message may be lost, delayed, reordered, or duplicated."""
         if peer not in self._peers:
             raise ValueError(
                 f"node.send: there is no peer {peer!r}; the peers of {self.id} are {', '.join(self.peers)}"
@@ -83,42 +86,45 @@ class Node:
         self._outputs.append(Output(SEND, peer, value, self._note(SEND, peer, message), self._place()))
 
     def save(self, state: Any) -> None:
-        """Write the state to the disk. It replaces the last one, and is durable when this call returns."""
+        """Write the state to disk, replacing the previously saved state. It's durable when this call returns."""
         value = packed(state, "node.save: the state")
         self._outputs.append(Output(SAVE, None, value, self._note(SAVE, None, state), self._place()))
 
     def apply(self, index: int, command: Any) -> None:
-        """Apply the committed command at `index`. After each start the first index is 1, then each next one follows."""
+        """Apply the committed command at `index`. After every start, apply entries in order, beginning with index 1."""
         if type(index) is not int:
             raise TypeError(f"node.apply: the index must be an integer, not {index!r}")
         self._outputs.append(Output(APPLY, index + self._shift, command, None, self._place()))
 
     def restore(self, index: int, state: Any) -> None:
-        """Replace the state machine by the state of a snapshot. The next index to apply is the one after `index`."""
+        """Replace the state machine's contents with a snapshot. The next entry to apply is `index + 1`."""
         if type(index) is not int or index + self._shift < 1:
             raise ValueError(f"node.restore: the index must be an integer from 1 on, not {index!r}")
         value = packed(state, "node.restore: the state")
         self._outputs.append(Output(RESTORE, index + self._shift, value, None, self._place()))
 
     def set_timer(self, seconds: float) -> None:
-        """Call `timeout()` after so many seconds. There is one timer: this call replaces the last one."""
+        """Schedule a call to `timeout()` in `seconds`. There's only one timer, so this cancels any pending timeout."""
         if not isinstance(seconds, int | float) or not 0 <= seconds < inf:
             raise ValueError(f"node.set_timer: the seconds must be a number from 0 on, not {seconds!r}")
         self._outputs.append(Output(SET_TIMER, None, float(seconds)))
 
     def take_outputs(self) -> list[Output]:
-        """For raftsim: the calls since the last one."""
+        """Return and clear the recorded calls. For raftsim's internal use."""
         outputs, self._outputs = self._outputs, []
         return outputs
 
     def observe(self, note: Callable[[str, Any, Any], Any], place: Callable[[], str]) -> None:
-        """For raftsim: call `note` with each message and state, and `place` for the line of each call."""
+        """Register callbacks. For raftsim's internal use.
+
+        `note` is called with each message and state. `place` is called to get the source location of each call.
+        """
         self._note = note
         self._place = lambda: self.place or place()
 
 
 def packed(value: Any, what: str) -> bytes:
-    """A copy of the value as bytes. Raises TypeError for a value that JSON cannot express."""
+    """Serialize a value to bytes. Raises TypeError if it isn't JSON-serializable."""
     try:
         return marshal.dumps(value)
     except ValueError:
@@ -126,12 +132,12 @@ def packed(value: Any, what: str) -> bytes:
 
 
 def unpacked(data: bytes) -> Any:
-    """A new copy of the value."""
+    """Deserialize a fresh copy of a value."""
     return marshal.loads(data)
 
 
 def _plain(value: Any, what: str) -> Any:
-    """The value with JSON's own types in place of subclasses such as enums and named tuples."""
+    """Convert subclasses such as enums and named tuples to their built-in base types, recursively."""
     if value is None or isinstance(value, bool):
         return value
     for kind in (str, int, float):

@@ -1,4 +1,4 @@
-"""Records a run of `raftsim test`, and writes the page that shows its failure."""
+"""Record a `raftsim test` run and write an HTML report of its failure."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, Run
 
-KEPT: Final = 60  # files of the last runs; three belong to each
+KEPT: Final = 60  # number of files to keep from recent runs, at three files per run
 
 
 class Shown(NamedTuple):
-    """A recorded run, and the address of the page that shows it."""
+    """A recorded run and the URL of its report."""
 
     run: Recorded
     page: str
 
 
 def record(judgement: Judgement, trace: str, output: TextIO | None) -> Shown:
-    """Record the run of the judgement, and write a page that shows it if it fails. Raises Failure."""
+    """Record the run for this result, and write a report if it failed. Raises Failure."""
     folder = _pages()
     name = re.sub(r"\W+", "-", Path(judgement.subject.source).stem)
     file = folder / f"{name}-{judgement.seed}.html"
@@ -42,7 +42,10 @@ def record(judgement: Judgement, trace: str, output: TextIO | None) -> Shown:
 
 
 def _pages() -> Path:
-    """The folder with the pages and traces of the last runs. Raises Failure if it cannot be written."""
+    """Return the directory for recent reports and traces, after deleting the oldest files.
+
+    Raises Failure if the directory isn't writable.
+    """
     folder = state_folder() / "tests"
     try:
         folder.mkdir(parents=True, exist_ok=True)

@@ -1,6 +1,7 @@
-"""Draws a run's faults from its seed and injects them. The faults form a list, so a run can replay any subset.
+"""Generate a run's faults from its seed, and inject them.
 
-Times are in units of the implementation's election timeout, so faults overlap elections whatever its timers are.
+The faults are kept in a list so that a run can replay any subset of them. All times are multiples of the
+implementation's election timeout, so faults overlap with elections no matter which timeouts it uses.
 """
 
 from __future__ import annotations
@@ -18,30 +19,32 @@ from raftsim.sim.simulation import Simulation
 from raftsim.sim.workload import ITEM, NAMESPACE
 from raftsim.trace.events import DUPLICATE, SEND, Event
 
-# kinds of faults, of which each is drawn as often as it stands here
+# Fault kinds. A kind that's listed twice is chosen twice as often.
 NETWORK: Final = ("isolate", "isolate", "split", "cut", "clog")
 WITHOUT_CRASHES: Final = ("pause", "clock", "clock jump", "slow disk")
 SERVERS: Final = ("crash", "crash", "crash in call", "crash in call", *WITHOUT_CRASHES)
 
-FAULTS: Final = 25.0  # the length of the phase with faults
-FIRST: Final = 3.0  # the time of the first fault
-MOST: Final = 14  # faults
+FAULTS: Final = 25.0  # duration of the fault phase
+FIRST: Final = 3.0  # earliest time for a fault
+MOST: Final = 14  # exclusive upper bound on the number of random faults
 MEDIAN_DELAY: Final = 0.02
 CALM_LATE: Final = 0.1
 MEAN_GAP: Final = 1.5
 LONGEST: Final = 6.0
 LONGEST_STALL: Final = 3.0
-DEPOSING: Final = 0.3  # the share of runs in which leaders are deposed, in place of other faults
-BURST: Final = 8  # commands, at most, that a deposed leader takes
-SLOWEST: Final = 0.5  # of a disk, for one state
+DEPOSING: Final = 0.3  # fraction of runs that repeatedly depose the leader instead of injecting other faults
+BURST: Final = 8  # maximum number of commands sent to a deposed leader
+SLOWEST: Final = 0.5  # the longest that a slow disk takes to save a state
 PROBE_WRITE: Final = Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0))  # no client reads this key
 
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """`server` and `other` are names; `at_leader`: the fault is of the server that leads then, if one does.
+    """A scheduled fault.
 
-    `part`: a random number between 0 and 1, for what the kind of fault needs.
+    `server` and `other` are server names. If `at_leader` is true, the fault targets whichever server is the leader at
+    the time, and falls back to `server` if there is none. `fraction` is a random number between 0 and 1 whose meaning
+    depends on the kind of fault.
     """
 
     kind: str
@@ -55,10 +58,16 @@ class Fault:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """`loss`, `duplicate` and `late` are of all messages while there are faults: one in a hundred takes longer than
-    `late`, so that it can arrive after an election. Another `luck` is another run with the same faults.
-    `echo`: the share of messages that arrive once more, up to LONGEST later.
-    `stall`: the longest time for which a goroutine of the lab waits for a lock that is free; some replies wait longer.
+    """The faults for one run.
+
+    `loss`, `duplicate`, `late`, and `echo` apply to all messages during the fault phase. One message in a hundred takes
+    longer than `late`, so it can arrive after an election. `echo` is the fraction of messages that are delivered a
+    second time, up to LONGEST later.
+
+    `stall` is the longest that a goroutine in a lab solution waits for a free lock. Some RPC replies are held for
+    longer.
+
+    Changing `variant` produces a different run with the same faults.
     """
 
     faults: tuple[Fault, ...]
@@ -70,7 +79,7 @@ class Plan:
     stall: float = 0.0
 
     def conditions(self, unit_s: float) -> list[str]:
-        """The faults that last for the whole run, in words, with `unit_s` as the election timeout."""
+        """Describe the faults that apply to the entire run. `unit_s` is the election timeout."""
         parts = [f"{self.loss:.0%} are lost"] if self.loss else []
         if self.duplicate:
             parts.append(f"{self.duplicate:.0%} arrive twice")
@@ -85,7 +94,7 @@ class Plan:
 
 
 def draw(rng: Random, names: Sequence[str], *, crashes: bool, stalls: bool) -> Plan:
-    """The plan of a run."""
+    """Generate a random fault plan for one run."""
     faults = _depositions(rng, names) if rng.random() < DEPOSING else _faults(rng, names, crashes=crashes)
     return Plan(
         faults,
@@ -98,7 +107,7 @@ def draw(rng: Random, names: Sequence[str], *, crashes: bool, stalls: bool) -> P
 
 
 def _depositions(rng: Random, names: Sequence[str]) -> tuple[Fault, ...]:
-    """One leader after another is cut off with commands that it cannot commit, as in Figure 8 of the paper."""
+    """Generate faults that isolate successive leaders with commands they can't commit, as in Figure 8 of the paper."""
     faults = []
     at = FIRST
     while at < FAULTS:
@@ -111,7 +120,7 @@ def _depositions(rng: Random, names: Sequence[str]) -> tuple[Fault, ...]:
 
 
 def _faults(rng: Random, names: Sequence[str], *, crashes: bool) -> tuple[Fault, ...]:
-    """Faults of the network follow each other, since one of them ends all cuts."""
+    """Generate a random mix of faults. Network faults never overlap, because ending one heals every link."""
     faults = []
     at = FIRST
     healed = 0.0
@@ -130,16 +139,17 @@ def _faults(rng: Random, names: Sequence[str], *, crashes: bool) -> tuple[Fault,
 
 
 class FaultPlayer:
-    """Lets faults happen in a simulation. `leader` returns the name of the present leader, or None.
+    """Injects faults into a simulation.
 
-    `burst`: the most commands for a deposed leader.
+    `leader` returns the name of the current leader, or None. `burst` is the maximum number of commands to send to a
+    deposed leader.
     """
 
     def __init__(
         self, world: Simulation[UserHost], unit_s: float, leader: Callable[[], str | None], burst: int
     ) -> None:
         self._burst = burst
-        self._echoes: list[Event] = []  # that wait for a server
+        self._echoes: list[Event] = []  # redelivered messages that are waiting for a server to restart
         self._world = world
         self._unit_s = unit_s
         self._leader = leader
@@ -147,12 +157,12 @@ class FaultPlayer:
         self.over = False
 
     def play(self, faults: Sequence[Fault]) -> None:
-        """Let these faults happen from now on."""
+        """Schedule these faults, relative to the current time."""
         for fault in faults:
             self._world.after(fault.at * self._unit_s, partial(self._begin, fault))
 
     def echo(self, share: float, rng: Random) -> None:
-        """Let this share of all messages arrive once more, much later."""
+        """Deliver a fraction of all messages a second time, much later."""
 
         def sent(event: Event) -> None:
             if not self.over and rng.random() < share:
@@ -162,7 +172,10 @@ class FaultPlayer:
         self._world.listeners[SEND].append(sent)
 
     def _arrive(self, sent: Event) -> None:
-        """An old message waits for a server that is down: that server has forgotten the most."""
+        """Redeliver an old message, or hold it until its recipient restarts.
+
+        A server that has just restarted has lost the most state, so it's the most likely to mishandle the message.
+        """
         message: Any = sent.subject
         if message.dst in self._world.alive:
             self._world.hosts[message.dst].deliver(message)
@@ -170,7 +183,7 @@ class FaultPlayer:
             self._echoes.append(sent)
 
     def end(self) -> None:
-        """Repair everything."""
+        """Clear all faults and restart any crashed servers."""
         world = self._world
         self.over = True
         world.heal()

@@ -1,8 +1,10 @@
-"""A simulated machine with an implementation of the user on it. See `sim/host.py`, which has raftsim's own server.
+"""A simulated machine that runs the user's implementation. `sim/host.py` is the equivalent for raftsim's own server.
 
-The output of a call takes effect in order, after the call. With a slow disk, time passes before each saved state, and
-inputs wait. A server may crash between two outputs of one call: then the later ones never happened, and it starts again
-from its last saved state. Messages are datagrams: there are no connections that could break.
+A call's outputs take effect in order after the call returns. On a slow disk, each save takes time, and inputs are
+queued until it finishes. A server can crash between two outputs of the same call. In that case, the remaining outputs
+are discarded, and the server restarts from its last saved state.
+
+Messages are datagrams, so there are no connections to break.
 """
 
 from __future__ import annotations
@@ -31,11 +33,11 @@ from raftsim.trace import events
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import Event
 
-LONG_CALL: Final = 100_000  # calls that take about as long as one that is ended because it takes too long
+LONG_CALL: Final = 100_000  # a call that times out takes about as long as this many normal calls
 
 
 class UserHost:
-    """`node` is None while the server is down."""
+    """The host for one of the user's servers. `node` is None while the server is down."""
 
     def __init__(self, info: PeerInfo, name: str, cluster: Cluster) -> None:
         self.info = info
@@ -46,7 +48,7 @@ class UserHost:
         self.node: Raft | None = None
         self.clock = SimClock(cluster.timeline, self.turn)
         self.saved: bytes | None = None
-        self.first_timer_s = 0.0  # the timer that it set at its first start
+        self.first_timer_s = 0.0  # duration of the timer that the server set on its first start
         self._cluster = cluster
         self._timeline = cluster.timeline
         self._network = cluster.network
@@ -56,23 +58,26 @@ class UserHost:
         self._state = StateEvents(self.id, cluster, self.emit)
         self._forms = MessageForms(cluster.commands.entry, cluster.user.numbering, cluster.user.facts)
         self._deadline = inf
-        self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []  # inputs of a paused server
-        self._clients: dict[int, tuple[int, PendingOutcome]] = {}  # by the id of the command; with the request's number
+        # Inputs queued while the server is paused or saving.
+        self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
+        # Maps each command ID to its request number and pending outcome.
+        self._clients: dict[int, tuple[int, PendingOutcome]] = {}
         self._requests = 0
         self._store = KeyValueStore()
         self._applied = 0
-        self._snapshot = 0  # the index of the last one
-        self._crash_after: float | None = None  # the share of the outputs of the next call that take effect
-        self._save_s = 0.0  # how long the disk takes for a state
-        self._saving: Iterator[None] | None = None  # the rest of a call that waits for the disk
-        self._received: Sent | None = None  # the message that is being handled
-        self.place = ""  # the line of the user's code behind the event that is being reported
+        self._snapshot = 0  # index of the last snapshot
+        # Fraction of the next saving call's outputs that take effect before a crash.
+        self._crash_after: float | None = None
+        self._save_s = 0.0  # how long the disk takes to save a state
+        self._saving: Iterator[None] | None = None  # the remainder of a call that's waiting for the disk
+        self._received: Sent | None = None  # the message being handled
+        self.place = ""  # the location in the user's code that caused the event being emitted
 
     def emit(self, kind: str, subject: object) -> None:
-        """Call the listeners with an event of this server."""
+        """Notify the listeners of an event on this server."""
         notify(self._listeners[kind], self._timeline.now, self.name, kind, subject)
 
-    # life and death
+    # Lifecycle
 
     def start(self) -> None:
         assert self.node is None, self.name
@@ -92,7 +97,7 @@ class UserHost:
         self.node = self._cluster.user.make(node, saved)
 
     def crash(self) -> None:
-        """Stop at once. Everything that was not saved is lost."""
+        """Stop immediately, losing any unsaved state."""
         self.node = None
         self.paused = False
         self.clock.cancel()
@@ -105,14 +110,17 @@ class UserHost:
         for _, pending in clients.values():
             pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
 
-    stop = crash  # an implementation has no way to stop in good order
+    stop = crash  # the contract has no graceful shutdown
 
     def crash_in_call(self, share: float | None) -> None:
-        """Crash in the next call that saves, when this share of its output has taken effect; None: do not."""
+        """Crash during the next call that saves state, once this fraction of its outputs has taken effect.
+
+        Pass None to cancel the crash.
+        """
         self._crash_after = share
 
     def slow_disk(self, save_s: float) -> None:
-        """Let the disk take so long for each state from now on, also after restarts."""
+        """Make every save take `save_s` seconds from now on, even after a restart."""
         if save_s != self._save_s:
             self._save_s = save_s
             self._tell_fault("slow disk", self.name, repr(save_s))
@@ -125,7 +133,7 @@ class UserHost:
         self.emit(events.PAUSE, None)
 
     def resume(self) -> None:
-        """Go on: all inputs that waited arrive at once."""
+        """Resume the server and deliver all of its queued inputs."""
         self.paused = False
         self.emit(events.RESUME, None)
         self._handle_waiting()
@@ -137,10 +145,10 @@ class UserHost:
 
     @property
     def leads(self) -> int | None:
-        """The term in which this server leads, as far as it says so."""
+        """The server's term if it considers itself the leader, or None otherwise."""
         return self._state.term if self.node is not None and self._state.role == LEADER else None
 
-    # inputs
+    # Inputs
 
     def deliver(self, message: Any) -> None:
         network = self._network
@@ -167,7 +175,7 @@ class UserHost:
         self._received = None
 
     def turn(self) -> None:
-        """The timer has run out, unless a later call has set it anew."""
+        """Fire the timer, unless a later call has reset it."""
         self._input(self._timeout)
 
     def _timeout(self) -> None:
@@ -176,7 +184,7 @@ class UserHost:
             self._call(self.node.timeout)
 
     def ask(self, pending: PendingOutcome) -> None:
-        """A client's request arrives."""
+        """Handle a client request."""
         if self.node is None:
             pending.answer(Outcome(REFUSED, reason=UNREACHABLE, detail=self.info.address))
         else:
@@ -194,7 +202,7 @@ class UserHost:
             self._end(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
 
     def client_disconnected(self, pending: PendingOutcome) -> None:
-        """Does nothing: the answer goes nowhere."""
+        """Do nothing. The response will simply be discarded."""
 
     def run_external(self, act: Callable[[], None]) -> None:
         self._input(act)
@@ -205,17 +213,17 @@ class UserHost:
         elif self.node is not None:
             act(*args)
 
-    # connections, which these servers do not have
+    # Connection events, which are ignored because these servers have no connections
 
     def deliver_to_life(self, addressed: tuple[Any, int]) -> None: ...
     def met(self, news: tuple[PeerInfo, int]) -> None: ...
     def lost(self, news: tuple[str, int]) -> None: ...
     def refused(self, news: tuple[str, int]) -> None: ...
 
-    # output
+    # Outputs
 
     def _call(self, method: Callable[..., object], *args: Any) -> object:
-        """Call the implementation and carry out its output. An exception stops the server."""
+        """Call the implementation and process its outputs. An exception crashes the server."""
         cluster = self._cluster
         calls = self._calls
         cluster.count_call()
@@ -231,7 +239,7 @@ class UserHost:
             if isinstance(error, CallTooLong):
                 cluster.calls += LONG_CALL
             cluster.tracebacks.append(implementation.own_traceback(error, cluster.user.file))
-            self.place = ""  # the traceback has it
+            self.place = ""  # the traceback already shows the location
             name = "__init__" if method == self._make else method.__name__
             self.emit(events.ERROR, implementation.in_words(error, name))
             self.crash()
@@ -240,7 +248,7 @@ class UserHost:
         return result
 
     def _go_on(self, call: Iterator[None]) -> None:
-        """Carry out the rest of a call, until it has to wait for the disk."""
+        """Process a call's remaining outputs, stopping if one has to wait for the disk."""
         for _ in call:
             self._saving = call
             self._timeline.at(self._timeline.now + self._save_s, self._saved, call)
@@ -250,7 +258,7 @@ class UserHost:
             self._take_snapshot(self.node)
 
     def _saved(self, call: Iterator[None]) -> None:
-        """The disk is ready, unless the server has crashed meanwhile."""
+        """Continue a call after its save completes, unless the server has crashed in the meantime."""
         if self._saving is call:
             self._saving = None
             self._go_on(call)
@@ -265,9 +273,9 @@ class UserHost:
             self._state.has_snapshot(index, _digest(state))
 
     def _carry_out(self, outputs: list[Output]) -> Iterator[None]:
-        """Let the outputs of a call happen, in order. A crash in between leaves out the later ones.
+        """Process a call's outputs in order. If the server crashes partway through, the rest are discarded.
 
-        Yields before a state is saved if the disk is slow.
+        On a slow disk, this yields before each save.
         """
         cluster = self._cluster
         state = self._state
@@ -314,7 +322,7 @@ class UserHost:
             listener(Event(self._timeline.now, "", events.FAULT, words))
 
     def _tell_progress(self, facts: Facts) -> None:
-        """Report a new leader and a new commit index. Both can depend on what the same call has saved."""
+        """Report any change in role or commit index. Both can depend on state that the same call saved."""
         self._tell_role(facts)
         self.place = self._cluster.places.changed(self.node, COMMIT)
         self._state.committed(facts)
@@ -354,20 +362,21 @@ class UserHost:
         pending.answer(outcome)
 
     def _note(self, kind: str, peer: Any, value: Any) -> Facts | Sent | None:
-        """What events say of a state or a message."""
+        """Convert a saved state or a message to the form used in events."""
         if kind == contract.SAVE:
             return self._saved_facts(value)
         return self._forms.form(self.id, peer, value, self._received)
 
     def _saved_facts(self, state: Any) -> Facts | None:
-        """The facts in a saved state. What it does not say is as in memory."""
+        """Return the facts in a saved state. Anything that the state doesn't reveal is taken from memory."""
         user = self._cluster.user
         memory = user.reader.read(self.node)
         saved = user.reader.saved(state, None if self.node is None else memory)
-        if saved is None or self.node is None:  # it starts, and saves what it has read
+        if saved is None or self.node is None:  # the server is starting and is saving the state it just loaded
             return saved and saved._replace(log=None)
         if saved.log is not None and memory.log is not None and len(memory.log) == len(saved.log) + user.unused:
-            saved = saved._replace(log=[*memory.log[: user.unused], *saved.log])  # it is saved without that element
+            # The saved log omits the dummy first entry.
+            saved = saved._replace(log=[*memory.log[: user.unused], *saved.log])
         return saved if saved.first_index else saved._replace(first_index=memory.first_index)
 
 

@@ -1,4 +1,4 @@
-"""Loads an implementation from a Python file or a command line, and detects which facts it exposes."""
+"""Load an implementation from a Python file or a command line, and detect which facts it exposes."""
 
 from __future__ import annotations
 
@@ -29,17 +29,21 @@ GUIDE: Final = "'raftsim guide write-your-own-raft' shows how to judge a Raft th
 
 
 class BadImplementation(Exception):
-    """The file or its class cannot be used. The message says why."""
+    """Raised when an implementation can't be tested. The message explains why."""
 
 
 @dataclass(frozen=True)
 class Implementation:
-    """`make(node, saved)` starts a server. `facts`: those that `reader` finds in its object after the first start.
+    """A loaded implementation and what raftsim has learned about it.
 
-    `unused`: 1 if the first element of its log is none, as in logs that begin with index 0. `first_index`: as it is
-    before any snapshot. `hides_first_index`: it has no such attribute.
-    `file` is the path of its source, or "". `limit_s`: the seconds that a call may take; 0: no limit here.
-    `is_lab`: it is a solution of the MIT lab.
+    - `make(node, saved)` starts a server.
+    - `facts` are the facts that `reader` finds on the object after its first start.
+    - `dummy_entries` is 1 if the log starts with a placeholder at index 0, and 0 otherwise.
+    - `first_index` is the log's first index before any snapshot is taken.
+    - `hides_first_index` is true if the object has no attribute for the first index.
+    - `file` is the path of the source file, or "" if there isn't one.
+    - `limit_s` is the time limit for each call in seconds, or 0 if the limit is enforced elsewhere.
+    - `is_lab` is true for an MIT lab solution.
     """
 
     make: Callable[[Node, Any], Raft]
@@ -54,18 +58,18 @@ class Implementation:
     is_lab: bool = False
 
     def has_code_in(self, path: str) -> bool:
-        """Whether this file is the user's: the source, or one that lies beside it."""
+        """Return whether `path` is part of the user's code, meaning that it's in the same directory as the source."""
         return bool(self.file) and os.path.dirname(path) == os.path.dirname(self.file)
 
 
 def load(source: str) -> Implementation:
-    """The class in `source`, a path such as `my_raft.py` or `my_raft.py:Other`. Raises BadImplementation."""
+    """Load the class specified by `source`, such as `my_raft.py` or `my_raft.py:Other`. Raises BadImplementation."""
     path, name = source, CLASS
     if not Path(path).is_file() and ":" in source:
         path, _, name = source.rpartition(":")
     if not Path(path).is_file():
         raise BadImplementation(f"{path}: there is no such file")
-    file = str(Path(path).resolve())  # as tracebacks name it
+    file = str(Path(path).resolve())  # the path as it appears in tracebacks
     module = _module(file)
     made = getattr(module, name, None)
     if not isinstance(made, type):
@@ -78,14 +82,14 @@ def load(source: str) -> Implementation:
 
 
 def load_program(command: str) -> Implementation:
-    """The program that this command line starts, such as `node raft.js`. Raises BadImplementation."""
-    if system.IS_WINDOWS:  # it cannot wait for several pipes
+    """Load the program that a command line such as `node raft.js` starts. Raises BadImplementation."""
+    if system.IS_WINDOWS:  # Windows can't poll multiple pipes
         raise BadImplementation(f"{command}: {system.NEEDS_UNIX}")
     try:
         programs = Programs(shlex.split(command))
     except ValueError as error:
         raise BadImplementation(f"{command}: {error}") from None
-    return implementation(programs.start, limit_s=0)  # its process has limits of its own
+    return implementation(programs.start, limit_s=0)  # `Process` enforces its own time limits
 
 
 def implementation(
@@ -94,7 +98,7 @@ def implementation(
     file: str = "",
     limit_s: int = CALL_S,
 ) -> Implementation:
-    """Start one server to see its facts. Raises BadImplementation if that fails."""
+    """Start one server to find out which facts it exposes. Raises BadImplementation if it fails to start."""
     try:
         with redirect_stdout(StringIO()), CallLimit(limit_s) as limit:
             limit.begin()
@@ -123,9 +127,9 @@ def implementation(
 
 
 def own_traceback(error: BaseException, file: str) -> str:
-    """The traceback of an exception, from the first to the last line of the user's code.
+    """Format an exception's traceback, trimmed to the user's code.
 
-    Of a program: the reason, and what it wrote to standard error.
+    For an external program, return the reason for the failure followed by the program's stderr output.
     """
     if isinstance(error, ProgramFailed):
         return f"{error}\n{error.printed}".rstrip()
@@ -141,7 +145,7 @@ def own_traceback(error: BaseException, file: str) -> str:
 
 
 def in_words(error: BaseException, call: str) -> str:
-    """What went wrong in a call of an implementation, on one line."""
+    """Describe an error from a call into the implementation, in one line."""
     if isinstance(error, CallTooLong):
         return f"{call}: {error}"
     return str(error) if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {error}"
@@ -152,7 +156,7 @@ def _missing(made: type) -> list[str]:
 
 
 def _module(path: str) -> ModuleType:
-    """The module in this file. Its folder can be imported from, as if Python ran the file."""
+    """Import the module at `path`. Its directory is added to `sys.path`, just as if Python had run the file."""
     file = Path(path)
     spec = spec_from_file_location(f"{file.stem}_under_test", path)
     if spec is None or spec.loader is None:

@@ -1,4 +1,4 @@
-"""`raftsim judge`: checks the Raft invariants and the client history in a trace, or a history from another tool."""
+"""`raftsim judge`: checks the Raft invariants and client history in a trace, or checks a history from another tool."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ LACKS_FACTS: Final = "at all: the trace lacks their facts"
 MAX_BYTES: Final = 64 << 20
 _HEAD_BYTES: Final = 4096
 _PORCUPINE: Final = re.compile(rb'\s*\{[^\n]*"ClientId"')
-_OF_A_USER: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # the file in a trace of `raftsim test`
+_OF_A_USER: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # matches the `file` header in a `raftsim test` trace
 _EDN: Final = re.compile(rb"[\s,]*(?:[\[(;#]|\{\s*[:}])")
 
 
 def judge_file(file: str) -> tuple[Clients | None, Rules | None]:
-    """The client history, and the rules if the file is a trace."""
+    """Check a file and return the client history result and, if the file is a trace, the invariant results."""
     try:
-        if Path(file).is_file():  # a pipe can be read only once, and has a trace
+        if Path(file).is_file():  # a pipe can only be read once, so assume that it contains a trace
             with unpacked(file) as data:
                 head = data.read(_HEAD_BYTES).removeprefix(b"\xef\xbb\xbf")
                 if _PORCUPINE.match(head) or _EDN.match(head):
@@ -74,7 +74,7 @@ def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
     with failing(BadTrace, code=BAD_INPUT), TraceReader(file) as trace:
         header = trace.header
         limits = None
-        if header.scenario or header.uncommitted_bytes:  # a run of raftsim's servers, not of another Raft
+        if header.scenario or header.uncommitted_bytes:  # the trace is from raftsim's own servers
             room = header.uncommitted_bytes or Settings().max_uncommitted_bytes
             node = NodeSettings()
             limits = Limits(room, node.max_command_bytes, node.max_pending_requests)
@@ -89,8 +89,9 @@ def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
             end_s = record.time
     complete = bool(limits or of_test) and not run.unknown
     judged_then = {} if limits else trace.ending.judged
-    # `raftsim test` fills in the facts that a user's Raft does not show, so other rules would break for no reason.
-    # Its older traces have no `rules`: there the rules that it judged tell which facts the Raft shows.
+    # `raftsim test` fills in placeholders for facts that a user's Raft doesn't expose, so checking any other invariants
+    # would report false violations. Its older traces have no `rules` header. For those, infer the exposed facts from
+    # the invariants that were checked at the time.
     facts = {fact for rule in RULES if rule.invariant.name in judged_then for fact in rule.facts}
     shown = (header.rules or [rule.name for rule in invariants(facts)]) if of_test else []
     first, held, untested = run.result(shown or judged_then)
@@ -98,7 +99,7 @@ def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
         others = [rule.name for rule in known or INVARIANTS if rule not in WITHOUT_PAST]
     elif of_test:
         others = [rule.name for rule in known if rule.name not in shown]
-    else:  # older traces of the swarm lack its limits
+    else:  # older swarm traces don't record the swarm's limits
         others = [name for name in untested if name in judged_then]
     untested = [name for name in untested if name not in others]
     why = run.unknown or (LACKS_FACTS if others else "")

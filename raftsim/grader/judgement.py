@@ -1,4 +1,4 @@
-"""Judges an implementation: plays seeds until one fails, then looks for the shortest run with the same failure."""
+"""Test an implementation by running seeds until one fails, then searching for the shortest run with that failure."""
 
 from __future__ import annotations
 
@@ -24,9 +24,11 @@ SCHEMA: Final = "raftsim.test/1"
 
 @dataclass(frozen=True, slots=True)
 class Judgement:
-    """`results`: of all seeds up to the first that fails, or of all. `failure` is the result of that one.
+    """The result of testing an implementation.
 
-    `seed` and `plan` are of the shortest run found that breaks the same rule; without a failure, of the first run.
+    `results` covers every seed up to the first failure, or all seeds if none failed. `failure` is the result for the
+    failing seed. `seed` and `plan` identify the shortest run found that violates the same invariant, or the first run
+    if there was no failure.
     """
 
     subject: UserRaft
@@ -37,7 +39,7 @@ class Judgement:
 
     @property
     def judged(self) -> list[str]:
-        """The rules that had something to check."""
+        """The names of the invariants that at least one run exercised."""
         return sorted({rule for result in self.results for rule in result.facts})
 
     @property
@@ -49,13 +51,13 @@ class Judgement:
         return unchecked(self.subject.load().facts, self.judged)
 
     def record(self, trace: str, output: TextIO | None = None) -> Recorded:
-        """Play the run of `plan` again and write its trace. The user's code prints to `output`.
+        """Rerun `plan` and write its trace. Anything that the user's code prints goes to `output`.
 
-        Raises BadImplementation if it does not fail again, and OSError if the trace cannot be written.
+        Raises BadImplementation if the failure doesn't recur, and OSError if the trace can't be written.
         """
         subject = self.subject
         user = self.subject.load()
-        # By this name other commands see that they cannot repeat the run: it needs the program.
+        # The prefix tells other commands that they can't replay this run without the program.
         source = f"{EXEC}{subject.source}" if subject.is_program else Path(user.file).name
         run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
@@ -64,7 +66,7 @@ class Judgement:
         return run
 
     def document(self, run: Recorded | None, page: str = "") -> dict[str, Any]:
-        """The judgement as JSON values, with the recorded run and the address of the page that shows it."""
+        """Return the result as JSON-compatible data, including the recorded run and the URL of its report."""
         failure: dict[str, Any] | None = None
         if run is not None and (violation := run.ending.violation) is not None:
             failure = {
@@ -107,10 +109,10 @@ def judge(
     workers: int = 1,
     passed: Callable[[int], None] | None = None,
 ) -> Judgement:
-    """Judge an implementation in so many processes. `progress` is called with a few words, often.
+    """Test an implementation using `workers` processes. `progress` is called frequently with a short status message.
 
-    With `passed`, the seeds go on until Ctrl-C, and their count goes to that function as long as they pass.
-    Raises BadImplementation if the source cannot be used.
+    If `passed` is given, seeds keep running until Ctrl-C, and `passed` is called with the seed count for as long as all
+    of them pass. Raises BadImplementation if the source can't be tested.
     """
 
     def show_count(count: int) -> None:
@@ -119,7 +121,7 @@ def judge(
     tell = passed or show_count
     tell(0)
     subject.check()
-    results = [subject.run(seeds[0])]  # most bugs show here, and processes take time to start
+    results = [subject.run(seeds[0])]  # most bugs appear in the first seed, and workers are slow to start
     if not results[0].judge and len(seeds) > 1:
         with suppress(KeyboardInterrupt) if passed else nullcontext():
             _play(subject, seeds, results, tell, workers)
@@ -135,14 +137,17 @@ def judge(
 
 
 class _Decided(Exception):
-    """A seed has failed, and all before it have passed."""
+    """Raised to stop the sweep once a seed has failed and all earlier seeds have passed."""
 
 
 def _play(
     subject: UserRaft, seeds: Sequence[int], results: list[Result], passed: Callable[[int], None], workers: int
 ) -> None:
-    """Add the results of the seeds after the first, until one fails. All seeds before that one are played, too."""
-    failed: list[int] = []  # seeds
+    """Run the seeds after the first until one fails, and append their results to `results`.
+
+    Every seed before the failing one is guaranteed to finish.
+    """
+    failed: list[int] = []
 
     def until_failure() -> Iterator[int]:
         for seed in seeds[1:]:

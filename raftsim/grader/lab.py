@@ -1,10 +1,10 @@
-"""Builds a solution of the Raft lab of MIT 6.5840 (6.824) into a program that `program.py` can call.
+"""Build a solution to the MIT 6.5840 (6.824) Raft lab into a program that `program.py` can call.
 
-`go build -overlay` reads some files from other places, so the solution's folder and the installed Go stay as they are:
+The build uses `go build -overlay` to substitute files, so it doesn't modify the solution or the Go installation:
 
-- `go/*.go` runs the server in virtual time, in place of the lab's labrpc, persister and tester.
-- Copies of the solution's files have hooks before some statements, on the same lines.
-- Copies of six files of Go's runtime take all chance from the seed, so that a run repeats exactly.
+- `go/*.go` replaces the lab's labrpc, persister, and tester, and runs the server in virtual time.
+- Copies of the solution's files have hooks inserted before certain statements, without changing any line numbers.
+- Patched copies of six Go runtime files derive all randomness from the seed, so runs are exactly reproducible.
 """
 
 from __future__ import annotations
@@ -27,22 +27,24 @@ from raftsim.grader.program_process import Process, ProgramFailed
 
 GO: Final = (1, 25)
 GET_GO: Final = "Install Go 1.25 from go.dev/dl or by 'conda install -c conda-forge go=1.25', and put it first on PATH"
-MOST_FRAMES: Final = 12  # of a crash
+MOST_FRAMES: Final = 12  # maximum number of stack frames to show for a crash
 
 _OWN: Final = Path(__file__).with_name("go")
-# `go/*.go` takes the place of this package of Go's library. So it needs no module, and may use `internal/synctest`.
+# `go/*.go` replaces this standard library package. That way, it doesn't need a module and can import
+# `internal/synctest`.
 _PACKAGE: Final = "testing/synctest"
-_COPY: Final = "overlay-"  # before the name of a copy, by which the compiler names its errors
+_COPY: Final = "overlay-"  # filename prefix for the copies, which is stripped from compiler errors
 _OFFLINE: Final = {"GOTOOLCHAIN": "local", "GOPROXY": "off", "GOFLAGS": "-buildvcs=false", "GOWORK": "off"}
 _IDLE: Final = "var isIdleInSynctest = [len(waitReasonStrings)]bool{"
 _RUNTIME: Final = (
-    ("runtime/rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{})"),  # the hashes of maps
+    ("runtime/rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{})"),  # map hash seeds
     ("runtime/rand.go", "c := &mp.chacha8", "c := &oneRand"),
     ("runtime/select.go", "cheaprandn(", "randn("),
     ("runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"),
     ("runtime/time.go", "return time_now()", "return seededTime, 0, 0"),
-    ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),  # it ends time slices
-    # Virtual time goes on while a goroutine waits for a lock, and real time decides nothing about that lock.
+    # Sysmon preempts goroutines.
+    ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),
+    # Let virtual time advance while a goroutine waits for a lock, and keep real time from affecting who gets the lock.
     ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true,"),
     ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncRWMutexRLock: true,"),
     ("internal/sync/mutex.go", "starvationThresholdNs = 1e6", "starvationThresholdNs = 1e18"),
@@ -57,9 +59,9 @@ _HOOKS: Final = {
 
 
 def build(source: str, into: Path) -> tuple[str, str]:
-    """Build the solution in the folder `source`. Returns the command of a program in `into`.
+    """Build the solution in the `source` directory, and return the command that runs the program.
 
-    Raises BadImplementation.
+    The program is written to `into`. Raises BadImplementation.
     """
     if system.IS_WINDOWS:
         raise BadImplementation(f"-lab: {system.NEEDS_UNIX}")
@@ -77,7 +79,7 @@ def build(source: str, into: Path) -> tuple[str, str]:
     main = f'import solution "{prefix}{folder.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
     files[root / "raftsim_main" / "main.go"] = _stand_in("main", main)
     environment = {"GO111MODULE": "on"}
-    if prefix in ("", "../"):  # the lab of 2020 is no module
+    if prefix in ("", "../"):  # the 2020 lab doesn't use Go modules
         environment = {"GO111MODULE": "off", "GOPATH": str(into if prefix else root.parent)}
     else:
         files |= _module(root, b"".join(filter(None, files.values())).decode(errors="replace"))
@@ -93,18 +95,18 @@ def build(source: str, into: Path) -> tuple[str, str]:
 
 
 def _sources(folder: Path) -> dict[Path, bytes]:
-    """The files of a package. Go ignores names that begin with "." or "_", such as the locks of editors."""
+    """Read a package's source files. Like Go, skip names that start with "." or "_", such as editor lock files."""
     return {file: file.read_bytes() for file in sorted(folder.glob("[!._]*.go")) if not file.stem.endswith("_test")}
 
 
 def _go(arguments: list[str], folder: Path, more: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
-    # Go takes its folder's name from PWD, where a link would lead past the overlay.
+    # Go gets its working directory from PWD. A symlink there would make it bypass the overlay.
     env = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", "PWD": str(folder), **more}
     return subprocess.run(["go", *arguments], cwd=folder, env=env, capture_output=True, errors="replace", check=False)
 
 
 def _find_go() -> tuple[Path, str]:
-    """The source of the installed Go, and its version."""
+    """Return the source directory and version of the installed Go toolchain."""
     if shutil.which("go") is None:
         raise BadImplementation(f"-lab builds the solution with Go, and there is no command go. {GET_GO}")
     found = _go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
@@ -133,7 +135,10 @@ def _runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
 
 
 def _other_packages(root: Path, prefix: str, code: str) -> dict[Path, bytes]:
-    """The packages beside the solution import raftsim, too: it must set the seed and the output before they start."""
+    """Make the solution's sibling packages import raftsim.
+
+    This ensures that raftsim sets the seed and redirects stdout before those packages are initialized.
+    """
     names = re.findall(rf'"{re.escape(prefix)}(\w[\w/-]*)"', code)
     texts = {file: text for name in names for file, text in _sources(root / name).items()}
     first = rb'\g<0>; import _ "%b"' % _PACKAGE.encode()
@@ -141,7 +146,10 @@ def _other_packages(root: Path, prefix: str, code: str) -> dict[Path, bytes]:
 
 
 def _solution(folder: Path, texts: Mapping[Path, bytes], package: str, has_tester: bool) -> dict[Path, bytes | None]:
-    """The solution with hooks, and stand-ins for the lab's own files. None leaves a file out."""
+    """Return the solution's files with hooks inserted, plus replacements for the lab's own files.
+
+    A value of None excludes that file from the build.
+    """
     files: dict[Path, bytes | None] = {}
     for file, text in texts.items():
         hooked = text
@@ -164,7 +172,10 @@ def _stand_in(package: str, declarations: str) -> bytes:
 
 
 def _module(root: Path, code: str) -> dict[Path, bytes]:
-    """A go.mod without requirements if the solution imports none: Go would download those of the lab's tester."""
+    """Return a go.mod with no requirements, unless the solution imports one of them.
+
+    Otherwise, Go would download the modules that the lab's tester depends on.
+    """
     file = next((path for folder in (root, *root.parents) if (path := folder / "go.mod").is_file()), None)
     if file is None:
         raise BadImplementation(f"{root}: there is no go.mod; the solution needs the lab's whole folder src")
@@ -175,7 +186,7 @@ def _module(root: Path, code: str) -> dict[Path, bytes]:
 
 
 def _overlay(files: Mapping[Path, bytes | None], into: Path) -> Path:
-    """Write the files, and the list that tells Go their places."""
+    """Write the replacement files and the overlay file that maps the original paths to them."""
     places = dict.fromkeys(map(str, files), "")
     for number, (file, text) in enumerate(files.items()):
         if text is not None:
@@ -188,15 +199,20 @@ def _overlay(files: Mapping[Path, bytes | None], into: Path) -> Path:
 
 
 class LabServer(Process):
-    """The program of `build`. Goroutines cannot be ended from outside, so a process has one life of its server."""
+    """A process that runs the program from `build`.
 
-    # One goroutine runs at a time, until it blocks. The garbage collector would change their order.
+    Goroutines can't be stopped from the outside, so each process runs only one incarnation of its server.
+    """
+
+    # Run one goroutine at a time, until it blocks. Disable the garbage collector, which would change the scheduling
+    # order.
     environment: ClassVar = {
-        **{name: value for name, value in os.environ.items() if not name.startswith("GO")},  # such as DEBUG
+        # Pass through variables such as DEBUG.
+        **{name: value for name, value in os.environ.items() if not name.startswith("GO")},
         "GOMAXPROCS": "1",
         "GOGC": "off",
         "GOMEMLIMIT": "1GiB",
-        "GODEBUG": "asynctimerchan=0,randseednop=1,randautoseed=1",  # whatever version go.mod names
+        "GODEBUG": "asynctimerchan=0,randseednop=1,randautoseed=1",  # regardless of the Go version in go.mod
     }
     starts_again = False
 
@@ -209,20 +225,20 @@ class LabServer(Process):
             return super().ask(call)
         except ProgramFailed as failure:
             report = re.search(r"^(panic: .*|fatal error: .*|SIGABRT)", failure.printed, re.MULTILINE)
-            if report is None:  # log.Fatal, for example
+            if report is None:  # for example, after log.Fatal
                 raise
-            sys.stdout.write(failure.printed[: report.start()])  # the solution's last words
+            sys.stdout.write(failure.printed[: report.start()])  # whatever the solution printed before it crashed
             cause = str(failure) if report[0] == "SIGABRT" else report[0].removeprefix("fatal error: ")
             raise ProgramFailed(cause, _stacks(failure.printed[report.start() :], self._folder)) from None
 
     def _why_late(self) -> str:
-        self._process.send_signal(signal.SIGABRT)  # Go prints its stacks
+        self._process.send_signal(signal.SIGABRT)  # makes Go print its goroutine stacks
         self._why_ended()
         return f"{super()._why_late()}: virtual time stands still while a loop never sleeps or waits"
 
 
 def _stacks(report: str, folder: str) -> str:
-    """The lines of the solution on the stacks in Go's report of a crash, one goroutine in a line."""
+    """Extract the solution's stack frames from a Go crash report, with one line per goroutine."""
     stacks: dict[str, None] = {}
     for state, stack in re.findall(r"^goroutine \d+ [^\[]*\[([^\],(]+).*\n((?:.+\n)+)", report, re.MULTILINE):
         frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(folder)}/(\S+)", stack)

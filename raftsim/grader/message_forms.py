@@ -1,7 +1,8 @@
-"""Recognizes the messages in Figure 2 of the Raft paper, so that checkers and the web UI can interpret them.
+"""Recognize the messages from Figure 2 of the Raft paper, so that the checkers and the web UI can interpret them.
 
-A message is a dict whose `type` is RequestVote, RequestVoteReply, AppendEntries, or AppendEntriesReply, in any
-spelling. Its other keys are the fields in Figure 2, in camel case or snake case. Any other message is shown as is.
+A recognized message is a dict whose `type` is RequestVote, RequestVoteReply, AppendEntries, or AppendEntriesReply, in
+any capitalization style. Its other keys are the fields from Figure 2, in camel case or snake case. Any other message is
+shown as is.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from raftsim.raft.log import Entry
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.trace.event_json import compact
 
-HIDDEN: Final = "_"  # the key for the part of a message that people need not see
+HIDDEN: Final = "_"  # the value under this key is omitted when a message is displayed
 _TYPE: Final = ("type", "kind", "rpc")
 _TERM: Final = ("term",)
 _ENTRIES: Final = ("entries",)
@@ -25,7 +26,7 @@ _LAST_TERM: Final = ("lastLogTerm", "last_log_term")
 _PREV_INDEX: Final = ("prevLogIndex", "prev_log_index")
 _PREV_TERM: Final = ("prevLogTerm", "prev_log_term")
 _COMMIT: Final = ("leaderCommit", "leader_commit")
-_PRE: Final = ("preVote", "pre_vote", "pre")  # as in pre-votes (dissertation 9.6)
+_PRE: Final = ("preVote", "pre_vote", "pre")  # marks a pre-vote (dissertation 9.6)
 _GRANTED: Final = ("voteGranted", "vote_granted")
 _SUCCESS: Final = ("success",)
 _MATCH_INDEX: Final = ("matchIndex", "match_index")
@@ -41,7 +42,7 @@ _KINDS: Final = {
 
 @dataclass(slots=True)
 class CustomMessage:
-    """A message in a form that only the implementation knows, as the text of its JSON."""
+    """A message in the implementation's own format, stored as JSON text."""
 
     src: str
     dst: str
@@ -52,9 +53,10 @@ Sent = Vote | VoteReply | Append | AppendReply | CustomMessage
 
 
 class MessageForms:
-    """`entry` makes the log entry of a term and a command.
+    """Converts an implementation's messages to raftsim's message types.
 
-    `facts`: those that it shows. Checkers compare messages with them. What cannot be compared stays a `CustomMessage`.
+    `entry` creates a log entry from a term and a command. `facts` are the facts that the implementation exposes. The
+    checkers compare messages against those facts, so a message that can't be compared becomes a `CustomMessage`.
     """
 
     def __init__(self, entry: Callable[[int, Any], Entry], numbering: Numbering, facts: Collection[str]) -> None:
@@ -64,10 +66,10 @@ class MessageForms:
         self._has_log = {LOG, COMMIT} <= set(facts)
 
     def form(self, src: str, dst: str, message: Any, received: Sent | None) -> Sent:
-        """The message as one of raftsim's own if all parts are there, else as a `CustomMessage`.
+        """Convert a message to one of raftsim's types if it has all the required fields, or else to a `CustomMessage`.
 
-        `received`: the message that the sender is handling. A reply in Figure 2 does not say how far the logs agree:
-        that follows from the entries that it answers.
+        `received` is the message that the sender is currently handling. It's needed because a reply in Figure 2 doesn't
+        say how far the logs match, so that has to be inferred from the request.
         """
         kind = _kind(message) if self._has_role and isinstance(message, dict) else None
         try:
@@ -94,7 +96,7 @@ class MessageForms:
         return CustomMessage(src, dst, _text(message))
 
     def _answered(self, message: Mapping[str, Any], received: Sent | None, leader: str, *, ok: bool) -> int:
-        """The index up to which the logs agree, or at which they do not."""
+        """Return the index up to which the logs match or, for a rejection, the index at which they differ."""
         if isinstance(received, Append) and received.src == leader:
             return received.prev_index + len(received.entries) if ok else received.prev_index
         return max(self._index(message, _MATCH_INDEX, self._numbering.message), 0)
@@ -102,7 +104,10 @@ class MessageForms:
     def _position(
         self, message: Mapping[str, Any], indexes: tuple[str, ...], terms: tuple[str, ...]
     ) -> tuple[int, int]:
-        """Index and term of an entry; (0, 0) for none. Any other negative index stays, for the checkers."""
+        """Return an entry's index and term, or (0, 0) if the message refers to no entry.
+
+        Any other negative index is passed through so that the checkers can report it.
+        """
         index = self._index(message, indexes, self._numbering.message)
         is_none = index in (0, self._numbering.nothing) and _part(message, terms) in (None, 0, -1)
         return (0, 0) if is_none else (index, _int(message, terms))
@@ -111,7 +116,7 @@ class MessageForms:
         return 0 if _part(message, names) is None else self._check_index(_int(message, names) + shift)
 
     def _check_index(self, index: int) -> int:
-        """Raises ValueError for an entry of a log that cannot be seen."""
+        """Return `index`. Raises ValueError if it refers to an entry but the implementation doesn't expose its log."""
         if index > 0 and not self._has_log:
             raise ValueError("there is no log")
         return index
@@ -122,12 +127,12 @@ def _text(message: Any) -> str:
         message = {key: value for key, value in message.items() if key != HIDDEN}
     try:
         return compact(message)
-    except TypeError:  # a set, for example, which Python alone has
+    except TypeError:  # a Python-only type, such as a set
         return repr(message)
 
 
 def _kind(message: Mapping[str, Any]) -> str | None:
-    """The class for a message with this name."""
+    """Return the name of the raftsim class for this message, or None if its type isn't recognized."""
     for key in _TYPE:
         name = message.get(key)
         if isinstance(name, str):
@@ -141,7 +146,10 @@ def _kind_of(name: str) -> str | None:
 
 
 def _reply_term(reply: Mapping[str, Any], request: Sent | None, asker: str, *, ok: bool) -> int:
-    """As in an RPC, consent belongs to the request that it answers, although it may have the term from before that."""
+    """Return the term that a reply applies to.
+
+    As with an RPC, a successful reply applies to the request's term, even if it carries the sender's previous term.
+    """
     answers = ok and isinstance(request, Vote | Append) and request.src == asker
     return max(_int(reply, _TERM), getattr(request, TERM) if answers else 0)
 
@@ -151,7 +159,7 @@ def _is_pre(message: Mapping[str, Any]) -> bool:
 
 
 def _part(message: Mapping[str, Any], names: tuple[str, ...]) -> Any:
-    """Raises KeyError."""
+    """Return the value for the first of `names` that's in the message. Raises KeyError if there is none."""
     for name in names:
         if name in message:
             return message[name]
@@ -159,7 +167,7 @@ def _part(message: Mapping[str, Any], names: tuple[str, ...]) -> Any:
 
 
 def _int(message: Mapping[str, Any], names: tuple[str, ...]) -> int:
-    """Raises KeyError or ValueError."""
+    """Return an integer field. Raises KeyError if it's missing, and ValueError if it isn't an integer."""
     value = _part(message, names)
     if type(value) is not int:
         raise ValueError(names[0])

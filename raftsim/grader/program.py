@@ -1,7 +1,7 @@
-"""Adapts a program in any language to the Python `Raft` contract. Each call and each response is one line of JSON.
+"""Adapt a program written in any language to the Python `Raft` contract.
 
-Each server has one process. The process stays alive between runs, and the `start` call resets it.
-`docs/how-to/write-your-own-raft.md` describes all calls and responses.
+Each call and each response is one line of JSON. Every server has its own process, which stays alive between runs and is
+reset by the `start` call. `docs/how-to/write-your-own-raft.md` describes all the calls and responses.
 
     {"call":"receive","now":1.25,"sender":"n2","message":{"type":"RequestVote","term":3}}
     {"do":[["save",{"term":3}],["send","n2",{"type":"RequestVoteReply"}]],"state":{"term":3,"role":"follower"}}
@@ -18,15 +18,17 @@ from typing import Any, Final
 
 from raftsim.grader.program_process import Process, ProgramFailed
 
-ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1}  # and their arguments
-_SHOWN: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}  # and attributes
-_PARTS: Final = None  # the key of what was saved in parts; no object of JSON has this key
+# The number of arguments that each action takes.
+ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1}
+# Maps each key in a response's `state` to the attribute that exposes it.
+_SHOWN: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}
+_PARTS: Final = None  # the key for incrementally saved state, which can't collide with a key in a JSON object
 
 
 class Programs:
-    """One process for each server, kept between runs. `start` has the arguments of a class `Raft`.
+    """Manages one process per server and reuses it across runs. `start` has the same signature as a `Raft` class.
 
-    A fork of this process, as workers are, has processes of its own.
+    A forked process, such as a worker, starts its own set of processes.
     """
 
     def __init__(self, command: Sequence[str], make: Callable[[Sequence[str]], Process] = Process) -> None:
@@ -41,7 +43,7 @@ class Programs:
             for inherited in self._processes.values():
                 inherited.close_pipes()
             self._processes = {}
-            Finalize(None, self.close, exitpriority=0)  # at the end of this process, also if it is a worker
+            Finalize(None, self.close, exitpriority=0)  # runs when this process exits, even in a worker
         process = self._processes.get(node.id)
         if process is not None and not process.starts_again:
             process.kill()
@@ -55,45 +57,48 @@ class Programs:
 
 
 class Log:
-    """A log that is told in parts. `first_index` is the index of the first entry in `entries`."""
+    """A log that's reported incrementally. `first_index` is the index of `entries[0]`."""
 
     def __init__(self, first_index: int = 1, entries: list[Any] | None = None) -> None:
         self.first_index = first_index
         self.entries = entries or []
 
     def replace(self, start: Any, entries: Any) -> None:
-        """Put these entries in the place of all from the index `start` on."""
-        entries = [] if entries is None else entries  # as Go writes an empty slice
+        """Replace all entries from index `start` onward."""
+        entries = [] if entries is None else entries  # Go encodes a nil slice as null
         if type(start) is not int or start < 1 or not isinstance(entries, list):
             raise ProgramFailed(f"a part of the log is an index from 1 on and a list of entries, not {start!r:.80}")
         kept = start - self.first_index
         if 0 <= kept <= len(self.entries):
             self.entries[kept:] = entries
-        elif entries or kept < 0:  # a snapshot has the entries between
+        elif entries or kept < 0:  # a snapshot covers the entries in between
             self.first_index = start
             self.entries = entries
 
     def begin_after(self, index: int) -> None:
-        """A snapshot has the entries up to `index`."""
+        """Discard the entries up to and including `index`, which a snapshot covers."""
         if self.first_index <= index:
             del self.entries[: index + 1 - self.first_index]
             self.first_index = index + 1
 
     def padded(self) -> list[Any]:
-        """The log from index 1 on, with None for the entries before the first."""
+        """Return the log starting from index 1, with None for each entry before `first_index`."""
         return [None] * (self.first_index - 1) + self.entries
 
 
 class ProgramRaft:
-    """One life of a server. The state that the program shows becomes attributes, as in Python implementations."""
+    """One incarnation of a server that runs as an external program.
+
+    The state that the program reports is exposed as attributes, just as in a Python implementation.
+    """
 
     def __init__(self, process: Process, node: Any, saved: Any) -> None:
         self._process = process
         self._node = node
         self._saved = saved
-        self._saved_log: Log | None = None  # if the program saves it in parts
+        self._saved_log: Log | None = None  # only set if the program uses `save_log`
         self._log = Log()
-        self.places: dict[str, str] = {}  # the lines that last changed the role and the commit index
+        self.places: dict[str, str] = {}  # source locations that last changed the role and the commit index
         if isinstance(saved, dict) and _PARTS in saved:
             self._saved, parts = saved[_PARTS]
             self._saved_log = Log(*parts)
@@ -118,13 +123,15 @@ class ProgramRaft:
         return bool(self._call("request", command=command)["accepted"])
 
     def _call(self, name: str, **arguments: Any) -> Mapping[str, Any]:
-        """Raises ProgramFailed with the name of the call."""
+        """Send a call to the program and process its response. Raises ProgramFailed, with the call's name in the
+        message.
+        """
         if self._node.stall_s:
             arguments["stall"] = self._node.stall_s
         try:
             answer, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
             if printed:
-                sys.stdout.write(printed)  # as if Python code had printed it
+                sys.stdout.write(printed)  # treat it like output from Python code
             self._show(answer.get("state") or {})
             actions = answer.get("do", 0)
             if not isinstance(actions, list | None):
@@ -164,12 +171,13 @@ class ProgramRaft:
         if log is None:
             self._node.save(self._saved)
             return
-        shown = self._saved if isinstance(self._saved, dict) else {"data": self._saved}  # for the term and the vote
+        # Keep the term and the vote readable.
+        shown = self._saved if isinstance(self._saved, dict) else {"data": self._saved}
         parts = self._saved, (log.first_index, log.entries)
         self._node.save({**shown, "log": log.entries, "first_index": log.first_index, _PARTS: parts})
 
     def _show(self, state: Any) -> None:
-        """Set the attributes that the rules read."""
+        """Update the attributes that the checkers read."""
         if not isinstance(state, dict):
             raise ProgramFailed('"state" is an object')
         for name, attribute in _SHOWN.items():
@@ -181,7 +189,7 @@ class ProgramRaft:
             if not isinstance(change, dict):
                 raise ProgramFailed('"log" in "state" is an object with "from" and "entries"')
             self._log.replace(change.get("from"), change.get("entries"))
-            if change["from"] > self._log.first_index + len(self._log.entries):  # nothing follows its snapshot
+            if change["from"] > self._log.first_index + len(self._log.entries):  # no entries after the snapshot
                 self._log.begin_after(change["from"] - 1)
             self.log = self._log.entries
 

@@ -1,4 +1,4 @@
-"""Runs a user's program as a child process and exchanges JSON lines with it, within time and size limits."""
+"""Run a user's program as a child process and exchange JSON lines with it, subject to time and size limits."""
 
 from __future__ import annotations
 
@@ -15,19 +15,22 @@ from typing import Any, ClassVar, Final
 from raftsim.base import system
 from raftsim.grader.call_limit import CALL_S
 
-FIRST_S: Final = 60.0  # for the first answer of a process: `go run` compiles before it
-END_S: Final = 1.0  # for a program to end at the end of its input
+FIRST_S: Final = 60.0  # time limit for a process's first response, since `go run` has to compile first
+END_S: Final = 1.0  # how long a program has to exit after its stdin is closed
 MAX_ANSWER: Final = 64 << 20  # bytes
-MAX_PRINTED: Final = 64 << 10  # bytes of standard error that are kept of one call: the last ones
+MAX_PRINTED: Final = 64 << 10  # keep only this many bytes from the end of each call's stderr output
 _POLL_S: Final = 0.5
 _CHUNK: Final = 64 << 10  # bytes
-_QUOTED: Final = 100  # characters of a wrong answer in an error
+_QUOTED: Final = 100  # number of characters of an invalid response to quote in the error
 _DECODE: Final = json.JSONDecoder(parse_constant=int).decode  # `int` raises ValueError for NaN and Infinity
 _ENCODE: Final = json.JSONEncoder(separators=(",", ":")).encode
 
 
 class ProgramFailed(Exception):
-    """The program gave no answer, or a wrong one. `printed`: what it wrote to standard error during that call."""
+    """Raised when a program doesn't respond, or sends an invalid response.
+
+    `printed` is what the program wrote to stderr during the call.
+    """
 
     def __init__(self, reason: str, printed: str = "") -> None:
         super().__init__(reason)
@@ -35,13 +38,16 @@ class ProgramFailed(Exception):
 
 
 class Process:
-    """A program that answers every line with a line. After ProgramFailed it has ended."""
+    """A running program that responds to each input line with one output line.
 
-    environment: ClassVar[Mapping[str, str] | None] = None  # None: that of raftsim
-    starts_again: ClassVar[bool] = True  # False: each life of a server needs a new process
+    If a call raises ProgramFailed, the process has been killed.
+    """
+
+    environment: ClassVar[Mapping[str, str] | None] = None  # None inherits raftsim's environment
+    starts_again: ClassVar[bool] = True  # if False, each incarnation of a server needs a new process
 
     def __init__(self, command: Sequence[str], *, call_s: float = CALL_S, first_s: float = FIRST_S) -> None:
-        """Raises ProgramFailed if there is no such program."""
+        """Start the program. Raises ProgramFailed if it can't be started."""
         pipe = subprocess.PIPE
         try:
             self._process = subprocess.Popen(
@@ -62,7 +68,7 @@ class Process:
         self.ended = False
 
     def ask(self, call: dict[str, Any]) -> tuple[dict[str, Any], str]:
-        """The answer to a call, and the text that the program wrote to standard error. Raises ProgramFailed."""
+        """Send a call, and return the response along with anything written to stderr. Raises ProgramFailed."""
         self._printed = b""
         try:
             answer = _parse(self._exchange(_ENCODE(call).encode() + b"\n"))
@@ -74,7 +80,7 @@ class Process:
         return answer, self._printed.decode(errors="replace") if self._printed else ""
 
     def close(self) -> None:
-        """End the input of the program, and then the program if it does not end by itself."""
+        """Close the program's stdin, then kill the program if it doesn't exit on its own."""
         self._pipes[0].close()
         with suppress(subprocess.TimeoutExpired):
             self._process.wait(END_S)
@@ -82,7 +88,7 @@ class Process:
 
     def kill(self) -> None:
         if self._process.poll() is None:
-            system.signal_group(self._process.pid, system.SIGKILL)  # `go run` has a child
+            system.signal_group(self._process.pid, system.SIGKILL)  # `go run` starts a child process
             self._process.wait()
         self.close_pipes()
         self.ended = True
@@ -92,7 +98,8 @@ class Process:
             pipe.close()
 
     def _exchange(self, line: bytes) -> bytes:
-        """Write a line and read one. Standard error is read at the same time, or the program could block."""
+        """Write one line and read one line. This also drains stderr, because the program could otherwise block on it.
+        """
         left_s = self._limit_s
         unsent = self._write(line)
         answer = bytearray()
@@ -103,7 +110,7 @@ class Process:
                 raise ProgramFailed(self._why_late())
             before = monotonic()
             ready = self._poll.poll(_POLL_S * 1000)
-            left_s -= min(monotonic() - before, _POLL_S)  # more has passed if Ctrl-Z stopped raftsim meanwhile
+            left_s -= min(monotonic() - before, _POLL_S)  # don't count time spent suspended by Ctrl-Z
             for pipe, _ in ready:
                 if pipe == self._stdin:
                     unsent = self._write(unsent)
@@ -120,16 +127,16 @@ class Process:
         return bytes(answer)
 
     def _write(self, data: bytes) -> bytes:
-        """Write as much as the pipe takes now. Returns the rest."""
+        """Write as much as the pipe will accept without blocking, and return the rest."""
         try:
             return data[os.write(self._stdin, data) :]
         except BlockingIOError:
             return data
         except BrokenPipeError:
-            return b""  # the end of its output tells
+            return b""  # the failure is reported when stdout reaches EOF
 
     def _read_printed(self) -> bool:
-        """Read from standard error what is there. False at its end."""
+        """Read the available stderr output. Return False at EOF."""
         chunk = os.read(self._stderr, _CHUNK)
         if not chunk:
             self._poll.unregister(self._stderr)
@@ -140,13 +147,13 @@ class Process:
         return f"no answer within {self._limit_s:g} s"
 
     def _why_ended(self) -> str:
-        """The program has closed its standard output."""
+        """Explain why the program's stdout was closed."""
         try:
             code = self._process.wait(END_S)
         except subprocess.TimeoutExpired:
             return "the program closed its standard output"
         system.set_blocking(self._stderr, False)
-        with suppress(BlockingIOError, KeyError):  # a child may still have it open, or the end was read
+        with suppress(BlockingIOError, KeyError):  # a child may still hold stderr open, or EOF was already read
             while self._read_printed():
                 pass
         cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name

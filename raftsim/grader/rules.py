@@ -22,7 +22,7 @@ MESSAGES: Final = "messages"
 
 
 class ApplyOrder:
-    """Each server applies all entries, in order. After a start it begins again: its state machine is empty."""
+    """Each server applies every entry, in order. It starts over after a restart because its state machine is empty."""
 
     name: ClassVar[str] = "apply order"
     says: ClassVar[str] = "a server applies index 1 first after each start, then each next one"
@@ -39,7 +39,7 @@ class ApplyOrder:
 
 
 class TermsRise:
-    """The part of `Ordering` that needs the term alone."""
+    """The part of `Ordering` that can be checked using only the term."""
 
     name: ClassVar[str] = "terms rise"
     says: ClassVar[str] = "the term of a server never falls"
@@ -88,7 +88,7 @@ SAYS: Final[Mapping[str, str]] = {
     **{rule.invariant.name: rule.invariant.says for rule in RULES},
     SERVICE: "when all faults are over, a leader is elected and requests are answered",
 }
-# What enables a rule, in the order in which an implementation usually gets it
+# How to expose each fact, in the order that an implementation typically adds them.
 ENABLED_BY: Final[Mapping[str, str]] = {
     TERM: "the attribute currentTerm",
     ROLE: "the attribute role ('follower', 'candidate' or 'leader')",
@@ -123,19 +123,25 @@ ENABLED_BY_LABS: Final[Mapping[str, str]] = {
 
 
 class Unchecked(NamedTuple):
-    """Rules that had nothing to check, and the facts that they lack; none if the runs had no case for them."""
+    """A group of unchecked invariants and the facts that they're missing.
+
+    `lacks` is empty if all the facts were available but no run exercised the invariants.
+    """
 
     rules: tuple[str, ...]
     lacks: tuple[str, ...]
 
 
 def invariants(facts: Collection[str]) -> list[type[Any]]:
-    """The invariants that can be checked with these facts. Those about snapshots are idle without any."""
+    """Return the invariants that can be checked with these facts.
+
+    Snapshot invariants are included even without snapshot support, in which case they never trigger.
+    """
     return [rule.invariant for rule in RULES if rule.facts <= {*facts, SNAPSHOT}]
 
 
 def unchecked(facts: Collection[str], judged: Collection[str]) -> list[Unchecked]:
-    """The rules that are not among the `judged` ones, by the facts that they lack: the facts in order."""
+    """Group the invariants that aren't in `judged` by their missing facts, which are listed in ENABLED_BY order."""
     groups: dict[tuple[str, ...], list[str]] = {}
     for invariant, needed in RULES:
         if invariant.name not in judged:

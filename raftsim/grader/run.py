@@ -1,7 +1,7 @@
-"""One run of an implementation: everything in it is drawn from the seed.
+"""A single run of an implementation, fully determined by its seed.
 
-First come faults, with clients at work. Then all faults are over, and every request must be answered again. In the end
-the history of the clients must be linearizable.
+In the first phase, faults are injected while clients send requests. Then all faults are cleared, and the cluster must
+serve every request again. Finally, the client history must be linearizable.
 """
 
 from __future__ import annotations
@@ -34,44 +34,48 @@ from raftsim.sim.simulation import Simulation
 from raftsim.sim.workload import ITEM, NAMESPACE, Mix
 
 CLIENTS: Final = 2
-FIRST_ELECTION: Final = 1000.0  # in times of the first timer: without one until then, that is the election timeout
-LAB_TIMEOUT_S: Final = 0.3  # the least for the MIT lab, in which a server may stand for election at its start
-# Times in election timeouts
-ANSWER: Final = 60.0  # until a request is answered when all faults are over
-OFFICE: Final = 5.0  # until a leader counts as lasting
-PATIENCE: Final = 16.0  # until a client gives up
-TRY: Final = 4.0  # until a client asks another server
+# How long to wait for the first election, as a multiple of the first timer. If there's no election by then, the first
+# timer is used as the election timeout.
+FIRST_ELECTION: Final = 1000.0
+LAB_TIMEOUT_S: Final = 0.3  # minimum election timeout for the MIT lab, where a server may campaign as soon as it starts
+# The following durations are in election timeouts.
+ANSWER: Final = 60.0  # deadline for serving a request after all faults have ended
+OFFICE: Final = 5.0  # how long a server must remain leader to count as stable
+PATIENCE: Final = 16.0  # how long a client waits before giving up
+TRY: Final = 4.0  # how long a client waits before trying another server
 
 ELECTIONS: Final = "elections"  # no commands and no crashes
-REPLICATION: Final = "replication"  # no crashes; "persistence" has both, but no snapshots
+REPLICATION: Final = "replication"  # no crashes ("persistence" adds crashes, but not snapshots)
 SNAPSHOTS: Final = "snapshots"
-MIXED: Final = 0  # in place of a number of servers: 3 and 5 in turn
-SNAPSHOT_ENTRIES: Final = (4, 12)  # possible distances of snapshots
+MIXED: Final = 0  # special server count that alternates between 3 and 5
+SNAPSHOT_ENTRIES: Final = (4, 12)  # possible numbers of entries between snapshots
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """What the user chose. `only`: one of the parts below, or "" for everything."""
+    """The user's options. `only` is the part to test, such as ELECTIONS, or "" to test everything."""
 
     servers: int = 3
     only: str = ""
 
     def names(self, seed: int) -> tuple[str, ...]:
-        """The servers in the run of a seed."""
+        """Return the server names for this seed's run."""
         count = (3, 5)[seed % 2] if self.servers == MIXED else self.servers
         return tuple(f"n{number + 1}" for number in range(count))
 
     @property
     def crashes(self) -> bool:
-        """Whether servers crash, so that everything that must survive has to be saved."""
+        """Whether servers can crash, in which case the implementation must save its persistent state."""
         return self.only not in (ELECTIONS, REPLICATION)
 
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """`violation` is None after a run in which every rule held. `judged`: the rules that had something to check.
+    """The outcome of a run.
 
-    `plan` has only the faults that had begun before the violation. `undecided`: why linearizability is unknown, or "".
+    `violation` is None if every invariant held. `judged` names the invariants that the run exercised. `plan` includes
+    only the faults that started before the violation. `undecided` explains why the linearizability check was
+    inconclusive, or is "" if it wasn't.
     """
 
     violation: Violation | None
@@ -85,9 +89,10 @@ class Ending:
 
 
 class Run:
-    """The run of one seed, to be played once. `plan`: in place of the one that the seed draws.
+    """The run for one seed. Each instance can be run only once.
 
-    `places` finds the lines of the user's code for the events.
+    If `plan` is given, it overrides the plan generated from the seed. `places` finds the location in the user's code
+    that caused each event.
     """
 
     def __init__(
@@ -101,7 +106,7 @@ class Run:
     ) -> None:
         names = options.names(seed)
         self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes, stalls=user.is_lab)
-        chances = seed + (self.plan.luck << 64)  # the seed of everything but the faults
+        chances = seed + (self.plan.luck << 64)  # seeds everything except the faults
         self.judges = Judges(invariants=invariants(user.facts))
         self.world: Simulation[UserHost] = Simulation(
             names, seed=chances, network=None, judges=self.judges, strict=True, observers=observers
@@ -125,12 +130,12 @@ class Run:
             world.place(UserHost(PeerInfo(name, name, name, 3), name, self.cluster))
         self._seed = chances
         self._options = options
-        self._of_clients: frozenset[str] = frozenset()  # the rules that were checked in the end
+        self._of_clients: frozenset[str] = frozenset()  # the invariants that were checked at the end of the run
         self._begun: list[Fault] = []
         self._undecided = ""
 
     def play(self, output: TextIO | None = None) -> Ending:
-        """Play it. The user's code prints to `output`; without it, that is thrown away."""
+        """Run the simulation. Anything that the user's code prints goes to `output`, or is discarded if that's None."""
         violation = None
         try:
             with redirect_stdout(output or _Nowhere()), self.cluster.limit:
@@ -179,25 +184,29 @@ class Run:
             self._of_clients = frozenset({rules.SERVICE})
             return
         self._answer(PROBE_WRITE, unit_s)
-        world.run_until(lambda: clients.idle, 2 * PATIENCE * unit_s)  # the last values are read after all writes
+        world.run_until(lambda: clients.idle, 2 * PATIENCE * unit_s)  # let all writes finish before the final reads
         final = self._read(unit_s, clients.load.mix)
         self._judge(clients, final)
 
     def _election_timeout(self, timer_s: float) -> float:
-        """The first timer, or the time until the first election if a server looks at its clock more often."""
-        sent = self.cluster.texts  # a single server leads without sending anything
+        """Estimate the implementation's election timeout.
+
+        This is normally its first timer. If servers use a shorter timer to poll the clock, it's the time until the
+        first election.
+        """
+        sent = self.cluster.texts  # a single server becomes leader without sending any messages
         elected = self.world.run_until(lambda: bool(sent or self._leader()), FIRST_ELECTION * timer_s)
         election_s = self.world.now if elected else 0.0
         least_s = LAB_TIMEOUT_S if self.cluster.user.is_lab else 0.0
         return max(timer_s, election_s, least_s)
 
     def _leader(self) -> str | None:
-        """The leader with the highest term."""
+        """Return the leader with the highest term, or None if there's no leader."""
         leads = [(host.leads, name) for name, host in self.world.hosts.items() if host.leads is not None]
         return max(leads)[1] if leads else None
 
     def _elect(self, unit_s: float) -> None:
-        """Demand that one leader stays in office."""
+        """Wait for a stable leader. Raises InvariantViolated if there isn't one by the deadline."""
         world = self.world
         end = world.now + ANSWER * unit_s
         while world.now < end:
@@ -208,7 +217,7 @@ class Run:
         raise self._late("no server leads for long,")
 
     def _read(self, unit_s: float, mix: Mix) -> dict[str, Any]:
-        """The last value of every key of the clients."""
+        """Read the final value of every key that the clients use."""
         final = {}
         for key in mix.names():
             variable = self._answer(Query(("get", NAMESPACE, key)), unit_s).value["variable"]
@@ -216,7 +225,7 @@ class Run:
         return final
 
     def _answer(self, request: Command | Query, unit_s: float) -> Outcome:
-        """Ask one server after another until there is an answer."""
+        """Send a request to each server in turn until it succeeds. Raises InvariantViolated at the deadline."""
         world = self.world
         end = world.now + ANSWER * unit_s
         while world.now < end:
@@ -249,7 +258,7 @@ class Run:
 
 
 class _Nowhere(StringIO):
-    """Forgets all text."""
+    """A stream that discards everything written to it."""
 
     def write(self, text: str) -> int:
         return len(text)

@@ -1,7 +1,8 @@
-"""Finds the shortest run in which an implementation still breaks the same rule, and explains it.
+"""Find the shortest run in which an implementation still violates the same invariant, and record it.
 
-Faults are left out one by one, and the network becomes calm if that changes nothing. The last run is recorded: its
-faults in words, the line of the user's code behind the failure, and the event in the trace.
+The search removes faults one at a time, and disables any message faults that aren't needed to reproduce the failure.
+The recording of the final run includes a description of its faults, the line of the user's code that caused the
+failure, and the corresponding trace event.
 """
 
 from __future__ import annotations
@@ -33,19 +34,22 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
-MOST_CALLS: Final = 200_000  # of the user's code in one search; a usual run has less than a thousand
-MOST_CALLS_OF_LAB: Final = 50_000  # which take longer
-TRIES: Final = 4  # of a smaller plan
-LAST_PRINTED: Final = 10  # lines
-MOST_LINES: Final = 3  # of the calls that led to a place
+MOST_CALLS: Final = 200_000  # limit on calls into the user's code per search; a typical run makes fewer than 1,000
+MOST_CALLS_OF_LAB: Final = 50_000  # calls into a lab solution are slower
+TRIES: Final = 4  # number of variants to try for each smaller plan
+LAST_PRINTED: Final = 10  # number of output lines to keep
+MOST_LINES: Final = 3  # maximum number of stack frames in a source location
 
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """A run. `steps`: its faults, each with its time in seconds. `event`: the number of the last one that matters.
+    """A recorded run.
 
-    `place` is the line of the user's code behind a violation, and the calls that led to it; `code` is its text. Both
-    are empty if they are not known. `printed`: the code's last lines, unless all of them went to an output.
+    `steps` lists the faults with their times in seconds. `event` is the number of the last relevant event.
+
+    `place` is the location in the user's code that caused the violation, including its callers, and `code` is the
+    source of that line. Both are empty if the location is unknown. `printed` holds the last lines that the code
+    printed. It's empty if the output was streamed instead.
     """
 
     ending: Ending
@@ -57,7 +61,7 @@ class Recorded:
 
 
 class Search:
-    """The search for the shortest run of `seed`. `progress` is called with the number of runs."""
+    """A search for the shortest failing run of `seed`. `progress` is called with the number of runs so far."""
 
     def __init__(self, user: Implementation, seed: int, options: Options, progress: Callable[[int], None]) -> None:
         self._user = user
@@ -69,9 +73,9 @@ class Search:
         self._found: Plan
 
     def shortest(self, plan: Plan, rule: str) -> Plan:
-        """The smallest part of `plan` that was found to break the same rule."""
+        """Return the smallest subset of `plan` found that still violates `rule`."""
         self._found = plan
-        self._fails(plan, rule)  # leaves out the faults after the failure
+        self._fails(plan, rule)  # drops the faults that come after the failure
         if not self._fails(Plan(self._found.faults), rule):
             for part in ("loss", "duplicate", "late", "echo", "stall"):
                 calmer = replace(self._found, **{part: getattr(Plan(()), part)})
@@ -81,9 +85,10 @@ class Search:
         return self._found
 
     def _fails(self, plan: Plan, rule: str) -> bool:
-        """Whether the rule is broken by this plan, which is then the one that was found.
+        """Return whether `plan` violates `rule`, and if so, keep it as the best plan so far.
 
-        Without a fault all random numbers after it have other uses, so the same failure may need another luck.
+        Removing a fault shifts all later random draws, so it may take a different variant to reproduce the same
+        failure.
         """
         for luck in range(plan.luck, plan.luck + TRIES):
             if self._calls >= (MOST_CALLS_OF_LAB if self._user.is_lab else MOST_CALLS):
@@ -108,11 +113,10 @@ def record(
     source: str = "",
     output: TextIO | None = None,
 ) -> Recorded:
-    """Play a run and write its trace. The user's code prints to `output`, with time and server.
+    """Simulate a run and write its trace.
 
-    `source` stands in the trace in place of the file of a scenario.
-
-    Raises OSError if the trace cannot be written.
+    Anything that the user's code prints goes to `output`, prefixed with the time and the server name. `source` is
+    recorded in the trace header instead of a scenario file. Raises OSError if the trace can't be written.
     """
     names = options.names(seed)
     witness = _Witness()
@@ -144,7 +148,7 @@ def record(
 
 
 class _Witness:
-    """Observes a run: its faults, and the event and the line of code at which a rule was broken."""
+    """Observes a run to collect its faults, and the event and source location at which an invariant was violated."""
 
     def __init__(self) -> None:
         self.run: Run
@@ -154,7 +158,7 @@ class _Witness:
         self.place = ""
 
     def observe(self, event: Event) -> None:
-        """Called after the checkers have seen the event."""
+        """Handle an event after the checkers have seen it."""
         self.events += 1
         if self.event:
             return
@@ -168,7 +172,10 @@ class _Witness:
 
 
 class _KnownPlaces(Places):
-    """Finds places by the stack. `user` is the implementation with a class that notes each change of a fact."""
+    """Finds source locations by inspecting the stack.
+
+    `user` is a copy of the implementation whose class is instrumented to record where each fact changes.
+    """
 
     def __init__(self, user: Implementation) -> None:
         self._changed: dict[tuple[int, str], str] = {}
@@ -203,7 +210,7 @@ class _KnownPlaces(Places):
 
 
 class _Prefixed(StringIO):
-    """Writes each line with the time and the server that prints it, and keeps the `last` ones."""
+    """A stream that prefixes each line with the time and the server name. `last` holds the most recent lines."""
 
     def __init__(self, output: TextIO | None, run: Run) -> None:
         super().__init__()

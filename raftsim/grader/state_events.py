@@ -1,14 +1,15 @@
-"""Reports the state of an implementation as the events of a trace, from which the checkers rebuild it.
+"""Translate an implementation's state into trace events, which the checkers use to reconstruct that state.
 
-Within one call of an implementation its state changes before its output. A saved state is a WRITE that is durable at
-once. Only a leader may send entries while it writes them: then the WRITE stands before the message.
+Within a call, state changes are reported before outputs. Saving a state produces a WRITE that's immediately durable.
+Only a leader may send entries while it's still writing them, in which case the WRITE precedes the message.
 
-The ROLE of a leader and COMMIT can depend on a saved state, and stand before the first message or applied entry,
-which can depend on them. A server that crashes earlier in the call never led, and never had that commit index. Any
-other ROLE stands before the WRITE: a leader that steps down may cut its log.
+A leader's ROLE event and any COMMIT event can depend on a saved state. They're emitted just before the first message or
+applied entry, which in turn can depend on them. So if a server crashes earlier in the call, it never became leader and
+never reached that commit index. All other ROLE events precede the WRITE, because a leader that steps down may truncate
+its log.
 
-A log that begins later than before has a snapshot before it. If the server did not have the same entries there, it
-was received: that is a WRITE with a chunk.
+When a log's first index increases, the earlier entries must be covered by a snapshot. If the server didn't already have
+the same entries, it must have received the snapshot, which is reported as a WRITE with a chunk.
 """
 
 from __future__ import annotations
@@ -25,32 +26,32 @@ from raftsim.trace import events
 
 
 class UnreadableLog(Exception):
-    """The log has an element that is no pair of a term and a command."""
+    """Raised when a log element can't be read as a term and a command."""
 
 
 class StateEvents:
-    """The state of server `id` as its events have told it."""
+    """Emits the events for server `id`, and tracks the state that those events have reported so far."""
 
     def __init__(self, id: str, cluster: Cluster, emit: Callable[[str, object], None]) -> None:
-        self.durable_seq = 0  # of the last write that is durable
+        self.durable_seq = 0  # sequence number of the last durable write
         self.role = FOLLOWER
         self.term = 0
         self._id = id
-        self._members = cluster.members  # the fixed configuration
+        self._members = cluster.members  # membership never changes
         self._user = cluster.user
         self._commands = cluster.commands
         self._emit = emit
         self._commit = 0
-        self._seq = 0  # of the last write
+        self._seq = 0  # sequence number of the last write
         self._hard = HardState()
         self._applied = cluster.applied
-        self._items: list[Any] = []  # the elements of the saved log
-        self._entries: list[Entry] = []  # the whole log, from index 1 on
-        self._base = 0  # the index before the first of the `_items`: that of the snapshot
+        self._items: list[Any] = []  # the raw elements of the saved log
+        self._entries: list[Entry] = []  # the entire log, starting from index 1
+        self._base = 0  # the snapshot index, which immediately precedes `_items`
         self._durable = self._hard, self._items, self._entries, self._base
 
     def start(self) -> None:
-        """The server starts from its saved state, with the configuration that all servers have."""
+        """Report that the server started from its saved state, with the cluster's fixed configuration."""
         self._hard, self._items, self._entries, self._base = self._durable
         base = self._base
         self._seq = self.durable_seq = 0
@@ -63,7 +64,7 @@ class StateEvents:
         self._emit(events.CONFIG, ConfigChanged(0, self._members))
 
     def changed(self, facts: Facts) -> None:
-        """The role or the term after a call."""
+        """Report any change in role or term after a call."""
         term = facts.term
         role = facts.role
         if term is None or role is None or (term == self.term and role == self.role):
@@ -73,7 +74,7 @@ class StateEvents:
         self._emit(events.ROLE, RoleChanged(role, term, self._id if role == LEADER else None))
 
     def committed(self, facts: Facts) -> None:
-        """The commit index after a call."""
+        """Report the commit index after a call, if it has advanced."""
         if facts.commit is not None:
             self._commit_up_to(facts.commit + self._user.numbering.commit)
 
@@ -83,12 +84,12 @@ class StateEvents:
             self._emit(events.COMMIT, Committed(index, self.role, self.term))
 
     def saved(self, facts: Facts) -> None:
-        """These facts are durable."""
+        """Report that these facts are durable."""
         self.written(facts)
         self._sync()
 
     def written(self, facts: Facts) -> None:
-        """These facts are on their way to the disk."""
+        """Report that these facts are being written to disk."""
         hard = self._hard if facts.term is None else HardState(facts.term, facts.vote)
         first, entries = self._log_change(facts)
         if hard == self._hard and not first:
@@ -104,7 +105,7 @@ class StateEvents:
         self._durable = self._hard, self._items, self._entries, self._base
 
     def entry(self, index: int, command: Any) -> Entry:
-        """The entry that is applied: that of the log if the command is the same."""
+        """Return the entry for an applied command, using the entry in the log if its command matches."""
         entry = self._commands.entry(0, command)
         if 0 < index <= len(self._entries):
             logged = self._entries[index - 1]
@@ -113,23 +114,23 @@ class StateEvents:
         return entry
 
     def received(self, index: int) -> None:
-        """The server has the snapshot at `index`, even if its saved state does not show that."""
+        """Record that the server has the snapshot at `index`, even if its saved state doesn't show it."""
         if index > self._base:
             self._move_base(index)
 
     def restored(self, index: int, digest: str) -> None:
-        """The state machine was replaced by the snapshot at `index`."""
+        """Report that the state machine was restored from the snapshot at `index`."""
         self.received(index)
-        self._commit_up_to(index)  # Figure 13 does not raise the commit index
+        self._commit_up_to(index)  # Figure 13 doesn't advance the commit index
         self._emit(events.RESTORE, self._snapshot(index))
         self.has_snapshot(index, digest)
 
     def has_snapshot(self, index: int, digest: str) -> None:
-        """The server has a snapshot with this digest."""
+        """Report that the server has a snapshot with this digest."""
         self._emit(events.SNAPSHOT, (self._snapshot(index), digest))
 
     def _log_change(self, facts: Facts) -> tuple[int, list[Entry]]:
-        """The first index that differs from the log before, and the entries from there on; 0 if none differs."""
+        """Return the first log index that changed and the entries from there on. The index is 0 if nothing changed."""
         if facts.log is None or LOG not in self._user.facts:
             return 0, []
         unused = self._user.unused
@@ -153,7 +154,7 @@ class StateEvents:
         return base + same + 1, entries
 
     def _move_base(self, base: int) -> None:
-        """The log begins after `base` now, where a snapshot ends."""
+        """Move the start of the log to just after `base`, which is the last index in a snapshot."""
         known = min(base, len(self._applied))
         if base > len(self._entries) or self._entries[base - 1 : base] != [*self._applied[base - 1 : base]]:
             self._entries = [*self._applied[:known]]

@@ -1,7 +1,8 @@
-"""Reads term, role, vote, commit index and log of an implementation, from its attributes or from its saved state.
+"""Read an implementation's term, role, vote, commit index, and log from its attributes or its saved state.
 
-Each fact has the names of Figure 2 of the Raft paper, in both spellings. An entry of a log is a pair `(term, command)`,
-an object or a dict. A fact that is missing, or has another type, is None. "Nothing yet" may be -1, 0 or None.
+These values are called facts. Each one is looked up by its name in Figure 2 of the Raft paper, in camel case or snake
+case. A log entry can be a `(term, command)` pair, an object, or a dict. A fact that's missing or has an unexpected type
+is read as None. An implementation may use -1, 0, or None to mean "nothing yet."
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ _ABSENT: Final = object()
 
 
 class Facts(NamedTuple):
-    """What an implementation shows. `log` is a copy of its list; its first element has the index `first_index`."""
+    """The state that an implementation exposes. `log` is a copy of its log, which starts at `first_index`."""
 
     term: int | None
     role: str | None
@@ -44,12 +45,15 @@ class Facts(NamedTuple):
 
 
 class Numbering(NamedTuple):
-    """What raftsim adds to the indexes in messages, to commit indexes, and to those of `apply` and of snapshots."""
+    """The offsets that raftsim adds to an implementation's message indexes, commit index, and applied indexes.
+
+    The `apply` offset is also used for snapshot indexes.
+    """
 
     message: int = 0
     commit: int = 0
     apply: int = 0
-    nothing: int = 0  # -1: its messages have that for no entry, although it counts from 1
+    nothing: int = 0  # -1 if messages use -1 for "no entry" even though indexes start at 1
 
 
 _ALL_NAMES: Final = tuple(NAMES.values())
@@ -59,7 +63,7 @@ _KNOWN: Final = frozenset(name for names in NAMES.values() for name in names)
 
 
 def value_of(source: Any, names: Sequence[str]) -> Any:
-    """The key of a dict or the attribute with the first of these names that exists, else `_ABSENT`."""
+    """Return the value of the first dict key or attribute in `names` that exists, or `_ABSENT` if none does."""
     if isinstance(source, dict):
         for name in names:
             if name in source:
@@ -73,12 +77,15 @@ def value_of(source: Any, names: Sequence[str]) -> Any:
 
 
 def present(source: Any) -> frozenset[str]:
-    """The facts that this object or dict has."""
+    """Return the names of the facts that this object or dict has."""
     return frozenset(fact for fact, names in NAMES.items() if value_of(source, names) is not _ABSENT)
 
 
 class FactReader:
-    """Reads the facts of one kind of implementation. `constants`: the names that its module gives to numbers."""
+    """Reads the facts from one implementation.
+
+    `constants` holds the globals of its module, which are used to recognize named constants for roles.
+    """
 
     def __init__(self, constants: Mapping[str, Any]) -> None:
         self._roles: dict[Any, str | None] = {}
@@ -88,7 +95,7 @@ class FactReader:
                 self._roles[value] = role
 
     def read(self, source: Any) -> Facts:
-        """The facts of an implementation, or of a saved dict."""
+        """Read the facts from a Raft object or a saved dict."""
         term, role, vote, commit, log, first_index = [value_of(source, names) for names in _ALL_NAMES]
         if commit is None:
             commit = -1
@@ -102,10 +109,10 @@ class FactReader:
         )
 
     def saved(self, state: Any, memory: Facts | None) -> Facts | None:
-        """The term, the vote and the log in a saved state, by their names or else by their types.
+        """Find the term, vote, and log in a saved state, first by name and then by type.
 
-        A part that is missing was not saved. If it could hide in a part that this method does not understand, it is
-        taken from `memory`; the result is None without that.
+        A missing fact is treated as unsaved, unless it could be inside a value that this method can't interpret. In
+        that case, the fact is taken from `memory`, and the result is None if `memory` is None.
         """
         if isinstance(state, dict):
             log = value_of(state, NAMES[LOG])
@@ -116,7 +123,7 @@ class FactReader:
                 facts = facts._replace(log=[])
             if present(state) >= _SAVED:
                 return facts
-            known = _KNOWN if facts.role else _KNOWN - {"state"}  # that name may also hold the application's state
+            known = _KNOWN if facts.role else _KNOWN - {"state"}  # "state" may also be the application's state
             rest = [value for name, value in state.items() if name not in known]
         elif isinstance(state, list | tuple):
             facts = _NOTHING
@@ -135,7 +142,10 @@ class FactReader:
         )
 
     def votes_by_number(self, raft: Any) -> bool:
-        """Whether it has voted for itself by a number. Only the implementation knows the numbers of servers."""
+        """Return whether the server recorded its vote for itself as a number.
+
+        Such votes are unreadable, because only the implementation knows how it numbers the servers.
+        """
         vote = value_of(raft, NAMES[VOTE])
         return type(vote) is int and vote >= 0 and self.read(raft).role in (CANDIDATE, LEADER)
 
@@ -148,7 +158,7 @@ class FactReader:
             if role is not None:
                 self._roles[value] = role
             return role
-        except TypeError:  # a dict, for example: the state of something else
+        except TypeError:  # an unhashable value, such as a dict, is some other kind of state
             return None
 
 
@@ -157,7 +167,7 @@ def _is_server(value: Any) -> bool:
 
 
 def term_and_command(item: Any) -> tuple[int, Any]:
-    """The parts of a log entry. Raises ValueError for anything else."""
+    """Split a log entry into its term and command. Raises ValueError if `item` isn't a log entry."""
     if isinstance(item, list | tuple):
         if len(item) == 2 and type(item[0]) is int:
             return item[0], item[1]

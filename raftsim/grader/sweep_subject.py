@@ -1,4 +1,4 @@
-"""An implementation as the subject of a sweep, which runs its seeds in several processes."""
+"""Wrap an implementation as a sweep subject, so that its seeds can run in several processes."""
 
 from __future__ import annotations
 
@@ -19,8 +19,10 @@ from raftsim.scenario.record_replay import EXEC
 
 @dataclass(frozen=True, slots=True)
 class UserRaft:
-    """The implementation in `source`, a file or the command line of a program. The facts of its results are the rules
-    that were checked. With `lab`, the command from `lab.build`, `source` is the folder of a solution of the MIT lab.
+    """The implementation in `source`, which is either a file or a program's command line.
+
+    For an MIT lab solution, `source` is the solution's directory and `lab` is the command returned by `lab.build`. In
+    each result, `facts` holds the invariants that were checked.
     """
 
     source: str
@@ -38,13 +40,13 @@ class UserRaft:
 
     @property
     def enabled_by(self) -> Mapping[str, str]:
-        """For each fact, how the implementation can show it."""
+        """Instructions for exposing each fact in this kind of implementation."""
         if self.lab:
             return ENABLED_BY_LABS
         return ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
 
     def load(self) -> Implementation:
-        """Raises BadImplementation."""
+        """Load and probe the implementation. Raises BadImplementation."""
         return load_and_probe(self.source, self.is_program, self.lab)
 
     def run(self, seed: int) -> Result:
@@ -61,7 +63,7 @@ class UserRaft:
         return Result(seed, verdict, judge, text, rules, {}, ending.events, ending.virtual_s)
 
     def check(self) -> None:
-        """Raises BadImplementation if the source cannot be used."""
+        """Raise BadImplementation if the source can't be tested with these options."""
         facts = self.load().facts
         if self.options.only == ELECTIONS and not {TERM, ROLE} <= facts:
             needs = " and ".join(self.enabled_by[fact] for fact in (TERM, ROLE))
@@ -70,7 +72,7 @@ class UserRaft:
             raise BadImplementation(f"{self.source}: to judge snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
 
     def replay(self, seed: int) -> str:
-        """The command that repeats the run of a seed."""
+        """Return the command that reproduces this seed's run."""
         usual = MIXED if self.lab else Options().servers
         servers = "" if self.options.servers == usual else f" -servers={self.options.servers}"
         source = shell_word(self.source)
@@ -82,5 +84,5 @@ class UserRaft:
         return f"raftsim test {source}{servers}{only} -seed={seed}"
 
     def shrink(self, seed: int) -> str:  # noqa: ARG002
-        """Empty: the command that repeats a run shrinks it."""
+        """Return an empty string, because the replay command already shrinks the run."""
         return ""

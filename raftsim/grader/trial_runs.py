@@ -1,4 +1,4 @@
-"""Probes an implementation with fault-free runs: is it deterministic, how does it count, and what does it expose?"""
+"""Probe an implementation with fault-free runs to check its determinism, its indexing, and the facts it exposes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from raftsim.trace.events import SEND, Event
 
 _CLOCKS: Final = {time.time, time.monotonic, time.perf_counter, time.sleep, datetime.now}
 _NUMBERINGS: Final = (Numbering(), *(Numbering(1, commit, apply) for apply in (0, 1) for commit in (1, 0)))
-UNREPEATABLE: Final = {  # by `is_lab`
+UNREPEATABLE: Final = {  # keyed by `is_lab`
     False: "its runs cannot be repeated. It must use node.now and node.random in place of any other clock and random"
     " numbers, no threads, and no variables outside its objects",
     True: "its runs cannot be repeated. It must use math/rand in place of crypto/rand, and must not read files",
@@ -36,11 +36,12 @@ UNREPEATABLE: Final = {  # by `is_lab`
 
 @lru_cache(maxsize=4)
 def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Implementation:
-    """The implementation, once in each process, with the facts that only a run shows: the forms of log and messages.
+    """Load the implementation and detect the facts that only a run can reveal, such as its log and message formats.
 
-    If a run without faults breaks a rule, and breaks none with indexes that are counted in another way, that way holds.
+    The result is cached in each process. If a fault-free run violates an invariant but passes under a different index
+    numbering, that numbering is used.
 
-    Raises BadImplementation, also if the same run is another one the second time.
+    Raises BadImplementation if the source can't be loaded, or if repeating a run produces different events.
     """
     if lab:
         file = str(Path(source, "raft.go").resolve())
@@ -70,13 +71,13 @@ def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:
     """Return the facts that the checkers can rely on, given the fault-free run `first`."""
     facts = user.facts - {MESSAGES}
     if SNAPSHOT in facts and user.hides_first_index and not first.breaks_rule and _Trial(user, SNAPSHOTS).breaks_rule:
-        facts -= {LOG}  # its log gets shorter, and nothing shows where it starts
+        facts -= {LOG}  # the log is compacted, but there's no way to tell where it starts
     if user.is_lab and SNAPSHOT in facts:
         with_snapshots = _Trial(user, SNAPSHOTS)
         if not with_snapshots.violation:
             first_indexes = {host.saved and unpacked(host.saved).get("first_index") for host in with_snapshots.hosts}
             if first_indexes == {1}:
-                facts -= {SNAPSHOT}  # the lab's empty method
+                facts -= {SNAPSHOT}  # Snapshot is still the lab's empty stub
     sent = {subject for _, _, kind, subject in first.events if kind == SEND}
     if "Vote" in sent and ("VoteReply" in sent or "CustomMessage" not in sent):
         facts |= {MESSAGES}
@@ -84,11 +85,11 @@ def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:
 
 
 class _Trial:
-    """A run without faults: its events, each with the class of its subject, and the facts that cannot be read."""
+    """A fault-free run. It records the events, with the class name of each subject, and any unreadable facts."""
 
     def __init__(self, user: Implementation, only: str = "") -> None:
         seen: list[Event] = []
-        only = only or (REPLICATION if user.is_lab else "")  # until 3C a solution saves nothing
+        only = only or (REPLICATION if user.is_lab else "")  # solutions don't persist anything before part 3C
         run = Run(user, seed=0, options=Options(only=only), plan=Plan(()), observers=[seen.append])
         self.unreadable: set[str] = set()
         try:
@@ -105,16 +106,17 @@ class _Trial:
 
 
 class _RealClock(BaseException):
-    """Ends a run in which the user's code calls a real clock: the call may wait for long."""
+    """Raised to abort a run as soon as the user's code uses a real clock, since the call could block for a long time.
+    """
 
 
 @contextmanager
 def _no_real_clock(user: Implementation) -> Iterator[None]:
-    """Raises BadImplementation at the end of the block if the user's code has called a real clock in it."""
+    """Raise BadImplementation on exit if the user's code used a real clock inside the block."""
     calls: list[str] = []
 
     def watch(frame: FrameType, event: str, function: Any) -> None:
-        """Called for each call in the run, also of functions that the user's code has imported by their names."""
+        """Inspect every call in the run. Profiling also catches functions that the user's code imported by name."""
         if event == "c_call" and not calls and function in _CLOCKS and user.has_code_in(frame.f_code.co_filename):
             calls.append(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno} calls {function.__qualname__}()")
             raise _RealClock

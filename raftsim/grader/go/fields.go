@@ -1,6 +1,6 @@
 package raftsim
 
-// Finds fields of a solution's structs by their names and types.
+// This file finds fields in a solution's structs by name and type.
 
 import (
 	"reflect"
@@ -8,10 +8,11 @@ import (
 	"strings"
 )
 
-// The numbers of fields, from a struct down through the structs in it. It is nil if there is no such field.
+// A path is the sequence of field indexes that leads from a struct to a nested field. It's nil if the field doesn't
+// exist.
 type path []int
 
-// A test of fields. Its key stands for it in the cache of paths.
+// A filter is a predicate on struct fields. Its key identifies it in the path cache.
 type filter struct {
 	key  any
 	fits func(reflect.StructField) bool
@@ -27,7 +28,7 @@ func named(name *regexp.Regexp) filter {
 	}}
 }
 
-// A log is a slice of structs with a term and a command. A queue of ApplyMsg is none.
+// isLog matches a slice of structs that have a term and a command. It excludes queues of ApplyMsg.
 var isLog = filter{"log", func(field reflect.StructField) bool {
 	if field.Type.Kind() != reflect.Slice || pointee(field.Type.Elem()).Name() == "ApplyMsg" {
 		return false
@@ -36,7 +37,7 @@ var isLog = filter{"log", func(field reflect.StructField) bool {
 	return term != nil && command != nil
 }}
 
-// Entries that wait to be applied or sent have the type of the log, but other names.
+// isNamedLog also checks the field's name, because entries waiting to be applied or sent have the same type as the log.
 var isNamedLog = filter{"named log", func(field reflect.StructField) bool {
 	return logName.MatchString(field.Name) && isLog.fits(field)
 }}
@@ -51,7 +52,7 @@ func entryFields(log reflect.Type) (term, command path) {
 	return pathTo(log.Elem(), named(entryTermName)), pathTo(log.Elem(), filter{"command", isCommand})
 }
 
-// pathTo returns the least deep field that fits. It looks only into types of the solution.
+// pathTo returns the path to the shallowest matching field. It only descends into types that the solution defines.
 func pathTo(root reflect.Type, wanted filter) path {
 	key := [2]any{root, wanted.key}
 	if found, isKnown := paths[key]; isKnown {
@@ -77,7 +78,8 @@ func pathTo(root reflect.Type, wanted filter) path {
 	return nil
 }
 
-// in returns the field of a struct or of a pointer to one. The field is invalid behind a nil pointer.
+// in returns the field at this path in a struct or struct pointer. The result is invalid if the path crosses a nil
+// pointer.
 func (p path) in(value any) reflect.Value {
 	field, _ := reflect.Indirect(reflect.ValueOf(value)).FieldByIndexErr(p)
 	return field
@@ -97,7 +99,7 @@ func pointee(kind reflect.Type) reflect.Type {
 	return kind
 }
 
-// number reads any integer, also an atomic one. It is -1 for a nil pointer.
+// number reads a field of any integer type, including atomic ones. It returns -1 for a nil pointer.
 func number(field reflect.Value) int {
 	if field = reflect.Indirect(field); field.Kind() == reflect.Struct {
 		field = field.FieldByName("v")

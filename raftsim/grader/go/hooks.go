@@ -1,6 +1,6 @@
 package raftsim
 
-// lab.py puts calls of At and BeforeLock before some statements, in its copy of the solution.
+// lab.py makes a copy of the solution and inserts calls to At and BeforeLock ahead of certain statements.
 
 import (
 	"fmt"
@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	mostLines  = 3  // of the calls that led to a place
-	stallsIn   = 12 // one in so many goroutines is stalled before a lock, in a run with stalls
-	heldStalls = 4  // a reply is held for so many times the longest stall
+	mostLines  = 3  // maximum number of stack frames in a source location
+	stallsIn   = 12 // in a run with stalls, 1 in N lock attempts is stalled
+	heldStalls = 4  // how long a reply can be held, as a multiple of the longest stall
 )
 
 type stall struct {
@@ -31,16 +31,16 @@ type lock interface {
 }
 
 var (
-	folder  = os.Args[1]          // of the solution
-	places  = map[string]string{} // the last line that set the role, the commit index or a reply, or wrote to applyCh
+	folder  = os.Args[1]          // the solution's directory
+	places  = map[string]string{} // where the role, commit index, reply, and applyCh were last written
 	locks   []lock
 	stalled []*stall
 )
 
-// At notes the line that is about to do this.
+// At records the source location that's about to perform the given action.
 func At(action string) { places[action] = place() }
 
-// place returns the lines of the solution on the stack, as "raft.go:57 in persist, called from line 90 in Start".
+// place describes the solution's frames on the stack, such as "raft.go:57 in persist, called from line 90 in Start".
 func place() string {
 	var counters [16]uintptr
 	frames := runtime.CallersFrames(counters[:runtime.Callers(2, counters[:])])
@@ -69,8 +69,8 @@ func findLocks() {
 	}
 }
 
-// BeforeLock stalls a goroutine now and then, as a busy machine does: the state may change between two locks.
-// A goroutine that holds a lock of Raft is never stalled, because the state may be half written.
+// BeforeLock occasionally stalls a goroutine, as a busy machine would, so that the state can change between two
+// critical sections. It never stalls while one of Raft's locks is held, because the state may be only partly updated.
 func BeforeLock() {
 	if present.Stall == 0 || !askingSince.IsZero() || len(locks) == 0 || !chance(stallsIn) || slices.ContainsFunc(locks, isHeld) {
 		return
@@ -78,7 +78,7 @@ func BeforeLock() {
 	wait(rand.Float64()*present.Stall, "the lock", func(changed bool) bool { return changed && chance(2) })
 }
 
-// holdReply lets a few replies to a leader arrive only when it leads in a later term.
+// holdReply delays a few AppendEntries replies until their recipient is the leader of a later term.
 func holdReply(request map[string]any) {
 	if present.Stall == 0 || request["type"] != "AppendEntries" || !chance(stallsIn) || slices.ContainsFunc(locks, isHeld) {
 		return
@@ -86,7 +86,7 @@ func holdReply(request map[string]any) {
 	wait(heldStalls*present.Stall, "a reply", func(bool) bool { return leads && ledTerm > request["term"].(int) })
 }
 
-// wait blocks for so many seconds, or until the worst moment to go on has come.
+// wait blocks until isWorst reports that this is the worst time to continue, or for at most longest seconds.
 func wait(longest float64, what string, isWorst func(stateChanged bool) bool) {
 	waiter, began := &stall{time.NewTimer(seconds(longest)), isWorst}, time.Now()
 	stalled = append(stalled, waiter)
@@ -95,7 +95,7 @@ func wait(longest float64, what string, isWorst func(stateChanged bool) bool) {
 	fmt.Printf("(raftsim: waited %.3f s for %s at %s)\n", time.Since(began).Seconds(), what, place())
 }
 
-// releaseStalled lets goroutines go on in a call of their own.
+// releaseStalled wakes stalled goroutines. It uses a timer so that each one continues in a separate call.
 func releaseStalled(stateChanged bool) {
 	for _, waiter := range stalled {
 		if present.Stall == 0 || waiter.isWorst(stateChanged) {

@@ -1,7 +1,7 @@
 package raftsim
 
-// In place of the lab's labrpc: a call and its reply are two messages of raftsim. Their content travels in gob, as in
-// the lab. The other keys of a message are for the rules and the page.
+// This file replaces the lab's labrpc package. An RPC and its reply become two raftsim messages. As in the lab, the
+// payload is encoded with gob. A message's other keys are only for the invariant checkers and the web UI.
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 
 type ClientEnd struct{ peer string }
 
-// The part of a message that only the servers read. A reply has no Method.
+// An envelope is the part of a message that only the servers read. Method is empty in a reply.
 type envelope struct {
 	Method  string
 	Call    int
@@ -28,7 +28,8 @@ var (
 	waiting = map[int]chan []byte{}
 )
 
-// Call returns false if no reply comes in time. The lab gives up soon or late, too.
+// Call sends an RPC and returns false if no reply arrives in time. As in the lab, the timeout is sometimes short and
+// sometimes long.
 func (end *ClientEnd) Call(method string, args, reply any) bool {
 	_, method, _ = strings.Cut(method, ".")
 	if end.peer == names[me] {
@@ -68,7 +69,7 @@ func receive(sender string, text json.RawMessage) {
 	if got.Method == "" {
 		select {
 		case waiting[got.Call] <- got.Gob:
-		default: // the call has ended, or this is a second copy
+		default: // the call has already returned, or this reply is a duplicate
 		}
 		return
 	}
@@ -86,7 +87,7 @@ func receive(sender string, text json.RawMessage) {
 	}()
 }
 
-// handle calls a handler of the solution. A call of a server to itself has no sender.
+// handle invokes one of the solution's RPC handlers. The sender is omitted when a server calls itself.
 func handle(name string, content []byte, sender ...string) (request map[string]any, reply any) {
 	method := reflect.ValueOf(rf).MethodByName(name)
 	if !method.IsValid() || method.Type().NumIn() != 2 {
@@ -117,7 +118,7 @@ func decode(content []byte, into any) {
 	}
 }
 
-// The keys of Figure 2, with the names that solutions give to them, in lower case.
+// These patterns match the lowercased names that solutions commonly use for the fields in Figure 2.
 var (
 	termName  = regexp.MustCompile(`^(cur(r|rent)?|leader|candidate)?term$`)
 	preName   = regexp.MustCompile(`^(is|request|handle)?pre(vote.*)?$`)
@@ -137,7 +138,8 @@ var (
 	}
 )
 
-// requestForm is the request as in Figure 2 if it has all those keys, else with its own.
+// requestForm converts a request to the format in Figure 2. If any of those fields is missing, it keeps the solution's
+// own format.
 func requestForm(method string, args any) map[string]any {
 	name := strings.ToLower(method)
 	kind, form := "RequestVote", map[string]any{}
@@ -157,7 +159,8 @@ func requestForm(method string, args any) map[string]any {
 	return form
 }
 
-// replyForm says which request the reply answers: its handler may return in a later call than the request came in.
+// replyForm converts a reply to the format in Figure 2. It includes details of the original request, because the
+// handler may return in a later call than the one that delivered the request.
 func replyForm(method string, request map[string]any, reply any) map[string]any {
 	term, grant := find(reply, named(termName)), find(reply, named(grantName))
 	kind, isKnown := request["type"].(string)
@@ -177,7 +180,7 @@ func replyForm(method string, request map[string]any, reply any) map[string]any 
 }
 
 func ownForm(name string, value any) map[string]any {
-	text, _ := json.Marshal(value) // null if JSON cannot express it
+	text, _ := json.Marshal(value) // null if the value isn't JSON-serializable
 	return map[string]any{name: json.RawMessage(text)}
 }
 

@@ -1,4 +1,4 @@
-// Package raftsim runs one life of one server of the MIT lab, in virtual time. It answers the calls of program.py.
+// Package raftsim runs one incarnation of an MIT lab server in virtual time. It responds to calls from program.py.
 package raftsim
 
 import (
@@ -15,10 +15,10 @@ import (
 	"time"
 )
 
-// The lock may be held during RPCs, but not for this long.
+// A solution may hold its lock during an RPC, but holding it for this long is treated as a deadlock.
 const deadlockAfter = 10 * time.Second
 
-// Seconds of processor time for one life. They end an endless loop even if raftsim was killed meanwhile.
+// The CPU time limit for one incarnation, in seconds. It stops an infinite loop even if raftsim itself has been killed.
 const longestLife = 120
 
 type call struct {
@@ -31,7 +31,7 @@ type call struct {
 	Index                   int
 }
 
-// A snapshot of the service. Raft sees it as bytes.
+// A snapshot holds the service's state. Raft only sees it as opaque bytes.
 type snapshot struct {
 	Index int
 	State json.RawMessage
@@ -42,36 +42,36 @@ type raft interface {
 	Start(command any) (int, int, bool)
 }
 
-// The labs have this from 2021 on.
+// The Snapshot method was added in the 2021 lab.
 type snapshotter interface{ Snapshot(int, []byte) }
 
-// The labs of 2021 and 2022 have this.
+// Only the 2021 and 2022 labs have CondInstallSnapshot.
 type conditionalInstaller interface{ CondInstallSnapshot(int, int, []byte) bool }
 
-// Only one goroutine runs at a time, until it blocks, so these variables need no lock.
+// These variables don't need a lock, because only one goroutine runs at a time and it runs until it blocks.
 var (
 	rf       raft
-	present  call     // the call that is being answered
-	names    []string // of the servers, by their numbers in the lab
+	present  call     // the call being handled
+	names    []string // server names, indexed by the lab's peer number
 	me       int
 	actions  [][]any
-	promised = map[string]int{} // the index that Start returned for a command
-	offered  *snapshot          // the applier gives it to Snapshot after the next command
+	promised = map[string]int{} // the index that Start returned for each command
+	offered  *snapshot          // the applier passes this to Snapshot after the next command
 	input    = json.NewDecoder(os.Stdin)
 	answers  = json.NewEncoder(os.Stdout)
 )
 
-// init runs before that of the solution, which may already seed its random numbers with the time.
+// init runs before the solution's own init functions, which may use the time to seed their random numbers.
 func init() {
 	readCall()
 	runtime.Seed(present.Seed)
 	syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: longestLife, Max: longestLife})
 	os.Stdout = os.Stderr
-	log.SetFlags(0)                    // raftsim writes the time before each line
-	os.Chdir(filepath.Dir(os.Args[0])) // for log files
+	log.SetFlags(0)                    // raftsim adds its own timestamp to each line
+	os.Chdir(filepath.Dir(os.Args[0])) // keep log files out of the solution's directory
 }
 
-// Serve answers calls until the input ends. makeRaft is the lab's function Make.
+// Serve handles calls until stdin is closed. makeRaft is the lab's Make function.
 func Serve(makeRaft any) {
 	began := time.Now()
 	synctest.Run(func() {
@@ -102,8 +102,8 @@ func readCall() {
 	}
 }
 
-// passTime never passes a timer: each timer is a call of its own, so that the rules see each change of the state.
-// The clock of a paused server therefore stands still.
+// passTime advances the clock, but never past a timer. Each timer fires in a separate call so that the checkers see
+// every state change. As a result, a paused server's clock stands still.
 func passTime(passed time.Duration) {
 	if next, isSet := nextTimer(); isSet && present.Call == "timeout" {
 		passed = next
@@ -119,7 +119,7 @@ func nextTimer() (time.Duration, bool) {
 }
 
 func start(makeRaft reflect.Value) {
-	calls = int(present.Seed) << 20 // a reply to an earlier life answers no call
+	calls = int(present.Seed) << 20 // so that replies to an earlier incarnation don't match a new call
 	names = slices.Sorted(slices.Values(append(present.Peers, present.ID)))
 	me = slices.Index(names, present.ID)
 	peers := []*ClientEnd{}
@@ -129,7 +129,7 @@ func start(makeRaft reflect.Value) {
 	if present.Saved != nil {
 		persister = present.Saved.Persister
 		indexes, seen = persister.Indexes, persister.Seen
-		if len(persister.Snapshot) > 0 { // the lab's tester reads it, too
+		if len(persister.Snapshot) > 0 { // the lab's tester also restores the snapshot on startup
 			restore(persister.Snapshot, "")
 		}
 	}
@@ -144,7 +144,7 @@ func start(makeRaft reflect.Value) {
 }
 
 func request(command string, accepted *bool) {
-	*accepted = true // as long as Start has not returned
+	*accepted = true // treat the command as accepted until Start returns
 	indexes[commandID(command)] = unplaced
 	index, _, isLeader := rf.Start(command)
 	if *accepted = isLeader; isLeader {
@@ -154,7 +154,8 @@ func request(command string, accepted *bool) {
 	}
 }
 
-// offer calls Snapshot now, or lets the applier call it, as the lab's tester does: meanwhile applyCh is not read.
+// offer either calls Snapshot immediately or leaves it to the applier. The lab's tester does the latter, which means
+// that nothing reads from applyCh during the call.
 func offer(taken *snapshot) {
 	if offered = taken; chance(2) {
 		go takeSnapshot()
@@ -186,7 +187,7 @@ func applier(applyCh reflect.Value) {
 			if !asks || installer.CondInstallSnapshot(message.SnapshotTerm, message.SnapshotIndex, message.Snapshot) {
 				restored = restore(message.Snapshot, places["apply"])
 			}
-		case message.CommandValid && !(asks && index <= restored): // that tester skips commands that a snapshot overtook
+		case message.CommandValid && !(asks && index <= restored): // those labs' testers skip commands covered by a snapshot
 			command, _ := message.Command.(string)
 			if command != "" && index < 1 {
 				fail("a command is applied with the index %d, but the lab counts from 1", index)
@@ -233,7 +234,7 @@ func answer(accepted bool) {
 
 func act(action ...any) { actions = append(actions, action) }
 
-// fail ends the server for a mistake that no rule of raftsim would name.
+// fail exits with an error. It's for bugs that none of raftsim's invariants would report.
 func fail(format string, arguments ...any) {
 	fmt.Fprintf(os.Stderr, "\nfatal error: "+format+"\n", arguments...)
 	os.Exit(1)

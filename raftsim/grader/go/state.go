@@ -1,6 +1,7 @@
 package raftsim
 
-// Reads the state of Figure 2 from the private fields of a solution, and stands in for the lab's persister.
+// This file reads the state described in Figure 2 from a solution's private fields. It also replaces the lab's
+// persister.
 
 import (
 	"bytes"
@@ -19,31 +20,32 @@ import (
 
 type entry struct {
 	term    int
-	command string // empty if it is no command of a client
+	command string // empty unless this is a client command
 }
 
 func (e entry) MarshalJSON() ([]byte, error) {
 	return fmt.Appendf(nil, "[%d,%s]", e.term, commandJSON(e.command)), nil
 }
 
-// The facts that messages and earlier states have shown. They are saved with the state.
+// A history holds facts inferred from messages and earlier states. It's saved along with the state.
 type history struct {
-	Term, VoteField int    // as last read
-	Vote            string // in that term
-	Base            int    // the index of the last snapshot that was saved
+	Term, VoteField int    // the values most recently read
+	Vote            string // the vote cast in Term
+	Base            int    // the index of the last saved snapshot
 }
 
-// The index of a command that Start is just adding to the log.
+// unplaced is the placeholder index for a command that Start is still appending to the log.
 const unplaced = math.MaxInt
 
 var (
 	seen history
-	// The index of each command, by its id. It travels with the command, because solutions keep the index of their
-	// first entry under any name, with or without a dummy entry before it.
+	// indexes maps each command's ID to its log index. The index is sent along with the command because it can't be
+	// read reliably from the log. Solutions store their first index under arbitrary names, and may or may not use a
+	// dummy entry.
 	indexes   = map[string]int{}
 	idPattern = regexp.MustCompile(`id\\?":(\d+)`)
-	askedTerm int // of this server's last RequestVote
-	ledTerm   int // of the last AppendEntries
+	askedTerm int // the term of this server's last RequestVote
+	ledTerm   int // the term of the last AppendEntries
 	ledBy     string
 
 	termField, voteField, commitField, baseField, logField path
@@ -67,7 +69,7 @@ func findFields() {
 	findLocks()
 }
 
-// changedState is the state for an answer. It has the log only if that has changed.
+// changedState returns the state to include in a response. The log is included only if it has changed.
 func changedState() map[string]any {
 	term := getState()
 	state := map[string]any{"term": term, "role": "follower", "role_at": places["role"], "commit_at": places["commit"]}
@@ -92,7 +94,8 @@ func changedState() map[string]any {
 	return state
 }
 
-// getState returns the term and sets leads. GetState blocks while a goroutine waits with the lock in its hand.
+// getState returns the current term and updates leads. GetState blocks if another goroutine is waiting while it holds
+// the lock.
 func getState() (term int) {
 	if askingSince.IsZero() {
 		askingSince = time.Now()
@@ -128,14 +131,14 @@ func noteRequest(sender string, request map[string]any) {
 	}
 }
 
-// readVote returns the name of the server that got this server's vote in this term, or nil. The field alone does not
-// tell: solutions keep an old vote in it, or write the leader into it.
+// readVote returns the name of the server that this server voted for in the given term, or nil. The vote field alone
+// isn't reliable, because some solutions leave an old vote in it or use it to store the leader.
 func readVote(term int) any {
 	field := number(voteField.in(rf))
 	if term != seen.Term || field < 0 {
 		seen.Vote = ""
 	}
-	if len(names) == 1 && term > 0 { // it asks no other server
+	if len(names) == 1 && term > 0 { // a single server doesn't send RequestVote
 		seen.Vote = names[me]
 	}
 	if seen.Term, seen.VoteField = term, field; seen.Vote == "" {
@@ -144,7 +147,8 @@ func readVote(term int) any {
 	return seen.Vote
 }
 
-// noteVote is called before a message shows a vote. The vote is durable if the field was saved as it is now.
+// noteVote records a vote just before a message reveals it. The vote is durable if the vote field's current value has
+// been saved.
 func noteVote(term int, candidate, place string) {
 	if voteField == nil || term < seen.Term || term == seen.Term && candidate == seen.Vote {
 		return
@@ -155,7 +159,7 @@ func noteVote(term int, candidate, place string) {
 	}
 }
 
-// readLog returns the entries after the snapshot, and the index of the first.
+// readLog returns the entries that follow the snapshot, along with the index of the first one.
 func readLog() (first int, entries []entry) {
 	if logField == nil {
 		return 1, nil
@@ -180,10 +184,12 @@ func readLog() (first int, entries []entry) {
 	return first, entries
 }
 
-// The lab's tests allow no entry but commands. A solution that adds its own hides them behind a second kind of index.
+// The lab's tests only allow client commands in the log. A solution that adds its own entries has to hide them by
+// keeping a second set of indexes.
 var hasOwnEntries bool
 
-// logJSON lets raftsim find the log unreadable if its indexes are not those of applyCh.
+// logJSON returns the entries to report. If the log's indexes differ from those on applyCh, it returns an invalid entry
+// so that raftsim treats the log as unreadable.
 func logJSON(entries []entry) any {
 	if hasOwnEntries {
 		return []any{nil}
@@ -210,7 +216,8 @@ func readEntries(log reflect.Value) []entry {
 	return entries
 }
 
-// A command is a text with JSON, because gob carries only registered types in an interface.
+// commandJSON converts a command to JSON. Commands are strings that contain JSON, because gob can only encode an
+// interface value if its type is registered.
 func commandJSON(command string) json.RawMessage {
 	if commandID(command) == "" {
 		command = "null"
@@ -226,7 +233,7 @@ func commandID(command string) string {
 	return ""
 }
 
-// indexesIn returns the indexes of the commands in a message or a saved state.
+// indexesIn returns the log indexes of all commands in a message or saved state.
 func indexesIn(content []byte) map[string]int {
 	found := map[string]int{}
 	for _, match := range idPattern.FindAllSubmatch(content, -1) {
@@ -253,7 +260,8 @@ func (p *Persister) SnapshotSize() int                           { return len(p.
 func (p *Persister) SaveRaftState(state []byte)                  { p.Save(state, p.Snapshot) }
 func (p *Persister) SaveStateAndSnapshot(state, snapshot []byte) { p.Save(state, snapshot) }
 
-// Save reports nothing for the same bytes: a field that changed meanwhile is not among them, so it is not saved.
+// Save stores the state and snapshot. It reports nothing if the bytes are unchanged, because any field that has changed
+// since the last call isn't part of them and so hasn't been saved.
 func (p *Persister) Save(state, data []byte) {
 	if bytes.Equal(state, p.State) && bytes.Equal(data, p.Snapshot) {
 		return
@@ -267,7 +275,7 @@ func (p *Persister) Save(state, data []byte) {
 	}
 }
 
-// report saves the bytes, with the fields as they are at this moment.
+// report tells raftsim to save the persisted bytes, along with the current values of the fields.
 func (p *Persister) report(place string) {
 	saved := map[string]any{}
 	if termField != nil {

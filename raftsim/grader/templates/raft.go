@@ -1,13 +1,16 @@
-// A Raft for `raftsim test`. Start it with
+// A starting point for your own Raft implementation. To test it, run:
 //
 //	go build my_raft.go && raftsim test -exec=./my_raft -only=elections
 //
-// and go on with -only=replication, -only=persistence and -only=snapshots; without -only, everything is tested.
+// Once that passes, move on to -only=replication, -only=persistence, and -only=snapshots. Omit -only to test
+// everything.
 //
-// raftsim plays several servers in virtual time. Each has a Raft of its own, which learns of the world only through the
-// calls below: it uses no clock, no timers, no goroutines and no random numbers but those of Node. Iterate over no map
-// where the order matters: it differs from run to run. Figure 2 of the paper says what a server does:
-// https://raft.github.io/raft.pdf
+// raftsim simulates several servers in virtual time, each with its own Raft instance. To keep runs reproducible, your
+// code must interact with the outside world only through the methods below. Don't use goroutines, and get the time,
+// timers, and random numbers only from Node. Avoid iterating over a map when the order matters, because the order
+// changes from run to run.
+//
+// Figure 2 of the Raft paper describes what a server must do: https://raft.github.io/raft.pdf
 package main
 
 import (
@@ -18,58 +21,62 @@ import (
 	"os"
 )
 
-// Message has the fields of all messages of your Raft, for example those of Figure 2.
+// Message holds the fields for all of your message types. Add the ones you need, such as those in Figure 2.
 type Message struct {
 	Type string `json:"type"`
 	Term int    `json:"term"`
 }
 
-// State is all that must survive a crash.
+// State holds everything that must survive a crash.
 type State struct {
 	Term int `json:"term"`
 }
 
-// Command is a client's command. It is only stored and applied.
+// Command is a client command. You only need to store it and apply it.
 type Command = json.RawMessage
 
 type Raft struct {
 	node *Node
 	term int
-	role string // "follower", "candidate" or "leader"
+	role string // "follower", "candidate", or "leader"
 }
 
-// NewRaft starts the server. `saved` is nil at its first start, and after a crash the state that it saved last.
+// NewRaft is called each time the server starts. The first time, saved is nil. After a crash, it's the state that you
+// last passed to node.Save.
 func NewRaft(node *Node, saved *State) *Raft {
 	return &Raft{node: node, role: "follower"}
 }
 
-// Receive handles a message of another server.
+// Receive handles a message from another server.
 func (raft *Raft) Receive(sender string, message Message) {
 }
 
-// Timeout is called when the timer has run out. Without a leader it is time for an election; a leader sends its
-// heartbeats.
+// Timeout is called when the timer expires. A leader should send heartbeats, and any other server should start an
+// election.
 func (raft *Raft) Timeout() {
 }
 
-// Request handles the command of a client. It returns false if this server is not the leader. raftsim answers the client
-// once the command is applied.
+// Request handles a client command. Return false if this server isn't the leader. raftsim responds to the client once
+// you apply the command.
 func (raft *Raft) Request(command Command) bool {
 	return false
 }
 
-// Show returns what only your Raft knows. Add "vote", "commit" and "log", and raftsim checks more rules. "log" is
-// {"from": index, "entries": [[term, command], …]}: the log from that index on, without what has not changed since the
-// last call.
+// Show reports your server's internal state to raftsim. Add "vote", "commit", and "log" to have more invariants
+// checked.
+//
+// The format for "log" is {"from": index, "entries": [[term, command], …]}, which lists the entries from that index
+// onward. You can skip earlier entries that haven't changed since the last call.
 func (raft *Raft) Show() map[string]any {
 	return map[string]any{"term": raft.term, "role": raft.role}
 }
 
-// For -only=snapshots, add the method Snapshot(index int, state json.RawMessage). raftsim calls it with the state after
-// the entry `index`, which replaces all entries up to there. A server that gets a snapshot, from another one or from its
-// own disk at its start, hands it over with node.Restore(index, state).
+// For -only=snapshots, add a Snapshot(index int, state json.RawMessage) method. raftsim calls it with the state
+// machine's contents as of that index, so you can discard the log up to and including that entry. When your server
+// receives a snapshot from another server, or loads one from disk on startup, pass it to node.Restore(index, state).
 
-// Node is the server: its name, its peers, the time in seconds, and its means.
+// Node is your interface to the simulated server. It provides the server's name, its peers' names, the current time in
+// seconds, a random number generator, and the methods below.
 type Node struct {
 	ID      string
 	Peers   []string
@@ -78,31 +85,31 @@ type Node struct {
 	actions []any
 }
 
-// Send sends a message, which may be lost, late, or delivered twice.
+// Send sends a message to a peer. The message may be lost, delayed, or duplicated.
 func (node *Node) Send(peer string, message Message) { node.act("send", peer, message) }
 
-// Save writes to the disk all that must survive a crash.
+// Save writes the state to disk so that it survives a crash.
 func (node *Node) Save(state State) { node.act("save", state) }
 
-// Apply hands over a committed command: each index once, in order, from 1.
+// Apply applies a committed command. Call it once for each index, in order, starting from 1.
 func (node *Node) Apply(index int, command Command) { node.act("apply", index, command) }
 
-// SetTimer calls Timeout after so many seconds. There is one timer: setting it again replaces it.
+// SetTimer schedules a call to Timeout. There's only one timer, so this cancels any pending timeout.
 func (node *Node) SetTimer(seconds float64) { node.act("set_timer", seconds) }
 
-// Restore hands over the state of a snapshot.
+// Restore replaces the state machine's contents with a snapshot.
 func (node *Node) Restore(index int, state json.RawMessage) { node.act("restore", index, state) }
 
 func (node *Node) act(action ...any) {
-	copied, err := json.Marshal(action) // at once: the Raft may change the message later
+	copied, err := json.Marshal(action) // encode now, in case the caller modifies the message later
 	if err != nil {
 		panic(err)
 	}
 	node.actions = append(node.actions, json.RawMessage(copied))
 }
 
-// What follows speaks with raftsim: one line of JSON for each call, and one line as its answer. Standard output is for
-// the answers; print to os.Stderr.
+// The code below communicates with raftsim. It reads one line of JSON for each call and writes one line in response.
+// Standard output is reserved for those responses, so print any debug output to os.Stderr.
 
 type call struct {
 	Call    string

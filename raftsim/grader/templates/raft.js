@@ -1,58 +1,64 @@
-// A Raft for `raftsim test`. Start it with
+// A starting point for your own Raft implementation. To test it, run:
 //
 //     raftsim test -exec='node my_raft.js' -only=elections
 //
-// and go on with -only=replication, -only=persistence and -only=snapshots; without -only, everything is tested.
+// Once that passes, move on to -only=replication, -only=persistence, and -only=snapshots. Omit -only to test
+// everything.
 //
-// raftsim plays several servers in virtual time. Each has a Raft of its own, which learns of the world only through the
-// calls below: it uses no clock, no timers and no random numbers but those of `node`. Figure 2 of the paper says what a
-// server does: https://raft.github.io/raft.pdf
+// raftsim simulates several servers in virtual time, each with its own Raft instance. To keep runs reproducible, your
+// code must interact with the outside world only through the methods below. Get the time, timers, and random numbers
+// only from `node`.
+//
+// Figure 2 of the Raft paper describes what a server must do: https://raft.github.io/raft.pdf
 "use strict";
 
 class Raft {
-  // The server starts. `saved` is null at its first start, and after a crash the state that it saved last.
+  // Called each time the server starts. The first time, `saved` is null. After a crash, it's the state that you last
+  // passed to node.save.
   //
-  // `node` has its name and its means:
-  //   node.id, node.peers          its name, and the names of all other servers
-  //   node.now, node.random()      the time in seconds, and a random number from 0 to 1
-  //   node.send(peer, message)     sends a message, which may be lost, late, or delivered twice
-  //   node.save(state)             writes to the disk all that must survive a crash
-  //   node.apply(index, command)   hands over a committed command: each index once, in order, from 1
-  //   node.setTimer(seconds)       calls `timeout` after so long. There is one timer: setting it again replaces it
-  // Messages, states and commands are anything that JSON can express.
+  // `node` is your interface to the simulated server:
+  //   node.id, node.peers          This server's name, and the names of all the other servers.
+  //   node.now, node.random()      The current time in seconds, and a random number between 0 and 1.
+  //   node.send(peer, message)     Send a message. It may be lost, delayed, or duplicated.
+  //   node.save(state)             Write the state to disk so that it survives a crash.
+  //   node.apply(index, command)   Apply a committed command. Call this once per index, in order, starting from 1.
+  //   node.setTimer(seconds)       Schedule a call to `timeout`. There's only one timer, so this resets it.
+  //
+  // Messages, states, and commands can be any JSON-serializable value.
   constructor(node, saved) {
     this.node = node;
     this.term = 0;
-    this.role = "follower"; // later also "candidate" or "leader"
+    this.role = "follower"; // "follower", "candidate", or "leader"
   }
 
-  // A message of another server arrives.
+  // Handle a message from another server.
   receive(sender, message) {}
 
-  // The timer has run out. Without a leader it is time for an election; a leader sends its heartbeats.
+  // Called when the timer expires. A leader should send heartbeats, and any other server should start an election.
   timeout() {}
 
-  // A client sends a command. Return false if this server is not the leader. raftsim answers the client once the
-  // command is applied.
+  // Handle a client command. Return false if this server isn't the leader. raftsim responds to the client once you
+  // apply the command.
   request(command) {
     return false;
   }
 
-  // Shows what only your Raft knows. Add `vote`, `commit` and `log`, and raftsim checks more rules. `log` is the object
-  // { from, entries }: the log from the index `from` on, each entry as [term, command]; leave out what has not changed
-  // since the last call.
+  // Report your server's internal state to raftsim. Add `vote`, `commit`, and `log` to have more invariants checked.
+  //
+  // `log` is an object { from, entries } that lists the entries from index `from` onward, each as [term, command]. You
+  // can skip earlier entries that haven't changed since the last call.
   show() {
     return { term: this.term, role: this.role };
   }
 
-  // For -only=snapshots, add the method snapshot(index, state). raftsim calls it with the state after the entry `index`,
-  // which replaces all entries up to there. A server that gets a snapshot, from another one or from its own disk at its
-  // start, hands it over with node.restore(index, state).
+  // For -only=snapshots, add a snapshot(index, state) method. raftsim calls it with the state machine's contents as of
+  // `index`, so you can discard the log up to and including that entry. When your server receives a snapshot from
+  // another server, or loads one from disk on startup, pass it to node.restore(index, state).
 }
 
-// What follows speaks with raftsim: one line of JSON for each call, and one line as its answer.
+// The code below communicates with raftsim. It reads one line of JSON for each call and writes one line in response.
 
-console.log = console.error; // standard output is for the answers
+console.log = console.error; // standard output is reserved for responses
 
 let node, raft, actions;
 
@@ -65,7 +71,7 @@ function start({ id, peers, now, seed, saved, saved_log: savedLog }) {
     random: randomNumbers(seed),
     send: (peer, message) => act("send", peer, message),
     save: (state) => act("save", state),
-    saveLog: (from, entries) => act("save_log", from, entries), // replaces the saved log from the index `from` on
+    saveLog: (from, entries) => act("save_log", from, entries), // replaces the saved log from index `from` onward
     apply: (index, command) => act("apply", index, command),
     restore: (index, state) => act("restore", index, state),
     setTimer: (seconds) => act("set_timer", seconds),

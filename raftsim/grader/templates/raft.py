@@ -1,51 +1,56 @@
-"""A Raft for `raftsim test`. Start it with
+"""A starting point for your own Raft implementation. To test it, run:
 
     raftsim test my_raft.py -only=elections
 
-and go on with -only=replication, -only=persistence and -only=snapshots; without -only, everything is tested.
+Once that passes, move on to -only=replication, -only=persistence, and -only=snapshots. Omit -only to test everything.
 
-raftsim plays several servers in virtual time. Each has a Raft of its own, which learns of the world only through the
-calls below: it uses no clock, no randomness and no thread but those of `node`. Figure 2 of the paper says what a server
-does: https://raft.github.io/raft.pdf
+raftsim simulates several servers in virtual time, each with its own Raft instance. To keep runs reproducible, your code
+must interact with the outside world only through the methods below. Don't use threads, and get the time and random
+numbers only from `node`.
 
-raftsim reads your attributes. The more of them have the names of Figure 2 (currentTerm or current_term, votedFor, log,
-commitIndex), the more rules it checks. `log` is a list of (term, command). Messages are best like this one:
+Figure 2 of the Raft paper describes what a server must do: https://raft.github.io/raft.pdf
+
+raftsim checks invariants by reading your object's attributes. The more names you use from Figure 2 (currentTerm or
+current_term, votedFor, log, commitIndex), the more it can check. Make `log` a list of (term, command) pairs. For the
+best results, also use the names from Figure 2 in your messages:
 {"type": "RequestVote", "term": 3, "candidateId": "n1", "lastLogIndex": 7, "lastLogTerm": 2}
 """
 
 
 class Raft:
     def __init__(self, node, saved):
-        """The server starts. `saved` is None at its first start, and after a crash the state that it saved last.
+        """Initialize the server. This is called each time the server starts.
 
-        `node` has its name and its means:
+        The first time, `saved` is None. After a crash, it's the state that you last passed to node.save.
 
-            node.id, node.peers          its name, and the names of all other servers
-            node.now, node.random        the time in seconds, and a random.Random
-            node.send(peer, message)     sends a message, which may be lost, late, or delivered twice
-            node.save(state)             writes to the disk all that must survive a crash
-            node.apply(index, command)   hands over a committed command: each index once, in order, from 1
-            node.set_timer(seconds)      calls `timeout` after so long; there is one timer, and this sets it anew
+        `node` is your interface to the simulated server:
 
-        Messages, states and commands are anything that JSON can express, and tuples.
+            node.id, node.peers          This server's name, and the names of all the other servers.
+            node.now, node.random        The current time in seconds, and a random.Random instance.
+            node.send(peer, message)     Send a message. It may be lost, delayed, or duplicated.
+            node.save(state)             Write the state to disk so that it survives a crash.
+            node.apply(index, command)   Apply a committed command. Call this once per index, in order, starting from 1.
+            node.set_timer(seconds)      Schedule a call to `timeout`. There's only one timer, so this resets it.
+
+        Messages, states, and commands can be any JSON-serializable value, including tuples.
         """
         self.node = node
         self.currentTerm = 0
-        self.role = "follower"  # later also "candidate" or "leader"
+        self.role = "follower"  # "follower", "candidate", or "leader"
 
     def receive(self, sender, message):
-        """A message of another server arrives."""
+        """Handle a message from another server."""
 
     def timeout(self):
-        """The timer has run out. Without a leader it is time for an election; a leader sends its heartbeats."""
+        """Handle an expired timer. A leader should send heartbeats, and any other server should start an election."""
 
     def request(self, command):
-        """A client sends a command. Return False if this server is not the leader.
+        """Handle a client command. Return False if this server isn't the leader.
 
-        raftsim answers the client once the command is applied.
+        raftsim responds to the client once you apply the command.
         """
         return False
 
-    # For -only=snapshots, add the method `snapshot(self, index, state)`. raftsim calls it with the state after the
-    # entry `index`, which replaces all entries up to there. A server that gets a snapshot, from another one or from its
-    # own disk at its start, hands it over with node.restore(index, state).
+    # For -only=snapshots, add a `snapshot(self, index, state)` method. raftsim calls it with the state machine's
+    # contents as of `index`, so you can discard the log up to and including that entry. When your server receives a
+    # snapshot from another server, or loads one from disk on startup, pass it to node.restore(index, state).

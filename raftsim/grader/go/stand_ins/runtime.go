@@ -1,22 +1,24 @@
-// An addition to Go's runtime.
+// This file is added to Go's runtime package.
 
 package runtime
 
 import "internal/chacha8rand"
 
-// In place of the random numbers of each thread.
+// oneRand replaces the per-thread random number generators.
 var oneRand chacha8rand.State
 
-// The time in seconds until virtual time begins, which it does in the year 2000.
+// seededTime is the Unix time, in seconds, that the clock reports until virtual time starts. Virtual time starts in the
+// year 2000.
 var seededTime int64 = 946684800
 
-// Seed decides the time, the order of maps, of select and of equal timers, and the numbers of math/rand.
+// Seed determines the time, the order of map iteration, select cases, and simultaneous timers, and the output of
+// math/rand.
 func Seed(seed uint64) {
 	oneRand.Init64([4]uint64{seed})
 	seededTime += int64(seed >> 8)
 }
 
-// NextTimer returns the virtual time of the next timer, or 0.
+// NextTimer returns the virtual time at which the next timer fires, or 0 if no timer is set.
 func NextTimer() (next int64) {
 	for _, waiting := range getg().bubble.timers.heap {
 		if t := waiting.timer; t.state&timerZombie == 0 && (next == 0 || t.when < next) {

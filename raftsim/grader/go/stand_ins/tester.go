@@ -1,4 +1,4 @@
-// In place of the package tester1 of the labs from 2025 on. Annotations become lines of the log.
+// This file replaces the tester1 package in the labs from 2025 onward. It prints annotations as log lines.
 
 package tester
 
