@@ -69,8 +69,8 @@ class CallLimit:
         computes = process_time() - self._computed_s > COMPUTING_S
         if computes or self._passed_s > self._limit_s:
             self._alarms.hurry()  # a bare `except` in the user's loop may swallow the exception
-            limit = f"{COMPUTING_S:g} s of computing" if computes else f"{self._limit_s} s"
-            raise CallTooLong(f"the call did not return within {limit}")
+            limit = f"{COMPUTING_S:g} s of CPU time" if computes else f"{self._limit_s} s"
+            raise CallTooLong(f"the call didn't return within {limit}")
 
 
 def _platform_alarms() -> _Alarms:

@@ -79,9 +79,7 @@ class Node:
     def send(self, peer: str, message: Any) -> None:
         """Send a message to a peer. The message may be lost, delayed, reordered, or duplicated."""
         if peer not in self._peers:
-            raise ValueError(
-                f"node.send: there is no peer {peer!r}; the peers of {self.id} are {', '.join(self.peers)}"
-            )
+            raise ValueError(f"node.send: unknown peer {peer!r} (the peers of {self.id} are {', '.join(self.peers)})")
         value = packed(message, "node.send: the message")
         self._outputs.append(Output(SEND, peer, value, self._note(SEND, peer, message), self._place()))
 
@@ -93,20 +91,20 @@ class Node:
     def apply(self, index: int, command: Any) -> None:
         """Apply the committed command at `index`. After every start, apply entries in order, beginning with index 1."""
         if type(index) is not int:
-            raise TypeError(f"node.apply: the index must be an integer, not {index!r}")
+            raise TypeError(f"node.apply: the index must be an integer, got {index!r}")
         self._outputs.append(Output(APPLY, index + self._shift, command, None, self._place()))
 
     def restore(self, index: int, state: Any) -> None:
         """Replace the state machine's contents with a snapshot. The next entry to apply is `index + 1`."""
         if type(index) is not int or index + self._shift < 1:
-            raise ValueError(f"node.restore: the index must be an integer from 1 on, not {index!r}")
+            raise ValueError(f"node.restore: the index must be a positive integer, got {index!r}")
         value = packed(state, "node.restore: the state")
         self._outputs.append(Output(RESTORE, index + self._shift, value, None, self._place()))
 
     def set_timer(self, seconds: float) -> None:
         """Schedule a call to `timeout()` in `seconds`. There's only one timer, so this cancels any pending timeout."""
         if not isinstance(seconds, int | float) or not 0 <= seconds < inf:
-            raise ValueError(f"node.set_timer: the seconds must be a number from 0 on, not {seconds!r}")
+            raise ValueError(f"node.set_timer: seconds must be a finite, non-negative number, got {seconds!r}")
         self._outputs.append(Output(SET_TIMER, None, float(seconds)))
 
     def take_outputs(self) -> list[Output]:
@@ -148,4 +146,6 @@ def _plain(value: Any, what: str) -> Any:
     if isinstance(value, list | tuple):
         items = [_plain(item, what) for item in value]
         return items if isinstance(value, list) else tuple(items)
-    raise TypeError(f"{what} has a {type(value).__name__}, which JSON cannot express: {value!r:.80}")
+    raise TypeError(
+        f"{what} contains a value of type {type(value).__name__}, which isn't JSON-serializable: {value!r:.80}"
+    )

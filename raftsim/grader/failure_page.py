@@ -64,7 +64,7 @@ def _write_page(file: Path, judgement: Judgement, run: Recorded, trace: str) -> 
     facts = Facts(
         name=f"test of {subject.name}",
         file=subject.source,
-        about="The shortest run found that breaks the rule.",
+        about="The shortest run found that violates the invariant.",
         scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
         verdict="violated",
         word="FAIL",

@@ -80,16 +80,16 @@ class Plan:
 
     def conditions(self, unit_s: float) -> list[str]:
         """Describe the faults that apply to the entire run. `unit_s` is the election timeout."""
-        parts = [f"{self.loss:.0%} are lost"] if self.loss else []
+        parts = [f"{self.loss:.0%} lost"] if self.loss else []
         if self.duplicate:
-            parts.append(f"{self.duplicate:.0%} arrive twice")
+            parts.append(f"{self.duplicate:.0%} duplicated")
         if self.late != CALM_LATE:
-            parts.append(f"1% take longer than {self.late * unit_s:.3g} s")
+            parts.append(f"1% delayed by more than {self.late * unit_s:.3g} s")
         if self.echo:
-            parts.append(f"{self.echo:.0%} arrive again up to {LONGEST * unit_s:.3g} s later")
-        conditions = [f"of all messages, {', '.join(parts)}"] if parts else []
+            parts.append(f"{self.echo:.0%} redelivered up to {LONGEST * unit_s:.3g} s later")
+        conditions = [f"message faults: {', '.join(parts)}"] if parts else []
         if self.stall:
-            conditions.append("some goroutines are slow to get a lock, or the reply to an RPC")
+            conditions.append("some goroutines are delayed before they acquire a lock or receive an RPC reply")
         return conditions
 
 

@@ -25,7 +25,7 @@ from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE, FactReader
 
 CLASS: Final = "Raft"
 METHODS: Final = ("receive", "timeout", "request")
-GUIDE: Final = "'raftsim guide write-your-own-raft' shows how to judge a Raft that you already have"
+GUIDE: Final = "Run 'raftsim guide write-your-own-raft' to learn how to test an existing Raft implementation."
 
 
 class BadImplementation(Exception):
@@ -68,16 +68,16 @@ def load(source: str) -> Implementation:
     if not Path(path).is_file() and ":" in source:
         path, _, name = source.rpartition(":")
     if not Path(path).is_file():
-        raise BadImplementation(f"{path}: there is no such file")
+        raise BadImplementation(f"{path}: no such file")
     file = str(Path(path).resolve())  # the path as it appears in tracebacks
     module = _module(file)
     made = getattr(module, name, None)
     if not isinstance(made, type):
         classes = [key for key, value in vars(module).items() if isinstance(value, type) and not _missing(value)]
-        hint = f"it has {', '.join(classes)}: raftsim test {path}:{classes[0]}" if classes else GUIDE
-        raise BadImplementation(f"{path}: there is no class {name}; {hint}")
+        hint = f"Found {', '.join(classes)} instead. Try 'raftsim test {path}:{classes[0]}'." if classes else GUIDE
+        raise BadImplementation(f"{path}: class {name} not found. {hint}")
     if missing := _missing(made):
-        raise BadImplementation(f"{path}: the class {name} has no method {', '.join(missing)}; {GUIDE}")
+        raise BadImplementation(f"{path}: class {name} has no {' or '.join(missing)} method. {GUIDE}")
     return implementation(made, vars(module), file)
 
 
@@ -147,7 +147,7 @@ def own_traceback(error: BaseException, file: str) -> str:
 def in_words(error: BaseException, call: str) -> str:
     """Describe an error from a call into the implementation, in one line."""
     if isinstance(error, CallTooLong):
-        return f"{call}: {error}"
+        return f"in {call}(): {error}"
     return str(error) if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {error}"
 
 
@@ -160,7 +160,9 @@ def _module(path: str) -> ModuleType:
     file = Path(path)
     spec = spec_from_file_location(f"{file.stem}_under_test", path)
     if spec is None or spec.loader is None:
-        raise BadImplementation(f"{file.name}: not a Python file; -exec tests a program in any language")
+        raise BadImplementation(
+            f"{file.name}: not a Python file. Use -exec to test a program written in another language."
+        )
     folder = str(file.parent)
     if folder not in sys.path:
         sys.path.insert(0, folder)

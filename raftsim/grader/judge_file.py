@@ -26,7 +26,7 @@ from raftsim.trace.file import BadTrace, TraceReader, unpacked
 
 Rules = dict[str, Any]
 
-LACKS_FACTS: Final = "at all: the trace lacks their facts"
+LACKS_FACTS: Final = "because the trace doesn't include the data they need"
 MAX_BYTES: Final = 64 << 20
 _HEAD_BYTES: Final = 4096
 _PORCUPINE: Final = re.compile(rb'\s*\{[^\n]*"ClientId"')
@@ -45,26 +45,26 @@ def judge_file(file: str) -> tuple[Clients | None, Rules | None]:
                 if not head.strip():
                     raise Failure(f"{file}: the file is empty", code=BAD_INPUT)
                 if b'"schema"' not in head:
-                    reason = "neither a trace of raftsim, nor a history in EDN or for Porcupine"
+                    reason = "not a raftsim trace, an EDN history, or a Porcupine history"
                     raise Failure(f"{file}:1: error: {reason}", code=BAD_INPUT)
     except (OSError, EOFError) as error:
-        raise Failure(f"{file}: cannot be read: {error}", code=BAD_INPUT) from None
+        raise Failure(f"{file}: can't read the file: {error}", code=BAD_INPUT) from None
     return _judged_trace(file)
 
 
 def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
     if len(data) > MAX_BYTES:
-        raise Failure(f"{file}: larger than {MAX_BYTES >> 20} MiB", code=BAD_INPUT)
+        raise Failure(f"{file}: the file is larger than the {MAX_BYTES >> 20} MiB limit", code=BAD_INPUT)
     try:
         history = (read_jepsen if edn else read_porcupine)(data.decode())
     except UnicodeDecodeError:
-        raise Failure(f"{file}: not UTF-8 text", code=BAD_INPUT) from None
+        raise Failure(f"{file}: the file isn't valid UTF-8", code=BAD_INPUT) from None
     except BadHistory as bad:
         raise Failure(f"{file}:{bad.line}: error: {bad}", code=BAD_INPUT) from None
     if not history.operations:
         return None
     if len(history.operations) > MAX_JUDGED:
-        return Clients("", f"not judged: more than {MAX_JUDGED:,} operations", (), (), ())
+        return Clients("", f"not checked: more than {MAX_JUDGED:,} operations", (), (), ())
     return Clients(*judged(linearizable(history.operations, Map()), history.times), (), ())
 
 

@@ -62,7 +62,9 @@ class Judgement:
         run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
             why = UNREPEATABLE[user.is_lab]
-            raise BadImplementation(f"{subject.name}, seed {self.seed}: {self.failure.text}\nBut {why}")
+            raise BadImplementation(
+                f"{subject.name}, seed {self.seed}: {self.failure.text}\nThe failure didn't recur, so {why}"
+            )
         return run
 
     def document(self, run: Recorded | None, page: str = "") -> dict[str, Any]:
@@ -130,8 +132,8 @@ def judge(
     seed = seeds[0] if failure is None else failure.seed
     plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None:
-        found = f"seed {seed} breaks the rule '{failure.judge}'; looking for the shortest run"
-        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{found}: {runs}"))
+        found = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
+        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{found} (attempt {runs})"))
         plan = search.shortest(plan, failure.judge)
     return Judgement(subject, results, failure, seed, plan)
 

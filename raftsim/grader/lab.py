@@ -26,7 +26,9 @@ from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.program_process import Process, ProgramFailed
 
 GO: Final = (1, 25)
-GET_GO: Final = "Install Go 1.25 from go.dev/dl or by 'conda install -c conda-forge go=1.25', and put it first on PATH"
+GET_GO: Final = (
+    "Install Go 1.25 from go.dev/dl or with 'conda install -c conda-forge go=1.25', and put it first on your PATH."
+)
 MOST_FRAMES: Final = 12  # maximum number of stack frames to show for a crash
 
 _OWN: Final = Path(__file__).with_name("go")
@@ -71,7 +73,9 @@ def build(source: str, into: Path) -> tuple[str, str]:
     package = re.search(r"^\ufeff?package (\w+)", code, re.MULTILINE)
     imported = re.search(r'"(\S*)labrpc"', code)
     if not (package and imported and "func Make(" in code):
-        raise BadImplementation(f"{source}: this is no folder with the lab's raft.go, such as src/raft or src/raft1")
+        raise BadImplementation(
+            f"{source}: expected the directory that contains the lab's raft.go, such as src/raft or src/raft1"
+        )
     prefix = imported[1]
     root = folder.parent
     goroot, version = _find_go()
@@ -90,7 +94,7 @@ def build(source: str, into: Path) -> tuple[str, str]:
         errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", built.stderr, flags=re.MULTILINE).rstrip()
         if "# runtime" in built.stderr or f"# {_PACKAGE}" in built.stderr:
             raise BadImplementation(f"{_unknown_go(version)}\n{errors}")
-        raise BadImplementation(f"{source} cannot be built with raftsim's own labrpc and persister:\n{errors}")
+        raise BadImplementation(f"can't build {source} with raftsim's versions of labrpc and the persister:\n{errors}")
     return str(program), str(folder)
 
 
@@ -108,17 +112,19 @@ def _go(arguments: list[str], folder: Path, more: Mapping[str, str]) -> subproce
 def _find_go() -> tuple[Path, str]:
     """Return the source directory and version of the installed Go toolchain."""
     if shutil.which("go") is None:
-        raise BadImplementation(f"-lab builds the solution with Go, and there is no command go. {GET_GO}")
+        raise BadImplementation(f"-lab needs Go to build the solution, but the 'go' command wasn't found. {GET_GO}")
     found = _go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
     goroot, _, version = found.stdout.strip().partition("\n")
     if tuple(map(int, re.findall(r"\d+", version)[:2])) < GO:
-        this = version or found.stderr.strip() or "this Go"
-        raise BadImplementation(f"-lab needs the virtual time of Go 1.25, which {this} does not have. {GET_GO}")
+        this = version or found.stderr.strip() or "your Go version"
+        raise BadImplementation(f"-lab needs the virtual time support in Go 1.25, which {this} doesn't have. {GET_GO}")
     return Path(goroot) / "src", version
 
 
 def _unknown_go(version: str) -> str:
-    return f"raftsim does not know the runtime of {version}, so no run could be repeated or shortened. {GET_GO}"
+    return (
+        f"raftsim doesn't support the {version} runtime, so it wouldn't be able to reproduce or shorten runs. {GET_GO}"
+    )
 
 
 def _runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
@@ -178,7 +184,9 @@ def _module(root: Path, code: str) -> dict[Path, bytes]:
     """
     file = next((path for folder in (root, *root.parents) if (path := folder / "go.mod").is_file()), None)
     if file is None:
-        raise BadImplementation(f"{root}: there is no go.mod; the solution needs the lab's whole folder src")
+        raise BadImplementation(
+            f"{root}: go.mod not found. The solution must be inside a complete copy of the lab's src directory."
+        )
     text = file.read_text(encoding="utf-8-sig", errors="replace")
     if any(f'"{module}' in code for module in re.findall(r"(\S+) v\d", text)):
         return {}
@@ -234,7 +242,7 @@ class LabServer(Process):
     def _why_late(self) -> str:
         self._process.send_signal(signal.SIGABRT)  # makes Go print its goroutine stacks
         self._why_ended()
-        return f"{super()._why_late()}: virtual time stands still while a loop never sleeps or waits"
+        return f"{super()._why_late()} (virtual time can't advance while a loop runs without sleeping or blocking)"
 
 
 def _stacks(report: str, folder: str) -> str:

@@ -118,7 +118,7 @@ class MessageForms:
     def _check_index(self, index: int) -> int:
         """Return `index`. Raises ValueError if it refers to an entry but the implementation doesn't expose its log."""
         if index > 0 and not self._has_log:
-            raise ValueError("there is no log")
+            raise ValueError("the log isn't exposed")
         return index
 
 

@@ -67,7 +67,9 @@ class Log:
         """Replace all entries from index `start` onward."""
         entries = [] if entries is None else entries  # Go encodes a nil slice as null
         if type(start) is not int or start < 1 or not isinstance(entries, list):
-            raise ProgramFailed(f"a part of the log is an index from 1 on and a list of entries, not {start!r:.80}")
+            raise ProgramFailed(
+                f"a log update must have a positive integer index and a list of entries, got index {start!r:.80}"
+            )
         kept = start - self.first_index
         if 0 <= kept <= len(self.entries):
             self.entries[kept:] = entries
@@ -135,13 +137,13 @@ class ProgramRaft:
             self._show(answer.get("state") or {})
             actions = answer.get("do", 0)
             if not isinstance(actions, list | None):
-                raise ProgramFailed('its answer must have "do", a list')
+                raise ProgramFailed('the response must include "do", a list of actions')
             for action in actions or []:
                 self._act(action)
             if name == "request" and type(answer.get("accepted")) is not bool:
-                raise ProgramFailed('its answer must have "accepted", true or false')
+                raise ProgramFailed('the response must include "accepted", either true or false')
         except (ProgramFailed, TypeError, ValueError) as error:
-            raise ProgramFailed(f'the call "{name}": {error}', getattr(error, "printed", "")) from None
+            raise ProgramFailed(f'during the "{name}" call: {error}', getattr(error, "printed", "")) from None
         return answer
 
     def _act(self, action: Any) -> None:
@@ -151,7 +153,7 @@ class ProgramRaft:
         has_place = len(arguments) == count + 1 and isinstance(arguments[-1], str)
         self._node.place = arguments.pop() if has_place else ""
         if len(arguments) != count:
-            raise ProgramFailed(f'"do" has an action {json.dumps(action)}, which raftsim does not know')
+            raise ProgramFailed(f'"do" contains an invalid action: {json.dumps(action)}')
         if name == "save":
             self._saved = arguments[0]
             self._save()
@@ -179,7 +181,7 @@ class ProgramRaft:
     def _show(self, state: Any) -> None:
         """Update the attributes that the checkers read."""
         if not isinstance(state, dict):
-            raise ProgramFailed('"state" is an object')
+            raise ProgramFailed('"state" must be an object')
         for name, attribute in _SHOWN.items():
             if name in state:
                 setattr(self, attribute, state[name])
@@ -187,7 +189,7 @@ class ProgramRaft:
         change = state.get("log")
         if change is not None:
             if not isinstance(change, dict):
-                raise ProgramFailed('"log" in "state" is an object with "from" and "entries"')
+                raise ProgramFailed('"log" in "state" must be an object with the keys "from" and "entries"')
             self._log.replace(change.get("from"), change.get("entries"))
             if change["from"] > self._log.first_index + len(self._log.entries):  # no entries after the snapshot
                 self._log.begin_after(change["from"] - 1)

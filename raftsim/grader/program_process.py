@@ -55,7 +55,7 @@ class Process:
             )
         except (OSError, ValueError, IndexError) as error:
             reason = error.strerror if isinstance(error, OSError) else error
-            raise ProgramFailed(f"{shlex.join(command)} cannot be started: {reason}") from None
+            raise ProgramFailed(f"can't start {shlex.join(command)!r}: {reason}") from None
         self._pipes = [pipe for pipe in (self._process.stdin, self._process.stdout, self._process.stderr) if pipe]
         self._stdin, self._stdout, self._stderr = (pipe.fileno() for pipe in self._pipes)
         system.set_blocking(self._stdin, False)
@@ -98,8 +98,7 @@ class Process:
             pipe.close()
 
     def _exchange(self, line: bytes) -> bytes:
-        """Write one line and read one line. This also drains stderr, because the program could otherwise block on it.
-        """
+        """Write one line and read one line. This also drains stderr, because the program could otherwise block on it."""
         left_s = self._limit_s
         unsent = self._write(line)
         answer = bytearray()
@@ -123,7 +122,7 @@ class Process:
                 else:
                     raise ProgramFailed(self._why_ended())
             if len(answer) > MAX_ANSWER:
-                raise ProgramFailed(f"an answer of more than {MAX_ANSWER >> 20} MiB")
+                raise ProgramFailed(f"the response is larger than {MAX_ANSWER >> 20} MiB")
         return bytes(answer)
 
     def _write(self, data: bytes) -> bytes:
@@ -144,7 +143,7 @@ class Process:
         return bool(chunk)
 
     def _why_late(self) -> str:
-        return f"no answer within {self._limit_s:g} s"
+        return f"no response within {self._limit_s:g} s"
 
     def _why_ended(self) -> str:
         """Explain why the program's stdout was closed."""
@@ -156,8 +155,8 @@ class Process:
         with suppress(BlockingIOError, KeyError):  # a child may still hold stderr open, or EOF was already read
             while self._read_printed():
                 pass
-        cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name
-        return f"the program ended with {cause}"
+        cause = f"exited with code {code}" if code >= 0 else f"was killed by {signal.Signals(-code).name}"
+        return f"the program {cause}"
 
 
 def _parse(line: bytes) -> dict[str, Any]:
@@ -168,5 +167,5 @@ def _parse(line: bytes) -> dict[str, Any]:
     if not isinstance(answer, dict):
         text = line.decode(errors="replace").strip()
         shown = text if len(text) <= _QUOTED else text[:_QUOTED] + "…"
-        raise ProgramFailed(f"the answer must be one JSON object in one line, but is: {shown}")
+        raise ProgramFailed(f"the response must be a JSON object on a single line, got: {shown}")
     return answer

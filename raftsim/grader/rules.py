@@ -25,7 +25,7 @@ class ApplyOrder:
     """Each server applies every entry, in order. It starts over after a restart because its state machine is empty."""
 
     name: ClassVar[str] = "apply order"
-    says: ClassVar[str] = "a server applies index 1 first after each start, then each next one"
+    says: ClassVar[str] = "after every start, a server applies entries in order from index 1, without skipping any"
 
     def __init__(self, _: ExpectedState) -> None: ...
 
@@ -34,15 +34,21 @@ class ApplyOrder:
         if index == node.applied + 1:
             return HELD
         if not node.applied:
-            return f"{node.name} applied index {index} first after its start; its state machine is empty, so 1 is due"
-        return f"{node.name} applied index {index} after index {node.applied}; all entries are applied, also empty ones"
+            return (
+                f"{node.name} applied index {index} first after starting, but its state machine is empty, so it must "
+                "apply index 1 first"
+            )
+        return (
+            f"{node.name} applied index {index} after index {node.applied}, but every entry must be applied in "
+            "order, including no-ops"
+        )
 
 
 class TermsRise:
     """The part of `Ordering` that can be checked using only the term."""
 
     name: ClassVar[str] = "terms rise"
-    says: ClassVar[str] = "the term of a server never falls"
+    says: ClassVar[str] = "a server's term never decreases"
 
     def __init__(self, _: ExpectedState) -> None: ...
 
@@ -86,39 +92,41 @@ RULES: Final = (
 SAYS: Final[Mapping[str, str]] = {
     **HISTORY_RULES,
     **{rule.invariant.name: rule.invariant.says for rule in RULES},
-    SERVICE: "when all faults are over, a leader is elected and requests are answered",
+    SERVICE: "once all faults have ended, the cluster elects a leader and serves requests",
 }
 # How to expose each fact, in the order that an implementation typically adds them.
 ENABLED_BY: Final[Mapping[str, str]] = {
-    TERM: "the attribute currentTerm",
-    ROLE: "the attribute role ('follower', 'candidate' or 'leader')",
-    VOTE: "the attribute votedFor",
-    LOG: "the attribute log, a list of (term, command), and with snapshots first_index",
-    COMMIT: "the attribute commitIndex",
-    MESSAGES: "messages with the names and all keys of Figure 2 of the paper, such as"
-    " {'type': 'RequestVoteReply', 'term': 3, 'voteGranted': True}",
-    SNAPSHOT: "the method snapshot(index, state)",
+    TERM: "a currentTerm attribute",
+    ROLE: "a role attribute ('follower', 'candidate', or 'leader')",
+    VOTE: "a votedFor attribute",
+    LOG: "a log attribute (a list of (term, command) pairs, plus first_index if you use snapshots)",
+    COMMIT: "a commitIndex attribute",
+    MESSAGES: (
+        "messages that use the names and all the fields from Figure 2 of the Raft paper, such as "
+        "{'type': 'RequestVoteReply', 'term': 3, 'voteGranted': True}"
+    ),
+    SNAPSHOT: "a snapshot(index, state) method",
 }
 
 ENABLED_BY_PROGRAMS: Final[Mapping[str, str]] = {
     TERM: '"term" in "state"',
-    ROLE: '"role" in "state" ("follower", "candidate" or "leader")',
+    ROLE: '"role" in "state" ("follower", "candidate", or "leader")',
     VOTE: '"vote" in "state"',
     LOG: '"log" in "state"',
     COMMIT: '"commit" in "state"',
-    MESSAGES: "messages with the names and all keys of Figure 2 of the paper, such as"
+    MESSAGES: "messages that use the names and all the fields from Figure 2 of the Raft paper, such as"
     ' {"type":"RequestVoteReply","term":3,"voteGranted":true}',
-    SNAPSHOT: '"snapshots":true in the answer to "start"',
+    SNAPSHOT: '"snapshots":true in the response to "start"',
 }
 
 ENABLED_BY_LABS: Final[Mapping[str, str]] = {
     TERM: "GetState",
     ROLE: "GetState",
-    VOTE: "the field votedFor",
-    LOG: "a log that is a slice of structs with a term and a command, and has only the commands of Start",
-    COMMIT: "the field commitIndex",
-    MESSAGES: "the fields of Figure 2 of the paper in the arguments and replies of RPCs",
-    SNAPSHOT: "a method Snapshot that shortens the log",
+    VOTE: "a votedFor field",
+    LOG: "a log that's a slice of structs with a term and a command, containing only commands passed to Start",
+    COMMIT: "a commitIndex field",
+    MESSAGES: "RPC arguments and replies with the fields from Figure 2 of the Raft paper",
+    SNAPSHOT: "a Snapshot method that trims the log",
 }
 
 

@@ -143,8 +143,8 @@ class Run:
         except InvariantViolated as violated:
             violation = violated.violation
         except NeverRests:
-            why = "by a timer of 0 seconds, or by ever more messages"
-            violation = self._unserved(f"{self.cluster.calling} is called again and again, {why}").violation
+            why = "either because of a 0-second timer or because each message triggers more messages"
+            violation = self._unserved(f"{self.cluster.calling} is being called nonstop, {why}").violation
         return Ending(
             violation=violation,
             plan=replace(self.plan, faults=tuple(self._begun)),
@@ -163,7 +163,7 @@ class Run:
         world.run(0)
         timers = [host.first_timer_s for host in world.hosts.values() if host.first_timer_s]
         if not timers:
-            raise self._unserved("no server has set a timer at its start, so nothing will ever happen")
+            raise self._unserved("no server set a timer on startup, so nothing will ever happen")
         unit_s = self.cluster.timeout_s = self._election_timeout(max(timers))
         plan = self.plan
         world.network.model = NetworkModel(_delay(plan.late, unit_s), plan.loss, plan.duplicate)
@@ -214,7 +214,7 @@ class Run:
             leader = self._leader()
             if leader and not world.run_until(lambda: self._leader() != leader, OFFICE * unit_s):  # noqa: B023
                 return
-        raise self._late("no server leads for long,")
+        raise self._late("the cluster didn't elect a stable leader")
 
     def _read(self, unit_s: float, mix: Mix) -> dict[str, Any]:
         """Read the final value of every key that the clients use."""
@@ -235,7 +235,7 @@ class Run:
                 if pending.outcome is not None and pending.outcome.kind == OK:
                     return pending.outcome
             world.run(unit_s / 2)
-        raise self._late("no request is answered")
+        raise self._late("the cluster didn't serve a client request")
 
     def _judge(self, clients: Clients, final: dict[str, Any]) -> None:
         history = clients.history()
@@ -250,8 +250,8 @@ class Run:
         self._of_clients = frozenset({rules.SERVICE} if self._undecided else {rules.SERVICE, LINEARIZABILITY})
 
     def _late(self, missing: str) -> InvariantViolated:
-        silent = "" if self.cluster.texts else "; no server has sent a message"
-        return self._unserved(f"{missing} {ANSWER:g} election timeouts after the last fault is over{silent}")
+        silent = "" if self.cluster.texts else ", and no server ever sent a message"
+        return self._unserved(f"{missing} within {ANSWER:g} election timeouts after the last fault ended{silent}")
 
     def _unserved(self, sentence: str) -> InvariantViolated:
         return InvariantViolated(Violation(rules.SERVICE, self.world.now, "", sentence))

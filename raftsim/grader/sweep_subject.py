@@ -67,9 +67,9 @@ class UserRaft:
         facts = self.load().facts
         if self.options.only == ELECTIONS and not {TERM, ROLE} <= facts:
             needs = " and ".join(self.enabled_by[fact] for fact in (TERM, ROLE))
-            raise BadImplementation(f"{self.source}: to judge elections alone, raftsim needs {needs}")
+            raise BadImplementation(f"{self.source}: to test only elections, raftsim needs {needs}")
         if self.options.only == SNAPSHOTS and SNAPSHOT not in facts:
-            raise BadImplementation(f"{self.source}: to judge snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
+            raise BadImplementation(f"{self.source}: to test snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
 
     def replay(self, seed: int) -> str:
         """Return the command that reproduces this seed's run."""

@@ -28,9 +28,11 @@ from raftsim.trace.events import SEND, Event
 _CLOCKS: Final = {time.time, time.monotonic, time.perf_counter, time.sleep, datetime.now}
 _NUMBERINGS: Final = (Numbering(), *(Numbering(1, commit, apply) for apply in (0, 1) for commit in (1, 0)))
 UNREPEATABLE: Final = {  # keyed by `is_lab`
-    False: "its runs cannot be repeated. It must use node.now and node.random in place of any other clock and random"
-    " numbers, no threads, and no variables outside its objects",
-    True: "its runs cannot be repeated. It must use math/rand in place of crypto/rand, and must not read files",
+    False: (
+        "this implementation isn't deterministic. Use node.now and node.random instead of any other clock or random "
+        "numbers, don't use threads, and keep all state inside your Raft object."
+    ),
+    True: "this solution isn't deterministic. Use math/rand instead of crypto/rand, and don't read any files.",
 }
 
 
@@ -106,8 +108,7 @@ class _Trial:
 
 
 class _RealClock(BaseException):
-    """Raised to abort a run as soon as the user's code uses a real clock, since the call could block for a long time.
-    """
+    """Raised to abort a run as soon as the user's code uses a real clock, since the call could block for a long time."""
 
 
 @contextmanager
@@ -128,5 +129,5 @@ def _no_real_clock(user: Implementation) -> Iterator[None]:
     finally:
         sys.setprofile(former)
         if calls:
-            hint = "Its runs are in virtual time: use node.now and node.set_timer"
+            hint = "Your code runs in virtual time, so use node.now and node.set_timer instead."
             raise BadImplementation(f"{calls[0]}. {hint}") from None

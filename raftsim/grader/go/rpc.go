@@ -91,7 +91,7 @@ func receive(sender string, text json.RawMessage) {
 func handle(name string, content []byte, sender ...string) (request map[string]any, reply any) {
 	method := reflect.ValueOf(rf).MethodByName(name)
 	if !method.IsValid() || method.Type().NumIn() != 2 {
-		fail("an RPC calls Raft.%s, but Raft has no such method with arguments and a reply", name)
+		fail("an RPC calls Raft.%s, but Raft has no method with that name that takes arguments and a reply", name)
 	}
 	args, result := reflect.New(method.Type().In(0)), reflect.New(method.Type().In(1).Elem())
 	decode(content, args.Interface())

@@ -190,10 +190,10 @@ func applier(applyCh reflect.Value) {
 		case message.CommandValid && !(asks && index <= restored): // those labs' testers skip commands covered by a snapshot
 			command, _ := message.Command.(string)
 			if command != "" && index < 1 {
-				fail("a command is applied with the index %d, but the lab counts from 1", index)
+				fail("a command was applied at index %d, but the lab's log indexes start at 1", index)
 			}
 			if given, ok := promised[command]; ok && given != index {
-				fail("Start returned the index %d for a command that is applied with the index %d", given, index)
+				fail("Start returned index %d for a command, but it was applied at index %d", given, index)
 			}
 			act("apply", index, commandJSON(command), places["apply"])
 			takeSnapshot()
@@ -212,7 +212,7 @@ func copyFields(to, from reflect.Value) {
 func restore(data []byte, place string) (index int) {
 	var restored snapshot
 	if json.Unmarshal(data, &restored) != nil {
-		fail("applyCh got a snapshot of %d bytes that was never given to Snapshot", len(data))
+		fail("applyCh received a %d-byte snapshot that was never passed to Snapshot", len(data))
 	}
 	offered = nil
 	act("restore", restored.Index, restored.State, place)
@@ -227,7 +227,7 @@ func answer(accepted bool) {
 	_, snapshots := rf.(snapshotter)
 	answer := map[string]any{"do": actions, "accepted": accepted, "state": state, "snapshots": snapshots}
 	if err := answers.Encode(answer); err != nil {
-		fail("the log or a message has a command that was never given to Start: %v", err)
+		fail("the log or a message contains a command that was never passed to Start: %v", err)
 	}
 	actions = nil
 }

@@ -110,7 +110,7 @@ func getState() (term int) {
 	}
 	if time.Since(askingSince) > deadlockAfter {
 		stacks := make([]byte, 1<<15)
-		fail("deadlock: GetState has waited for %v\n\n%s", deadlockAfter, stacks[:runtime.Stack(stacks, true)])
+		fail("deadlock: GetState has been blocked for %v\n\n%s", deadlockAfter, stacks[:runtime.Stack(stacks, true)])
 	}
 	before, _ := shown["term"].(int)
 	now := before
