@@ -30,9 +30,9 @@ def judge_text(text: str, only: str, progress: Callable[[str], None]) -> dict[st
     Path(FILE).write_text(text, encoding="utf-8")
     printed = StringIO()
     try:
-        judgement = judge(UserRaft(FILE, Options(only=only)), range(SEEDS), progress)
-        run = judgement.record(_TRACE, printed)
-    except BadImplementation as bad:
-        return {"error": str(bad)}
+        result = judge(UserRaft(FILE, Options(only=only)), range(SEEDS), progress)
+        run = result.record(_TRACE, printed)
+    except BadImplementation as error:
+        return {"error": str(error)}
     trace = Path(_TRACE).read_text(encoding="utf-8")
-    return {**judgement.document(run), "trace": trace, "printed": printed.getvalue()[-MAX_PRINTED:]}
+    return {**result.document(run), "trace": trace, "printed": printed.getvalue()[-MAX_PRINTED:]}

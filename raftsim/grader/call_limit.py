@@ -66,10 +66,10 @@ class CallLimit:
         if not self._passed_s:
             self._computed_s = process_time()
         self._passed_s += _STEP_S
-        computes = process_time() - self._computed_s > COMPUTING_S
-        if computes or self._passed_s > self._limit_s:
+        exceeded_cpu_limit = process_time() - self._computed_s > COMPUTING_S
+        if exceeded_cpu_limit or self._passed_s > self._limit_s:
             self._alarms.hurry()  # a bare `except` in the user's loop may swallow the exception
-            limit = f"{COMPUTING_S:g} s of CPU time" if computes else f"{self._limit_s} s"
+            limit = f"{COMPUTING_S:g} s of CPU time" if exceeded_cpu_limit else f"{self._limit_s} s"
             raise CallTooLong(f"the call didn't return within {limit}")
 
 
@@ -82,7 +82,7 @@ def _platform_alarms() -> _Alarms:
 class _Alarms(Protocol):
     """A periodic alarm that interrupts the running code every _STEP_S to call a function."""
 
-    def start(self, ring: Callable[[], None]) -> None: ...
+    def start(self, callback: Callable[[], None]) -> None: ...
     def stop(self) -> None: ...
     def hurry(self) -> None:
         """Fire the alarm again soon.
@@ -95,9 +95,9 @@ class _Alarms(Protocol):
 class _TimerAlarms:
     """An alarm based on the main thread's interval timer. `stop` restores the previous timer and signal handler."""
 
-    def start(self, ring: Callable[[], None]) -> None:
+    def start(self, callback: Callable[[], None]) -> None:
         self._former = system.setitimer(system.ITIMER_REAL, 0)
-        self._handler = signal.signal(system.SIGALRM, lambda _, __: ring())
+        self._handler = signal.signal(system.SIGALRM, lambda _, __: callback())
         system.setitimer(system.ITIMER_REAL, _STEP_S, _STEP_S)
 
     def stop(self) -> None:
@@ -115,8 +115,8 @@ class _ThreadAlarms(_Alarms):
     A thread simulates SIGTERM, which Windows itself never sends. This can't interrupt a blocking wait.
     """
 
-    def start(self, ring: Callable[[], None]) -> None:
-        self._handler = signal.signal(signal.SIGTERM, lambda _, __: ring())
+    def start(self, callback: Callable[[], None]) -> None:
+        self._handler = signal.signal(signal.SIGTERM, lambda _, __: callback())
         self._stopped = Event()
         self._thread = Thread(target=self._interrupt, daemon=True)
         self._thread.start()
@@ -134,8 +134,8 @@ class _ThreadAlarms(_Alarms):
 class _LoopAlarms(_Alarms):
     """An alarm for Python in a browser, which has no SIGALRM. It checks the clock from loops in non-raftsim code."""
 
-    def start(self, ring: Callable[[], None]) -> None:
-        self._ring = ring
+    def start(self, callback: Callable[[], None]) -> None:
+        self._ring = callback
         self._left = _JUMPS
         self._due = process_time() + _STEP_S
         self._monitoring: Any = sys.monitoring  # type: ignore[attr-defined,unused-ignore]  # from Python 3.12 on

@@ -121,12 +121,12 @@ class Node:
         self._place = lambda: self.place or place()
 
 
-def packed(value: Any, what: str) -> bytes:
+def packed(value: Any, description: str) -> bytes:
     """Serialize a value to bytes. Raises TypeError if it isn't JSON-serializable."""
     try:
         return marshal.dumps(value)
     except ValueError:
-        return marshal.dumps(_plain(value, what))
+        return marshal.dumps(_plain(value, description))
 
 
 def unpacked(data: bytes) -> Any:
@@ -134,18 +134,18 @@ def unpacked(data: bytes) -> Any:
     return marshal.loads(data)
 
 
-def _plain(value: Any, what: str) -> Any:
+def _plain(value: Any, description: str) -> Any:
     """Convert subclasses such as enums and named tuples to their built-in base types, recursively."""
     if value is None or isinstance(value, bool):
         return value
-    for kind in (str, int, float):
-        if isinstance(value, kind):
-            return kind(value) if kind is not str else str.__str__(value)
+    for base_type in (str, int, float):
+        if isinstance(value, base_type):
+            return base_type(value) if base_type is not str else str.__str__(value)
     if isinstance(value, Mapping):
-        return {_plain(key, what): _plain(item, what) for key, item in value.items()}
+        return {_plain(key, description): _plain(item, description) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        items = [_plain(item, what) for item in value]
+        items = [_plain(item, description) for item in value]
         return items if isinstance(value, list) else tuple(items)
     raise TypeError(
-        f"{what} contains a value of type {type(value).__name__}, which isn't JSON-serializable: {value!r:.80}"
+        f"{description} contains a value of type {type(value).__name__}, which isn't JSON-serializable: {value!r:.80}"
     )

@@ -27,17 +27,17 @@ class Shown(NamedTuple):
     page: str
 
 
-def record(judgement: Judgement, trace: str, output: TextIO | None) -> Shown:
+def record(result: Judgement, trace: str, output: TextIO | None) -> Shown:
     """Record the run for this result, and write a report if it failed. Raises Failure."""
-    folder = _pages()
-    name = re.sub(r"\W+", "-", Path(judgement.subject.source).stem)
-    file = folder / f"{name}-{judgement.seed}.html"
-    path = trace or str(folder / f"{name}-{judgement.seed}.jsonl.gz")
+    directory = _pages()
+    name = re.sub(r"\W+", "-", Path(result.subject.source).stem)
+    file = directory / f"{name}-{result.seed}.html"
+    path = trace or str(directory / f"{name}-{result.seed}.jsonl.gz")
     with failing(BadImplementation):
-        run = judgement.record(path, output)
-    if judgement.failure is None:
+        run = result.record(path, output)
+    if result.failure is None:
         return Shown(run, "")
-    _write_page(file, judgement, run, path)
+    _write_page(file, result, run, path)
     return Shown(run, f"{file.as_uri()}#play=1&event={run.event}")
 
 
@@ -46,18 +46,18 @@ def _pages() -> Path:
 
     Raises Failure if the directory isn't writable.
     """
-    folder = state_folder() / "tests"
+    directory = state_folder() / "tests"
     try:
-        folder.mkdir(parents=True, exist_ok=True)
-        for old in sorted(folder.iterdir(), key=lambda file: file.stat().st_mtime)[:-KEPT]:
-            old.unlink()
+        directory.mkdir(parents=True, exist_ok=True)
+        for old_file in sorted(directory.iterdir(), key=lambda file: file.stat().st_mtime)[:-KEPT]:
+            old_file.unlink()
     except OSError as error:
-        raise Failure(unwritable(folder, error), code=BAD_INPUT) from None
-    return folder
+        raise Failure(unwritable(directory, error), code=BAD_INPUT) from None
+    return directory
 
 
-def _write_page(file: Path, judgement: Judgement, run: Recorded, trace: str) -> None:
-    subject = judgement.subject
+def _write_page(file: Path, result: Judgement, run: Recorded, trace: str) -> None:
+    subject = result.subject
     violation = run.ending.violation
     assert violation is not None
     model, clients = read_trace(trace, violation, decode_command)
@@ -71,8 +71,8 @@ def _write_page(file: Path, judgement: Judgement, run: Recorded, trace: str) -> 
         exit_code=1,
         reason=f"{violation.invariant}, {violation.sentence}",
         judge=violation.invariant,
-        seed=judgement.seed,
-        replay=subject.replay(judgement.seed),
+        seed=result.seed,
+        replay=subject.replay(result.seed),
         summary=f"{run.ending.events:,} events, {run.ending.virtual_s:.1f} virtual s",
     )
     report_files.write_report(str(file), [Run(facts, clients, model, recording(trace))])

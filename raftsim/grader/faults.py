@@ -123,15 +123,15 @@ def _faults(rng: Random, names: Sequence[str], *, crashes: bool) -> tuple[Fault,
     """Generate a random mix of faults. Network faults never overlap, because ending one heals every link."""
     faults = []
     at = FIRST
-    healed = 0.0
-    servers = SERVERS if crashes else WITHOUT_CRASHES
+    network_healed_at = 0.0
+    server_faults = SERVERS if crashes else WITHOUT_CRASHES
     for _ in range(rng.randrange(2, MOST)):
         at += rng.expovariate(1 / MEAN_GAP)
         length = rng.uniform(0.2, LONGEST)
-        hits_network = at >= healed and rng.random() < 0.5 and len(names) > 1
-        kind = rng.choice(NETWORK if hits_network else servers)
+        hits_network = at >= network_healed_at and rng.random() < 0.5 and len(names) > 1
+        kind = rng.choice(NETWORK if hits_network else server_faults)
         if kind in NETWORK:
-            healed = at + length
+            network_healed_at = at + length
         server = rng.choice(names)
         other = rng.choice([name for name in names if name != server] or [server])
         faults.append(Fault(kind, at, length, server, other, at_leader=rng.random() < 0.5, part=round(rng.random(), 2)))
@@ -161,15 +161,15 @@ class FaultPlayer:
         for fault in faults:
             self._world.after(fault.at * self._unit_s, partial(self._begin, fault))
 
-    def echo(self, share: float, rng: Random) -> None:
+    def echo(self, fraction: float, rng: Random) -> None:
         """Deliver a fraction of all messages a second time, much later."""
 
-        def sent(event: Event) -> None:
-            if not self.over and rng.random() < share:
+        def on_send(event: Event) -> None:
+            if not self.over and rng.random() < fraction:
                 self._world.hosts[event.node].emit(DUPLICATE, event.subject)
                 self._later(rng.random() * LONGEST * self._unit_s, partial(self._arrive, event))
 
-        self._world.listeners[SEND].append(sent)
+        self._world.listeners[SEND].append(on_send)
 
     def _arrive(self, sent: Event) -> None:
         """Redeliver an old message, or hold it until its recipient restarts.
@@ -238,12 +238,12 @@ class FaultPlayer:
         if fault.kind in ("isolate", "split", "depose", "cut") and len(world.names) > 1:
             self._later(length_s, world.heal)
 
-    def _later(self, length_s: float, act: Callable[[], None]) -> None:
-        def act_unless_over() -> None:
+    def _later(self, length_s: float, action: Callable[[], None]) -> None:
+        def run_unless_ended() -> None:
             if not self.over:
-                act()
+                action()
 
-        self._world.after(length_s, act_unless_over)
+        self._world.after(length_s, run_unless_ended)
 
     def _restart(self, name: str) -> None:
         self._world.hosts[name].crash_in_call(None)

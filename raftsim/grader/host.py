@@ -112,12 +112,12 @@ class UserHost:
 
     stop = crash  # the contract has no graceful shutdown
 
-    def crash_in_call(self, share: float | None) -> None:
+    def crash_in_call(self, fraction: float | None) -> None:
         """Crash during the next call that saves state, once this fraction of its outputs has taken effect.
 
         Pass None to cancel the crash.
         """
-        self._crash_after = share
+        self._crash_after = fraction
 
     def slow_disk(self, save_s: float) -> None:
         """Make every save take `save_s` seconds from now on, even after a restart."""
@@ -139,9 +139,9 @@ class UserHost:
         self._handle_waiting()
 
     def _handle_waiting(self) -> None:
-        waiting, self._waiting = self._waiting, []
-        for act, args in waiting:
-            self._input(act, *args)
+        queued, self._waiting = self._waiting, []
+        for handler, args in queued:
+            self._input(handler, *args)
 
     @property
     def leads(self) -> int | None:
@@ -207,11 +207,11 @@ class UserHost:
     def run_external(self, act: Callable[[], None]) -> None:
         self._input(act)
 
-    def _input(self, act: Callable[..., None], *args: Any) -> None:
+    def _input(self, handler: Callable[..., None], *args: Any) -> None:
         if self.paused or self._saving is not None:
-            self._waiting.append((act, args))
+            self._waiting.append((handler, args))
         elif self.node is not None:
-            act(*args)
+            handler(*args)
 
     # Connection events, which are ignored because these servers have no connections
 
@@ -225,10 +225,10 @@ class UserHost:
     def _call(self, method: Callable[..., object], *args: Any) -> object:
         """Call the implementation and process its outputs. An exception crashes the server."""
         cluster = self._cluster
-        calls = self._calls
+        api = self._calls
         cluster.count_call()
-        calls.now = self.clock.now()
-        calls.stall_s = cluster.stall_s
+        api.now = self.clock.now()
+        api.stall_s = cluster.stall_s
         cluster.calling = self.name
         try:
             cluster.limit.begin()
@@ -244,7 +244,7 @@ class UserHost:
             self.emit(events.ERROR, implementation.in_words(error, name))
             self.crash()
             return None
-        self._go_on(self._carry_out(calls.take_outputs()))
+        self._go_on(self._carry_out(api.take_outputs()))
         return result
 
     def _go_on(self, call: Iterator[None]) -> None:
@@ -253,8 +253,8 @@ class UserHost:
             self._saving = call
             self._timeline.at(self._timeline.now + self._save_s, self._saved, call)
             return
-        every = self._cluster.snapshot_entries
-        if self.node is not None and 0 < every <= self._applied - self._snapshot:
+        snapshot_interval = self._cluster.snapshot_entries
+        if self.node is not None and 0 < snapshot_interval <= self._applied - self._snapshot:
             self._take_snapshot(self.node)
 
     def _saved(self, call: Iterator[None]) -> None:
@@ -289,7 +289,7 @@ class UserHost:
         end = len(outputs)
         if self._crash_after is not None and saves:
             end = int(self._crash_after * end)
-        told = False
+        progress_reported = False
         for output in outputs[:end]:
             if output.kind == contract.SET_TIMER:
                 self._deadline = self.clock.now() + output.value
@@ -302,8 +302,8 @@ class UserHost:
                 if cluster.persists:
                     state.saved(facts if output.facts is None else output.facts)
             else:
-                if not told:
-                    told = True
+                if not progress_reported:
+                    progress_reported = True
                     if output.kind == contract.RESTORE:
                         state.received(output.target)
                     self._tell_progress(facts)
@@ -314,12 +314,12 @@ class UserHost:
         if end < len(outputs):
             self._tell_fault("crash in call", self.name, str(end), str(len(outputs)))
             self.crash()
-        elif not told:
+        elif not progress_reported:
             self._tell_progress(facts)
 
-    def _tell_fault(self, *words: str) -> None:
+    def _tell_fault(self, *fields: str) -> None:
         for listener in self._listeners[events.FAULT]:
-            listener(Event(self._timeline.now, "", events.FAULT, words))
+            listener(Event(self._timeline.now, "", events.FAULT, fields))
 
     def _tell_progress(self, facts: Facts) -> None:
         """Report any change in role or commit index. Both can depend on state that the same call saved."""

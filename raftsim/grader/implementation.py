@@ -71,14 +71,14 @@ def load(source: str) -> Implementation:
         raise BadImplementation(f"{path}: no such file")
     file = str(Path(path).resolve())  # the path as it appears in tracebacks
     module = _module(file)
-    made = getattr(module, name, None)
-    if not isinstance(made, type):
+    raft_class = getattr(module, name, None)
+    if not isinstance(raft_class, type):
         classes = [key for key, value in vars(module).items() if isinstance(value, type) and not _missing(value)]
         hint = f"Found {', '.join(classes)} instead. Try 'raftsim test {path}:{classes[0]}'." if classes else GUIDE
         raise BadImplementation(f"{path}: class {name} not found. {hint}")
-    if missing := _missing(made):
+    if missing := _missing(raft_class):
         raise BadImplementation(f"{path}: class {name} has no {' or '.join(missing)} method. {GUIDE}")
-    return implementation(made, vars(module), file)
+    return implementation(raft_class, vars(module), file)
 
 
 def load_program(command: str) -> Implementation:
@@ -107,20 +107,20 @@ def implementation(
     except (Exception, CallTooLong) as error:  # noqa: BLE001 - the user's code may raise anything
         raise BadImplementation(own_traceback(error, file)) from None
     reader = FactReader(constants or {})
-    shown = reader.read(raft)
-    values = {TERM: shown.term, ROLE: shown.role, COMMIT: shown.commit, LOG: shown.log}
+    initial = reader.read(raft)
+    values = {TERM: initial.term, ROLE: initial.role, COMMIT: initial.commit, LOG: initial.log}
     facts = {fact for fact, value in values.items() if value is not None} | (present(raft) & {VOTE})
     if callable(getattr(raft, SNAPSHOT, None)):
         facts.add(SNAPSHOT)
-    unused = int(shown.log is not None and len(shown.log) == 1)
+    dummy_entries = int(initial.log is not None and len(initial.log) == 1)
     return Implementation(
         make,
         reader,
         frozenset(facts),
-        unused=unused,
-        numbering=Numbering(1, 1) if shown.commit == -1 else Numbering(),
-        first_index=1 - unused if shown.first_index is None else shown.first_index,
-        hides_first_index=shown.first_index is None,
+        unused=dummy_entries,
+        numbering=Numbering(1, 1) if initial.commit == -1 else Numbering(),
+        first_index=1 - dummy_entries if initial.first_index is None else initial.first_index,
+        hides_first_index=initial.first_index is None,
         file=file,
         limit_s=limit_s,
     )
@@ -134,14 +134,14 @@ def own_traceback(error: BaseException, file: str) -> str:
     if isinstance(error, ProgramFailed):
         return f"{error}\n{error.printed}".rstrip()
     frames = traceback.extract_tb(error.__traceback__)
-    first = next((place for place, frame in enumerate(frames) if frame.filename == file), len(frames))
+    first = next((position for position, frame in enumerate(frames) if frame.filename == file), len(frames))
     while len(frames) > first + 1 and frames[-1].filename.startswith(PACKAGE):
         frames.pop()
     lines = traceback.format_list(frames[first:])
     if lines:
         lines.insert(0, "Traceback (most recent call last):\n")
-    *more, last = traceback.format_exception_only(error)
-    return "".join([*lines, *more, last.removeprefix(f"{type(error).__module__}.")]).rstrip()
+    *leading_lines, last = traceback.format_exception_only(error)
+    return "".join([*lines, *leading_lines, last.removeprefix(f"{type(error).__module__}.")]).rstrip()
 
 
 def in_words(error: BaseException, call: str) -> str:
@@ -151,8 +151,8 @@ def in_words(error: BaseException, call: str) -> str:
     return str(error) if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {error}"
 
 
-def _missing(made: type) -> list[str]:
-    return [method for method in METHODS if not callable(getattr(made, method, None))]
+def _missing(raft_class: type) -> list[str]:
+    return [method for method in METHODS if not callable(getattr(raft_class, method, None))]
 
 
 def _module(path: str) -> ModuleType:
@@ -163,9 +163,9 @@ def _module(path: str) -> ModuleType:
         raise BadImplementation(
             f"{file.name}: not a Python file. Use -exec to test a program written in another language."
         )
-    folder = str(file.parent)
-    if folder not in sys.path:
-        sys.path.insert(0, folder)
+    directory = str(file.parent)
+    if directory not in sys.path:
+        sys.path.insert(0, directory)
     module = module_from_spec(spec)
     sys.modules[spec.name] = module
     try:

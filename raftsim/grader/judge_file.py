@@ -59,8 +59,8 @@ def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
         history = (read_jepsen if edn else read_porcupine)(data.decode())
     except UnicodeDecodeError:
         raise Failure(f"{file}: the file isn't valid UTF-8", code=BAD_INPUT) from None
-    except BadHistory as bad:
-        raise Failure(f"{file}:{bad.line}: error: {bad}", code=BAD_INPUT) from None
+    except BadHistory as error:
+        raise Failure(f"{file}:{error.line}: error: {error}", code=BAD_INPUT) from None
     if not history.operations:
         return None
     if len(history.operations) > MAX_JUDGED:
@@ -75,34 +75,34 @@ def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
         header = trace.header
         limits = None
         if header.scenario or header.uncommitted_bytes:  # the trace is from raftsim's own servers
-            room = header.uncommitted_bytes or Settings().max_uncommitted_bytes
+            max_uncommitted_bytes = header.uncommitted_bytes or Settings().max_uncommitted_bytes
             node = NodeSettings()
-            limits = Limits(room, node.max_command_bytes, node.max_pending_requests)
+            limits = Limits(max_uncommitted_bytes, node.max_command_bytes, node.max_pending_requests)
         merged = bool(header.version) and not header.file
-        of_test = limits is None and (header.rules or (header.version and _OF_A_USER.fullmatch(header.file)))
-        known = [rule.invariant for rule in RULES] if of_test else []
+        is_grader_trace = limits is None and (header.rules or (header.version and _OF_A_USER.fullmatch(header.file)))
+        known = [rule.invariant for rule in RULES] if is_grader_trace else []
         watched = [rule for rule in known if rule.name in header.rules] or known
         run = RecordedRun(file, header.servers, limits, merged=merged, rules=watched)
         for record in trace:
             requests.note(record)
             run.note(record)
             end_s = record.time
-    complete = bool(limits or of_test) and not run.unknown
-    judged_then = {} if limits else trace.ending.judged
+    complete = bool(limits or is_grader_trace) and not run.unknown
+    originally_checked = {} if limits else trace.ending.judged
     # `raftsim test` fills in placeholders for facts that a user's Raft doesn't expose, so checking any other invariants
     # would report false violations. Its older traces have no `rules` header. For those, infer the exposed facts from
     # the invariants that were checked at the time.
-    facts = {fact for rule in RULES if rule.invariant.name in judged_then for fact in rule.facts}
-    shown = (header.rules or [rule.name for rule in invariants(facts)]) if of_test else []
-    first, held, untested = run.result(shown or judged_then)
+    facts = {fact for rule in RULES if rule.invariant.name in originally_checked for fact in rule.facts}
+    checkable = (header.rules or [rule.name for rule in invariants(facts)]) if is_grader_trace else []
+    first, held, untested = run.result(checkable or originally_checked)
     if run.unknown:
-        others = [rule.name for rule in known or INVARIANTS if rule not in WITHOUT_PAST]
-    elif of_test:
-        others = [rule.name for rule in known if rule.name not in shown]
+        unchecked = [rule.name for rule in known or INVARIANTS if rule not in WITHOUT_PAST]
+    elif is_grader_trace:
+        unchecked = [rule.name for rule in known if rule.name not in checkable]
     else:  # older swarm traces don't record the swarm's limits
-        others = [name for name in untested if name in judged_then]
-    untested = [name for name in untested if name not in others]
-    why = run.unknown or (LACKS_FACTS if others else "")
-    broken = first and {"rule": first.invariant, "time": first.time, "node": first.node, "says": first.sentence}
-    rules = {"broken": broken, "held": held, "untested": untested, "unchecked": why, "unchecked_rules": others}
+        unchecked = [name for name in untested if name in originally_checked]
+    untested = [name for name in untested if name not in unchecked]
+    reason = run.unknown or (LACKS_FACTS if unchecked else "")
+    violation = first and {"rule": first.invariant, "time": first.time, "node": first.node, "says": first.sentence}
+    rules = {"broken": violation, "held": held, "untested": untested, "unchecked": reason, "unchecked_rules": unchecked}
     return requests.result(end_s, decode_command, complete=complete), rules

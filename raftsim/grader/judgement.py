@@ -61,9 +61,9 @@ class Judgement:
         source = f"{EXEC}{subject.source}" if subject.is_program else Path(user.file).name
         run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
-            why = UNREPEATABLE[user.is_lab]
+            reason = UNREPEATABLE[user.is_lab]
             raise BadImplementation(
-                f"{subject.name}, seed {self.seed}: {self.failure.text}\nThe failure didn't recur, so {why}"
+                f"{subject.name}, seed {self.seed}: {self.failure.text}\nThe failure didn't recur, so {reason}"
             )
         return run
 
@@ -120,20 +120,20 @@ def judge(
     def show_count(count: int) -> None:
         progress(f"{count:,} of {len(seeds):,} seeds")
 
-    tell = passed or show_count
-    tell(0)
+    report_count = passed or show_count
+    report_count(0)
     subject.check()
     results = [subject.run(seeds[0])]  # most bugs appear in the first seed, and workers are slow to start
     if not results[0].judge and len(seeds) > 1:
         with suppress(KeyboardInterrupt) if passed else nullcontext():
-            _play(subject, seeds, results, tell, workers)
+            _play(subject, seeds, results, report_count, workers)
         results.sort(key=lambda result: result.seed)
     failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
     seed = seeds[0] if failure is None else failure.seed
     plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None:
-        found = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
-        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{found} (attempt {runs})"))
+        status = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
+        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{status} (attempt {runs})"))
         plan = search.shortest(plan, failure.judge)
     return Judgement(subject, results, failure, seed, plan)
 
@@ -149,26 +149,26 @@ def _play(
 
     Every seed before the failing one is guaranteed to finish.
     """
-    failed: list[int] = []
+    failed_seeds: list[int] = []
 
     def until_failure() -> Iterator[int]:
         for seed in seeds[1:]:
-            if failed:
+            if failed_seeds:
                 return
             yield seed
 
-    def take(result: Result) -> None:
+    def collect(result: Result) -> None:
         results.append(result)
         if result.judge:
-            failed.append(result.seed)
-        if not failed:
+            failed_seeds.append(result.seed)
+        if not failed_seeds:
             passed(len(results))
             return
-        first_failed = min(failed)
-        done_before = sum(done.seed < first_failed for done in results)
-        if done_before == first_failed - seeds[0]:
+        first_failed = min(failed_seeds)
+        finished_before = sum(finished.seed < first_failed for finished in results)
+        if finished_before == first_failed - seeds[0]:
             raise _Decided
 
     workers = min(workers, len(seeds) - 1)
     with Inline() if workers == 1 else processes(workers) as pool, suppress(_Decided):
-        spread(subject, until_failure(), pool, workers, take)
+        spread(subject, until_failure(), pool, workers, collect)

@@ -67,9 +67,9 @@ def build(source: str, into: Path) -> tuple[str, str]:
     """
     if system.IS_WINDOWS:
         raise BadImplementation(f"-lab: {system.NEEDS_UNIX}")
-    folder = Path(source).resolve()
-    texts = _sources(folder)
-    code = b"\n".join(texts.values()).decode(errors="replace")
+    directory = Path(source).resolve()
+    sources = _sources(directory)
+    code = b"\n".join(sources.values()).decode(errors="replace")
     package = re.search(r"^\ufeff?package (\w+)", code, re.MULTILINE)
     imported = re.search(r'"(\S*)labrpc"', code)
     if not (package and imported and "func Make(" in code):
@@ -77,10 +77,12 @@ def build(source: str, into: Path) -> tuple[str, str]:
             f"{source}: expected the directory that contains the lab's raft.go, such as src/raft or src/raft1"
         )
     prefix = imported[1]
-    root = folder.parent
+    root = directory.parent
     goroot, version = _find_go()
-    files = _other_packages(root, prefix, code) | _solution(folder, texts, package[1], f'"{prefix}tester1"' in code)
-    main = f'import solution "{prefix}{folder.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
+    files = _other_packages(root, prefix, code) | _solution(
+        directory, sources, package[1], f'"{prefix}tester1"' in code
+    )
+    main = f'import solution "{prefix}{directory.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
     files[root / "raftsim_main" / "main.go"] = _stand_in("main", main)
     environment = {"GO111MODULE": "on"}
     if prefix in ("", "../"):  # the 2020 lab doesn't use Go modules
@@ -89,35 +91,39 @@ def build(source: str, into: Path) -> tuple[str, str]:
         files |= _module(root, b"".join(filter(None, files.values())).decode(errors="replace"))
     program = into / "server"
     overlay = _overlay(files | _runtime(goroot, version), into)
-    built = _go(["build", f"-overlay={overlay}", f"-o={program}", "./raftsim_main"], root, environment)
-    if built.returncode:
-        errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", built.stderr, flags=re.MULTILINE).rstrip()
-        if "# runtime" in built.stderr or f"# {_PACKAGE}" in built.stderr:
+    build_result = _go(["build", f"-overlay={overlay}", f"-o={program}", "./raftsim_main"], root, environment)
+    if build_result.returncode:
+        errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", build_result.stderr, flags=re.MULTILINE).rstrip()
+        if "# runtime" in build_result.stderr or f"# {_PACKAGE}" in build_result.stderr:
             raise BadImplementation(f"{_unknown_go(version)}\n{errors}")
         raise BadImplementation(f"can't build {source} with raftsim's versions of labrpc and the persister:\n{errors}")
-    return str(program), str(folder)
+    return str(program), str(directory)
 
 
-def _sources(folder: Path) -> dict[Path, bytes]:
+def _sources(directory: Path) -> dict[Path, bytes]:
     """Read a package's source files. Like Go, skip names that start with "." or "_", such as editor lock files."""
-    return {file: file.read_bytes() for file in sorted(folder.glob("[!._]*.go")) if not file.stem.endswith("_test")}
+    return {file: file.read_bytes() for file in sorted(directory.glob("[!._]*.go")) if not file.stem.endswith("_test")}
 
 
-def _go(arguments: list[str], folder: Path, more: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
+def _go(arguments: list[str], directory: Path, extra_env: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
     # Go gets its working directory from PWD. A symlink there would make it bypass the overlay.
-    env = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", "PWD": str(folder), **more}
-    return subprocess.run(["go", *arguments], cwd=folder, env=env, capture_output=True, errors="replace", check=False)
+    env = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", "PWD": str(directory), **extra_env}
+    return subprocess.run(
+        ["go", *arguments], cwd=directory, env=env, capture_output=True, errors="replace", check=False
+    )
 
 
 def _find_go() -> tuple[Path, str]:
     """Return the source directory and version of the installed Go toolchain."""
     if shutil.which("go") is None:
         raise BadImplementation(f"-lab needs Go to build the solution, but the 'go' command wasn't found. {GET_GO}")
-    found = _go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
-    goroot, _, version = found.stdout.strip().partition("\n")
+    go_env = _go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
+    goroot, _, version = go_env.stdout.strip().partition("\n")
     if tuple(map(int, re.findall(r"\d+", version)[:2])) < GO:
-        this = version or found.stderr.strip() or "your Go version"
-        raise BadImplementation(f"-lab needs the virtual time support in Go 1.25, which {this} doesn't have. {GET_GO}")
+        installed = version or go_env.stderr.strip() or "your Go version"
+        raise BadImplementation(
+            f"-lab needs the virtual time support in Go 1.25, which {installed} doesn't have. {GET_GO}"
+        )
     return Path(goroot) / "src", version
 
 
@@ -128,16 +134,16 @@ def _unknown_go(version: str) -> str:
 
 
 def _runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
-    changed: dict[Path, bytes] = {}
+    patched: dict[Path, bytes] = {}
     for name, old, new in _RUNTIME:
         file = goroot / name
-        text = changed.get(file) or (file.read_bytes() if file.is_file() else b"")
+        text = patched.get(file) or (file.read_bytes() if file.is_file() else b"")
         if old.encode() not in text:
             raise BadImplementation(_unknown_go(version))
-        changed[file] = text.replace(old.encode(), new.encode())
-    changed[goroot / "runtime" / "raftsim.go"] = (_OWN / "stand_ins" / "runtime.go").read_bytes()
-    own = {goroot / _PACKAGE / file.name: file.read_bytes() for file in _OWN.glob("*.go")}
-    return {**changed, **dict.fromkeys((goroot / _PACKAGE).glob("*.go")), **own}
+        patched[file] = text.replace(old.encode(), new.encode())
+    patched[goroot / "runtime" / "raftsim.go"] = (_OWN / "stand_ins" / "runtime.go").read_bytes()
+    raftsim_files = {goroot / _PACKAGE / file.name: file.read_bytes() for file in _OWN.glob("*.go")}
+    return {**patched, **dict.fromkeys((goroot / _PACKAGE).glob("*.go")), **raftsim_files}
 
 
 def _other_packages(root: Path, prefix: str, code: str) -> dict[Path, bytes]:
@@ -146,31 +152,33 @@ def _other_packages(root: Path, prefix: str, code: str) -> dict[Path, bytes]:
     This ensures that raftsim sets the seed and redirects stdout before those packages are initialized.
     """
     names = re.findall(rf'"{re.escape(prefix)}(\w[\w/-]*)"', code)
-    texts = {file: text for name in names for file, text in _sources(root / name).items()}
-    first = rb'\g<0>; import _ "%b"' % _PACKAGE.encode()
-    return {file: re.sub(rb"(?m)^package \w+(?=\s*$)", first, text, count=1) for file, text in texts.items()}
+    sources = {file: text for name in names for file, text in _sources(root / name).items()}
+    with_import = rb'\g<0>; import _ "%b"' % _PACKAGE.encode()
+    return {file: re.sub(rb"(?m)^package \w+(?=\s*$)", with_import, text, count=1) for file, text in sources.items()}
 
 
-def _solution(folder: Path, texts: Mapping[Path, bytes], package: str, has_tester: bool) -> dict[Path, bytes | None]:
+def _solution(
+    directory: Path, sources: Mapping[Path, bytes], package: str, has_tester: bool
+) -> dict[Path, bytes | None]:
     """Return the solution's files with hooks inserted, plus replacements for the lab's own files.
 
     A value of None excludes that file from the build.
     """
     files: dict[Path, bytes | None] = {}
-    for file, text in texts.items():
+    for file, text in sources.items():
         hooked = text
         for statement, hook in _HOOKS.items():
             hooked = re.sub(rb"(?im)^[ \t]*(?=%b)" % statement, rb"\g<0>%b; " % hook, hooked)
         files[file] = hooked
-    labrpc = folder.with_name("labrpc")
-    tester = folder.with_name("tester1")
-    of_lab = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go", "persister.go")
-    files |= dict.fromkeys([*(folder / name for name in of_lab), *labrpc.glob("*.go"), *tester.glob("*.go")])
+    labrpc = directory.with_name("labrpc")
+    tester = directory.with_name("tester1")
+    lab_files = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go", "persister.go")
+    files |= dict.fromkeys([*(directory / name for name in lab_files), *labrpc.glob("*.go"), *tester.glob("*.go")])
     files[labrpc / "labrpc.go"] = _stand_in("labrpc", "type ClientEnd = raftsim.ClientEnd")
     files[tester / "persister.go"] = (_OWN / "stand_ins" / "tester.go").read_bytes()
     persister = "" if has_tester else "type Persister = raftsim.Persister"
     hooks = f"var raftsimAt, raftsimBeforeLock = raftsim.At, raftsim.BeforeLock\n{persister}"
-    return {**files, folder / "raftsim_hooks.go": _stand_in(package, hooks)}
+    return {**files, directory / "raftsim_hooks.go": _stand_in(package, hooks)}
 
 
 def _stand_in(package: str, declarations: str) -> bytes:
@@ -182,7 +190,7 @@ def _module(root: Path, code: str) -> dict[Path, bytes]:
 
     Otherwise, Go would download the modules that the lab's tester depends on.
     """
-    file = next((path for folder in (root, *root.parents) if (path := folder / "go.mod").is_file()), None)
+    file = next((path for directory in (root, *root.parents) if (path := directory / "go.mod").is_file()), None)
     if file is None:
         raise BadImplementation(
             f"{root}: go.mod not found. The solution must be inside a complete copy of the lab's src directory."
@@ -195,14 +203,14 @@ def _module(root: Path, code: str) -> dict[Path, bytes]:
 
 def _overlay(files: Mapping[Path, bytes | None], into: Path) -> Path:
     """Write the replacement files and the overlay file that maps the original paths to them."""
-    places = dict.fromkeys(map(str, files), "")
+    replacements = dict.fromkeys(map(str, files), "")
     for number, (file, text) in enumerate(files.items()):
         if text is not None:
             copy = into / f"{_COPY}{number}-{file.name}"
             copy.write_bytes(text)
-            places[str(file)] = str(copy)
+            replacements[str(file)] = str(copy)
     overlay = into / "overlay.json"
-    overlay.write_text(json.dumps({"Replace": places}), encoding="utf-8")
+    overlay.write_text(json.dumps({"Replace": replacements}), encoding="utf-8")
     return overlay
 
 
@@ -245,12 +253,12 @@ class LabServer(Process):
         return f"{super()._why_late()} (virtual time can't advance while a loop runs without sleeping or blocking)"
 
 
-def _stacks(report: str, folder: str) -> str:
+def _stacks(report: str, directory: str) -> str:
     """Extract the solution's stack frames from a Go crash report, with one line per goroutine."""
     stacks: dict[str, None] = {}
     for state, stack in re.findall(r"^goroutine \d+ [^\[]*\[([^\],(]+).*\n((?:.+\n)+)", report, re.MULTILINE):
-        frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(folder)}/(\S+)", stack)
-        lines = ", called from ".join(f"{place} in {function}" for function, place in frames[:MOST_FRAMES])
+        frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(directory)}/(\S+)", stack)
+        lines = ", called from ".join(f"{location} in {function}" for function, location in frames[:MOST_FRAMES])
         if lines:
             stacks[f"goroutine [{state.strip()}]: {lines}"] = None
     return "\n".join([*stacks][:MOST_FRAMES])

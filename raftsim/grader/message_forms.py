@@ -145,13 +145,13 @@ def _kind_of(name: str) -> str | None:
     return _KINDS.get(name.lower().replace("_", "").replace("-", ""))
 
 
-def _reply_term(reply: Mapping[str, Any], request: Sent | None, asker: str, *, ok: bool) -> int:
+def _reply_term(reply: Mapping[str, Any], request: Sent | None, requester: str, *, ok: bool) -> int:
     """Return the term that a reply applies to.
 
     As with an RPC, a successful reply applies to the request's term, even if it carries the sender's previous term.
     """
-    answers = ok and isinstance(request, Vote | Append) and request.src == asker
-    return max(_int(reply, _TERM), getattr(request, TERM) if answers else 0)
+    grants_request = ok and isinstance(request, Vote | Append) and request.src == requester
+    return max(_int(reply, _TERM), getattr(request, TERM) if grants_request else 0)
 
 
 def _is_pre(message: Mapping[str, Any]) -> bool:

@@ -70,10 +70,10 @@ class Log:
             raise ProgramFailed(
                 f"a log update must have a positive integer index and a list of entries, got index {start!r:.80}"
             )
-        kept = start - self.first_index
-        if 0 <= kept <= len(self.entries):
-            self.entries[kept:] = entries
-        elif entries or kept < 0:  # a snapshot covers the entries in between
+        keep_count = start - self.first_index
+        if 0 <= keep_count <= len(self.entries):
+            self.entries[keep_count:] = entries
+        elif entries or keep_count < 0:  # a snapshot covers the entries in between
             self.first_index = start
             self.entries = entries
 
@@ -104,7 +104,7 @@ class ProgramRaft:
         if isinstance(saved, dict) and _PARTS in saved:
             self._saved, parts = saved[_PARTS]
             self._saved_log = Log(*parts)
-        answer = self._call(
+        response = self._call(
             "start",
             id=node.id,
             peers=list(node.peers),
@@ -112,7 +112,7 @@ class ProgramRaft:
             saved=self._saved,
             saved_log=self._saved_log.padded() if self._saved_log else [],
         )
-        if answer.get("snapshots"):
+        if response.get("snapshots"):
             self.snapshot = lambda index, state: self._call("snapshot", index=index, state=state)
 
     def receive(self, sender: str, message: Any) -> None:
@@ -131,20 +131,20 @@ class ProgramRaft:
         if self._node.stall_s:
             arguments["stall"] = self._node.stall_s
         try:
-            answer, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
+            response, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
             if printed:
                 sys.stdout.write(printed)  # treat it like output from Python code
-            self._show(answer.get("state") or {})
-            actions = answer.get("do", 0)
+            self._show(response.get("state") or {})
+            actions = response.get("do", 0)
             if not isinstance(actions, list | None):
                 raise ProgramFailed('the response must include "do", a list of actions')
             for action in actions or []:
                 self._act(action)
-            if name == "request" and type(answer.get("accepted")) is not bool:
+            if name == "request" and type(response.get("accepted")) is not bool:
                 raise ProgramFailed('the response must include "accepted", either true or false')
         except (ProgramFailed, TypeError, ValueError) as error:
             raise ProgramFailed(f'during the "{name}" call: {error}', getattr(error, "printed", "")) from None
-        return answer
+        return response
 
     def _act(self, action: Any) -> None:
         arguments: list[Any]
@@ -174,9 +174,9 @@ class ProgramRaft:
             self._node.save(self._saved)
             return
         # Keep the term and the vote readable.
-        shown = self._saved if isinstance(self._saved, dict) else {"data": self._saved}
+        visible_state = self._saved if isinstance(self._saved, dict) else {"data": self._saved}
         parts = self._saved, (log.first_index, log.entries)
-        self._node.save({**shown, "log": log.entries, "first_index": log.first_index, _PARTS: parts})
+        self._node.save({**visible_state, "log": log.entries, "first_index": log.first_index, _PARTS: parts})
 
     def _show(self, state: Any) -> None:
         """Update the attributes that the checkers read."""

@@ -71,13 +71,13 @@ class Process:
         """Send a call, and return the response along with anything written to stderr. Raises ProgramFailed."""
         self._printed = b""
         try:
-            answer = _parse(self._exchange(_ENCODE(call).encode() + b"\n"))
+            response = _parse(self._exchange(_ENCODE(call).encode() + b"\n"))
         except ProgramFailed as failure:
             self.kill()
             failure.printed = self._printed.decode(errors="replace")
             raise
         self._limit_s = self._call_s
-        return answer, self._printed.decode(errors="replace") if self._printed else ""
+        return response, self._printed.decode(errors="replace") if self._printed else ""
 
     def close(self) -> None:
         """Close the program's stdin, then kill the program if it doesn't exit on its own."""
@@ -99,17 +99,17 @@ class Process:
 
     def _exchange(self, line: bytes) -> bytes:
         """Write one line and read one line. This also drains stderr, because the program could otherwise block on it."""
-        left_s = self._limit_s
+        remaining_s = self._limit_s
         unsent = self._write(line)
-        answer = bytearray()
+        response = bytearray()
         if unsent:
             self._poll.register(self._stdin, system.POLLOUT)
-        while not answer.endswith(b"\n"):
-            if left_s <= 0:
+        while not response.endswith(b"\n"):
+            if remaining_s <= 0:
                 raise ProgramFailed(self._why_late())
-            before = monotonic()
+            poll_start = monotonic()
             ready = self._poll.poll(_POLL_S * 1000)
-            left_s -= min(monotonic() - before, _POLL_S)  # don't count time spent suspended by Ctrl-Z
+            remaining_s -= min(monotonic() - poll_start, _POLL_S)  # don't count time spent suspended by Ctrl-Z
             for pipe, _ in ready:
                 if pipe == self._stdin:
                     unsent = self._write(unsent)
@@ -118,12 +118,12 @@ class Process:
                 elif pipe == self._stderr:
                     self._read_printed()
                 elif chunk := os.read(self._stdout, _CHUNK):
-                    answer += chunk
+                    response += chunk
                 else:
                     raise ProgramFailed(self._why_ended())
-            if len(answer) > MAX_ANSWER:
+            if len(response) > MAX_ANSWER:
                 raise ProgramFailed(f"the response is larger than {MAX_ANSWER >> 20} MiB")
-        return bytes(answer)
+        return bytes(response)
 
     def _write(self, data: bytes) -> bytes:
         """Write as much as the pipe will accept without blocking, and return the rest."""
@@ -161,11 +161,11 @@ class Process:
 
 def _parse(line: bytes) -> dict[str, Any]:
     try:
-        answer = _DECODE(line.decode())
+        response = _DECODE(line.decode())
     except (ValueError, RecursionError):
-        answer = None
-    if not isinstance(answer, dict):
+        response = None
+    if not isinstance(response, dict):
         text = line.decode(errors="replace").strip()
-        shown = text if len(text) <= _QUOTED else text[:_QUOTED] + "…"
-        raise ProgramFailed(f"the response must be a JSON object on a single line, got: {shown}")
-    return answer
+        excerpt = text if len(text) <= _QUOTED else text[:_QUOTED] + "…"
+        raise ProgramFailed(f"the response must be a JSON object on a single line, got: {excerpt}")
+    return response

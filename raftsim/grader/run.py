@@ -106,17 +106,17 @@ class Run:
     ) -> None:
         names = options.names(seed)
         self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes, stalls=user.is_lab)
-        chances = seed + (self.plan.luck << 64)  # seeds everything except the faults
+        run_seed = seed + (self.plan.luck << 64)  # seeds everything except the faults
         self.judges = Judges(invariants=invariants(user.facts))
         self.world: Simulation[UserHost] = Simulation(
-            names, seed=chances, network=None, judges=self.judges, strict=True, observers=observers
+            names, seed=run_seed, network=None, judges=self.judges, strict=True, observers=observers
         )
         members = initial(Server(name, name) for name in names)
         world = self.world
         self.cluster = Cluster(
             user=user,
             members=members,
-            seed=str(chances),
+            seed=str(run_seed),
             timeline=world.timeline,
             network=world.network,
             listeners=world.listeners,
@@ -124,11 +124,11 @@ class Run:
             persists=options.crashes,
         )
         if contract.SNAPSHOT in user.facts and options.only in ("", SNAPSHOTS):
-            every = SNAPSHOT_ENTRIES if options.only == SNAPSHOTS else (0, *SNAPSHOT_ENTRIES)
-            self.cluster.snapshot_entries = Random(f"{seed}/snapshots").choice(every)
+            intervals = SNAPSHOT_ENTRIES if options.only == SNAPSHOTS else (0, *SNAPSHOT_ENTRIES)
+            self.cluster.snapshot_entries = Random(f"{seed}/snapshots").choice(intervals)
         for name in names:
             world.place(UserHost(PeerInfo(name, name, name, 3), name, self.cluster))
-        self._seed = chances
+        self._seed = run_seed
         self._options = options
         self._of_clients: frozenset[str] = frozenset()  # the invariants that were checked at the end of the run
         self._begun: list[Fault] = []
@@ -140,11 +140,11 @@ class Run:
         try:
             with redirect_stdout(output or _Nowhere()), self.cluster.limit:
                 self._play()
-        except InvariantViolated as violated:
-            violation = violated.violation
+        except InvariantViolated as error:
+            violation = error.violation
         except NeverRests:
-            why = "either because of a 0-second timer or because each message triggers more messages"
-            violation = self._unserved(f"{self.cluster.calling} is being called nonstop, {why}").violation
+            cause = "either because of a 0-second timer or because each message triggers more messages"
+            violation = self._unserved(f"{self.cluster.calling} is being called nonstop, {cause}").violation
         return Ending(
             violation=violation,
             plan=replace(self.plan, faults=tuple(self._begun)),
@@ -170,15 +170,15 @@ class Run:
         self.cluster.stall_s = plan.stall * unit_s
         only_elections = self._options.only == ELECTIONS
         clients = Clients(world, replace(_load(unit_s), clients=0 if only_elections else CLIENTS), self._seed)
-        player = FaultPlayer(world, unit_s, self._leader, 0 if only_elections else BURST)
-        self._begun = player.begun
-        player.play(plan.faults)
-        player.echo(plan.echo, Random(f"{self._seed}/echo"))
+        injector = FaultPlayer(world, unit_s, self._leader, 0 if only_elections else BURST)
+        self._begun = injector.begun
+        injector.play(plan.faults)
+        injector.echo(plan.echo, Random(f"{self._seed}/echo"))
         world.run(FAULTS * unit_s)
         clients.stop()
         world.network.model = NetworkModel(_delay(CALM_LATE, unit_s))
         self.cluster.stall_s = 0.0
-        player.end()
+        injector.end()
         if only_elections:
             self._elect(unit_s)
             self._of_clients = frozenset({rules.SERVICE})
@@ -197,13 +197,13 @@ class Run:
         sent = self.cluster.texts  # a single server becomes leader without sending any messages
         elected = self.world.run_until(lambda: bool(sent or self._leader()), FIRST_ELECTION * timer_s)
         election_s = self.world.now if elected else 0.0
-        least_s = LAB_TIMEOUT_S if self.cluster.user.is_lab else 0.0
-        return max(timer_s, election_s, least_s)
+        min_s = LAB_TIMEOUT_S if self.cluster.user.is_lab else 0.0
+        return max(timer_s, election_s, min_s)
 
     def _leader(self) -> str | None:
         """Return the leader with the highest term, or None if there's no leader."""
-        leads = [(host.leads, name) for name, host in self.world.hosts.items() if host.leads is not None]
-        return max(leads)[1] if leads else None
+        leaders = [(host.leads, name) for name, host in self.world.hosts.items() if host.leads is not None]
+        return max(leaders)[1] if leaders else None
 
     def _elect(self, unit_s: float) -> None:
         """Wait for a stable leader. Raises InvariantViolated if there isn't one by the deadline."""
@@ -243,18 +243,18 @@ class Run:
         now = self.world.now
         for violation in broken_guarantees(history, final, now, model):
             raise InvariantViolated(violation)
-        judgement = linearizable(history, model)
-        if judgement.verdict == VIOLATED:
-            raise InvariantViolated(Violation(LINEARIZABILITY, now, "", str(judgement)))
-        self._undecided = f"{LINEARIZABILITY} is {judgement}" if judgement.verdict == UNKNOWN else ""
+        result = linearizable(history, model)
+        if result.verdict == VIOLATED:
+            raise InvariantViolated(Violation(LINEARIZABILITY, now, "", str(result)))
+        self._undecided = f"{LINEARIZABILITY} is {result}" if result.verdict == UNKNOWN else ""
         self._of_clients = frozenset({rules.SERVICE} if self._undecided else {rules.SERVICE, LINEARIZABILITY})
 
-    def _late(self, missing: str) -> InvariantViolated:
-        silent = "" if self.cluster.texts else ", and no server ever sent a message"
-        return self._unserved(f"{missing} within {ANSWER:g} election timeouts after the last fault ended{silent}")
+    def _late(self, problem: str) -> InvariantViolated:
+        suffix = "" if self.cluster.texts else ", and no server ever sent a message"
+        return self._unserved(f"{problem} within {ANSWER:g} election timeouts after the last fault ended{suffix}")
 
-    def _unserved(self, sentence: str) -> InvariantViolated:
-        return InvariantViolated(Violation(rules.SERVICE, self.world.now, "", sentence))
+    def _unserved(self, message: str) -> InvariantViolated:
+        return InvariantViolated(Violation(rules.SERVICE, self.world.now, "", message))
 
 
 class _Nowhere(StringIO):

@@ -77,10 +77,10 @@ class Search:
         self._found = plan
         self._fails(plan, rule)  # drops the faults that come after the failure
         if not self._fails(Plan(self._found.faults), rule):
-            for part in ("loss", "duplicate", "late", "echo", "stall"):
-                calmer = replace(self._found, **{part: getattr(Plan(()), part)})
-                if calmer != self._found:
-                    self._fails(calmer, rule)
+            for setting in ("loss", "duplicate", "late", "echo", "stall"):
+                simpler = replace(self._found, **{setting: getattr(Plan(()), setting)})
+                if simpler != self._found:
+                    self._fails(simpler, rule)
         ddmin(self._found.faults, lambda faults: self._fails(replace(self._found, faults=tuple(faults)), rule))
         return self._found
 
@@ -90,13 +90,13 @@ class Search:
         Removing a fault shifts all later random draws, so it may take a different variant to reproduce the same
         failure.
         """
-        for luck in range(plan.luck, plan.luck + TRIES):
+        for variant in range(plan.luck, plan.luck + TRIES):
             if self._calls >= (MOST_CALLS_OF_LAB if self._user.is_lab else MOST_CALLS):
                 return False
             self.runs += 1
             self._progress(self.runs)
-            tried = replace(plan, luck=luck)
-            ending = Run(self._user, self._seed, self._options, tried).play()
+            candidate = replace(plan, luck=variant)
+            ending = Run(self._user, self._seed, self._options, candidate).play()
             self._calls += ending.calls
             if ending.violation is not None and ending.violation.invariant == rule:
                 self._found = ending.plan
@@ -119,12 +119,12 @@ def record(
     recorded in the trace header instead of a scenario file. Raises OSError if the trace can't be written.
     """
     names = options.names(seed)
-    witness = _Witness()
+    observer = _Witness()
     places = _KnownPlaces(user)
     ids = {name: name for name in names}
     rules = [rule.name for rule in invariants(user.facts)]
     with TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)) as writer:
-        run = witness.run = Run(places.user, seed, options, plan, observers=[writer, witness.observe], places=places)
+        run = observer.run = Run(places.user, seed, options, plan, observers=[writer, observer.observe], places=places)
         printed = _Prefixed(output, run)
         ending = run.play(printed)
         if ending.violation:
@@ -134,15 +134,15 @@ def record(
             verdict = "unknown" if ending.undecided else "pass"
             reason = ending.undecided
         writer.end(verdict, reason, run.judges.judged)
-    line = re.match(r"(.*?):(\d+)", witness.place)
-    steps = [(record.time, sentence(record, Names(ids))) for record in highlights(witness.faults)]
+    line = re.match(r"(.*?):(\d+)", observer.place)
+    steps = [(record.time, sentence(record, Names(ids))) for record in highlights(observer.faults)]
     steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]
     return Recorded(
         ending,
         (*steps,),
-        place=witness.place,
+        place=observer.place,
         code=linecache.getline(str(Path(user.file).with_name(line[1])), int(line[2])).strip() if line else "",
-        event=witness.event or witness.events,
+        event=observer.event or observer.events,
         printed=() if output else (*printed.last,),
     )
 
@@ -197,16 +197,16 @@ class _KnownPlaces(Places):
     def changed(self, node: Raft | None, fact: str) -> str:
         return node.places.get(fact, "") if isinstance(node, ProgramRaft) else self._changed.get((id(node), fact), "")
 
-    def _watched(self, kind: Any) -> Any:
-        fact_of = {name: fact for fact, names in NAMES.items() for name in names}
+    def _watched(self, raft_class: Any) -> Any:
+        fact_by_attribute = {name: fact for fact, names in NAMES.items() for name in names}
 
-        def note(raft: object, name: str, value: object) -> None:
-            if name in fact_of:
-                self._changed[id(raft), fact_of[name]] = self.calling()
-            kind.__setattr__(raft, name, value)
+        def record_change(raft: object, name: str, value: object) -> None:
+            if name in fact_by_attribute:
+                self._changed[id(raft), fact_by_attribute[name]] = self.calling()
+            raft_class.__setattr__(raft, name, value)
 
-        names = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
-        return type(kind.__name__, (kind,), {**names, "__setattr__": note})
+        names = {name: getattr(raft_class, name) for name in ("__module__", "__qualname__", "__doc__")}
+        return type(raft_class.__name__, (raft_class,), {**names, "__setattr__": record_change})
 
 
 class _Prefixed(StringIO):

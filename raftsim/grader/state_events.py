@@ -59,8 +59,8 @@ class StateEvents:
         self.role = FOLLOWER
         self.term = self._hard.term
         snapshot = self._snapshot(base) if base else None
-        held = Restored(self._hard, self._entries[base:], base, snapshot.term if snapshot else 0, snapshot)
-        self._emit(events.START, held)
+        restored = Restored(self._hard, self._entries[base:], base, snapshot.term if snapshot else 0, snapshot)
+        self._emit(events.START, restored)
         self._emit(events.CONFIG, ConfigChanged(0, self._members))
 
     def changed(self, facts: Facts) -> None:
@@ -133,25 +133,25 @@ class StateEvents:
         """Return the first log index that changed and the entries from there on. The index is 0 if nothing changed."""
         if facts.log is None or LOG not in self._user.facts:
             return 0, []
-        unused = self._user.unused
-        items = facts.log[unused:] if unused else facts.log
+        dummies = self._user.unused
+        items = facts.log[dummies:] if dummies else facts.log
         base = 0 if facts.first_index is None else facts.first_index - self._user.first_index
         if base != self._base:
             self._move_base(base)
-        before = self._items
-        if items == before:
+        previous = self._items
+        if items == previous:
             return 0, []
-        same = len(before)
-        if items[:same] != before:
-            pairs = enumerate(zip(items, before, strict=False))
-            same = next((place for place, (new, old) in pairs if new != old), len(items))
+        common = len(previous)
+        if items[:common] != previous:
+            pairs = enumerate(zip(items, previous, strict=False))
+            common = next((position for position, (new, old) in pairs if new != old), len(items))
         try:
-            entries = [self._commands.entry(*term_and_command(item)) for item in items[same:]]
+            entries = [self._commands.entry(*term_and_command(item)) for item in items[common:]]
         except ValueError as error:
             raise UnreadableLog(str(error)) from None
         self._items = items
-        self._entries = [*self._entries[: base + same], *entries]
-        return base + same + 1, entries
+        self._entries = [*self._entries[: base + common], *entries]
+        return base + common + 1, entries
 
     def _move_base(self, base: int) -> None:
         """Move the start of the log to just after `base`, which is the last index in a snapshot."""

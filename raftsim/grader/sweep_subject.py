@@ -54,13 +54,13 @@ class UserRaft:
         rules = dict.fromkeys(sorted(ending.judged), 1)
         if ending.violation:
             verdict = FAILED
-            judge = ending.violation.invariant
+            invariant = ending.violation.invariant
             text = ending.violation.sentence
         else:
             verdict = VACUOUS if ending.undecided else PASS
-            judge = ""
+            invariant = ""
             text = ending.undecided
-        return Result(seed, verdict, judge, text, rules, {}, ending.events, ending.virtual_s)
+        return Result(seed, verdict, invariant, text, rules, {}, ending.events, ending.virtual_s)
 
     def check(self) -> None:
         """Raise BadImplementation if the source can't be tested with these options."""
@@ -73,8 +73,8 @@ class UserRaft:
 
     def replay(self, seed: int) -> str:
         """Return the command that reproduces this seed's run."""
-        usual = MIXED if self.lab else Options().servers
-        servers = "" if self.options.servers == usual else f" -servers={self.options.servers}"
+        default_servers = MIXED if self.lab else Options().servers
+        servers = "" if self.options.servers == default_servers else f" -servers={self.options.servers}"
         source = shell_word(self.source)
         if self.lab:
             source = f"-lab={source}"

@@ -90,16 +90,16 @@ class _Trial:
     """A fault-free run. It records the events, with the class name of each subject, and any unreadable facts."""
 
     def __init__(self, user: Implementation, only: str = "") -> None:
-        seen: list[Event] = []
+        events: list[Event] = []
         only = only or (REPLICATION if user.is_lab else "")  # solutions don't persist anything before part 3C
-        run = Run(user, seed=0, options=Options(only=only), plan=Plan(()), observers=[seen.append])
+        run = Run(user, seed=0, options=Options(only=only), plan=Plan(()), observers=[events.append])
         self.unreadable: set[str] = set()
         try:
             violation = run.play().violation
         except UnreadableLog:
             violation = None
             self.unreadable.add(LOG)
-        self.events = [(event.time, event.node, event.kind, type(event.subject).__name__) for event in seen]
+        self.events = [(event.time, event.node, event.kind, type(event.subject).__name__) for event in events]
         self.violation = violation
         self.hosts = run.world.hosts.values()
         if any(user.reader.votes_by_number(host.node) for host in self.hosts):
@@ -122,12 +122,12 @@ def _no_real_clock(user: Implementation) -> Iterator[None]:
             calls.append(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno} calls {function.__qualname__}()")
             raise _RealClock
 
-    former = sys.getprofile()
+    previous_profiler = sys.getprofile()
     sys.setprofile(watch)
     try:
         yield
     finally:
-        sys.setprofile(former)
+        sys.setprofile(previous_profiler)
         if calls:
             hint = "Your code runs in virtual time, so use node.now and node.set_timer instead."
             raise BadImplementation(f"{calls[0]}. {hint}") from None
