@@ -1,1 +1,1 @@
-"""Measurements in the simulator: published experiments, timeout advice, and fidelity to real servers."""
+"""Measurements made with the simulator: published experiments, timeout advice, and comparisons with live servers."""

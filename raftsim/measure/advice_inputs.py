@@ -1,4 +1,7 @@
-"""The inputs of a recommendation: the cluster, and the latencies of its messages and writes, as text or measured."""
+"""The inputs for a timeout recommendation: the cluster's size, and its message and write latencies.
+
+Latencies are either parsed from command-line options or measured on a running cluster.
+"""
 
 from __future__ import annotations
 
@@ -9,19 +12,19 @@ from typing import Any, Final
 from raftsim.agent.config_values import parse_duration
 from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
 
-MOST_S: Final = 1.0  # of one message or write: a slower one is a fault, and not to be planned for
+MOST_S: Final = 1.0  # a message or write that's slower than this is a fault, not something to plan for
 LONGEST_PAUSE_S: Final = 60.0
 SERVERS: Final = range(2, 26)
-ENOUGH: Final = 20  # round trips that are enough to measure a network
+ENOUGH: Final = 20  # minimum number of round trips needed to measure a network
 
 
 class NoAdvice(ValueError):
-    """There is no recommendation for these inputs; the message says why, in one sentence."""
+    """Raised when no recommendation is possible for the inputs. The message explains why in one sentence."""
 
 
 @dataclass(frozen=True, slots=True)
 class Latency:
-    """The latency of one way. `fast_s` and `slow_s` are the limits of its usual values."""
+    """A one-way latency distribution. `fast_s` and `slow_s` bound its typical values."""
 
     delay: Delay
     mean_s: float
@@ -31,9 +34,11 @@ class Latency:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """`failed` servers are down, the leader among them. A leader that is silent for `pause_s` shall keep its role.
+    """The cluster and conditions to recommend timeouts for.
 
-    `write_s`: the shortest and the longest usual time of a durable write. Raises NoAdvice for an impossible cluster.
+    `failed` is the number of servers that are down, including the leader. A leader must be able to pause for `pause_s`
+    without losing leadership. `write_s` is the typical range of durable write latencies. Raises NoAdvice if the values
+    are invalid.
     """
 
     servers: int
@@ -54,7 +59,7 @@ class Wanted:
 
 
 def parse_latency(text: str) -> Latency:
-    """`2ms`, `1ms..4ms` (uniform) or `p50=2ms,p99=9ms` (a long tail). Raises NoAdvice."""
+    """Parse a latency such as `2ms`, `1ms..4ms` (uniform), or `p50=2ms,p99=9ms` (long tail). Raises NoAdvice."""
     if text.startswith("p50="):
         median, comma, p99 = text.removeprefix("p50=").partition(",p99=")
         if not comma:
@@ -67,7 +72,10 @@ def parse_latency(text: str) -> Latency:
 
 
 def parse_span(what: str, text: str) -> tuple[float, float]:
-    """`2ms` or `1ms..4ms`, in seconds. Raises NoAdvice."""
+    """Parse `2ms` or `1ms..4ms` into a range in seconds. Raises NoAdvice.
+
+    `option` is the name of the command-line option, for use in error messages.
+    """
     first, dots, last = text.partition("..")
     least_s = _duration(what, first)
     most_s = _duration(what, last) if dots else least_s
@@ -77,7 +85,7 @@ def parse_span(what: str, text: str) -> tuple[float, float]:
 
 
 def parse_pause(text: str) -> float:
-    """Seconds. Raises NoAdvice."""
+    """Parse a pause duration into seconds. Raises NoAdvice."""
     try:
         return parse_duration(text)
     except ValueError as error:
@@ -85,7 +93,7 @@ def parse_pause(text: str) -> float:
 
 
 def long_tail(median_s: float, p99_s: float) -> Latency:
-    """Raises NoAdvice."""
+    """Create a long-tailed latency from its median and 99th percentile. Raises NoAdvice if they're out of range."""
     if not 0 < median_s <= p99_s <= MOST_S:
         raise NoAdvice(f"a latency needs 0 < p50 <= p99 <= {MOST_S:g} s")
     deviation = log(p99_s / median_s) / Z99
@@ -104,22 +112,25 @@ def _duration(what: str, text: str) -> float:
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """The measurements of a leader. `samples`: round trips to the slowest follower; `longest_s`: the longest of all
-    times.
+    """The latencies that a leader has measured.
+
+    `samples` is the highest number of round trips measured to any one follower. `longest_s` is the longest round trip
+    or disk sync.
     """
 
     server: str
     voters: int
     samples: int
-    latency: Latency | None  # None: too few samples
+    latency: Latency | None  # None if there are too few samples
     write_s: tuple[float, float]
     longest_s: float
 
 
 def measured(status: dict[str, Any]) -> Measured:
-    """Read the measurements in a leader's status. One way is half of a round trip to the slowest follower that answers.
+    """Extract the measurements from a leader's status.
 
-    Raises KeyError or TypeError for a value that is no status, NoAdvice when the measurements are of no use.
+    The one-way latency is half the round trip to the slowest responsive follower. Raises KeyError or TypeError if
+    `status` is malformed, and NoAdvice if the measurements are unusable.
     """
     trips = [_seconds(times) for times in status["measured"]["round_trips"] if times["count"]]
     enough = [times for times in trips if times["count"] >= ENOUGH]
@@ -132,7 +143,7 @@ def measured(status: dict[str, Any]) -> Measured:
     kinds = trips
     if status["measured"]["syncs"]["count"]:
         syncs = _seconds(status["measured"]["syncs"])
-        write_s = syncs["min"], 2 * syncs["median"] - syncs["min"]  # around the median
+        write_s = syncs["min"], 2 * syncs["median"] - syncs["min"]  # centered on the median
         kinds = [*trips, syncs]
     return Measured(
         server=status["name"],

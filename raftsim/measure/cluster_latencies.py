@@ -1,4 +1,4 @@
-"""Queries the leader of a running cluster for the latencies it has measured."""
+"""Query the leader of a running cluster for the latencies it has measured."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LOOK_AGAIN_S: Final = 0.2
 
 
 def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
-    """The latencies that the leader has measured. Waits until it has enough samples. Raises Failure."""
+    """Return the leader's measured latencies, waiting until it has enough samples. Raises Failure."""
     end = time.monotonic() + PATIENCE_S
     with reported("Error measuring the cluster"):
         while True:

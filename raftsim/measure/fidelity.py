@@ -1,7 +1,7 @@
-"""Compares the simulator with real servers: runs a scenario on both, and measures outages, elections and messages.
+"""Compare the simulator with live servers by running a scenario on both and measuring outages, elections, and messages.
 
-Both clusters have the same network, disks and clients. Real processes also need CPU time, which the simulator does not
-model: it matters little beside message delays of some milliseconds, but a lot on a busy machine.
+Both clusters use the same network, disk, and client settings. Live processes also use CPU time, which the simulator
+doesn't model. That's negligible next to message delays of a few milliseconds, but it matters a lot on a busy machine.
 """
 
 from __future__ import annotations
@@ -29,8 +29,9 @@ from raftsim.trace.events import DELIVER, Event
 if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
 
-GROUP: Final = "fidelity"  # the name of the group of clients
-NETWORK: Final = Network(NetworkModel(Uniform(0.004, 0.006)), given=("delay",))  # for scenarios that set no network
+GROUP: Final = "fidelity"  # name of the client group
+# The default for scenarios that don't configure a network.
+NETWORK: Final = Network(NetworkModel(Uniform(0.004, 0.006)), given=("delay",))
 DISKS: Final = Disks(given=("sync",))
 MOMENT_S: Final = 1.0
 CLIENTS: Final = ClientGroup(GROUP, count=8, mix=Mix("fidelity/", gets=0, cas=0, deletes=0), rate=100.0)
@@ -38,7 +39,10 @@ CLIENTS: Final = ClientGroup(GROUP, count=8, mix=Mix("fidelity/", gets=0, cas=0,
 
 @dataclass(frozen=True, slots=True)
 class Figures:
-    """The measurements of one run: the longest time between two responses, the leaders seen, messages per response."""
+    """The measurements from one run.
+
+    These are the longest gap between responses, the number of leaders seen, and the number of messages per response.
+    """
 
     outage_s: float
     elections: float
@@ -47,21 +51,21 @@ class Figures:
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The passed runs of one scenario, simulated and live."""
+    """The passing simulated and live runs of one scenario."""
 
     name: str
     simulated: tuple[Figures, ...]
     live: tuple[Figures, ...]
-    failures: tuple[str, ...]  # reasons of the runs that did not pass
+    failures: tuple[str, ...]  # the reason for each run that didn't pass
 
     def medians(self, figure: str) -> tuple[float, float]:
-        """The medians of the simulated and of the live runs. `figure` is a field of Figures."""
+        """Return the simulated and live medians of `figure`, which is the name of a Figures field."""
         simulated = [getattr(figures, figure) for figures in self.simulated]
         live = [getattr(figures, figure) for figures in self.live]
         return median(simulated), median(live)
 
     def ratio(self, figure: str) -> float:
-        """The greater median divided by the smaller one."""
+        """Return the larger median divided by the smaller one."""
         least, most = sorted(self.medians(figure))
         if least:
             return most / least
@@ -69,13 +73,13 @@ class Comparison:
 
 
 class NotCompared(Exception):
-    """No simulated or no live run has passed; the message gives the last reason."""
+    """Raised when all the simulated runs or all the live runs failed. The message gives the last failure's reason."""
 
 
 def compare(scenario: Scenario, seeds: Sequence[int], slack: float, tell: Callable[[str], None]) -> Comparison:
-    """Run the scenario with each seed, simulated and live.
+    """Run the scenario with each seed, both simulated and live.
 
-    `tell` receives a line before each live run. Raises NotCompared.
+    `progress` is called with a status message before each live run. Raises NotCompared.
     """
     alike = measurable(scenario)
     failures: list[str] = []
@@ -90,9 +94,10 @@ def compare(scenario: Scenario, seeds: Sequence[int], slack: float, tell: Callab
 
 
 def measurable(scenario: Scenario) -> Scenario:
-    """The scenario with a network, disks and clients that are the same in both runs.
+    """Return a copy of the scenario that uses the same network, disks, and clients in both modes.
 
-    The clients write all the time, so the logs are hardly ever equal: `until: {converged: true}` becomes a short pause.
+    The clients write continuously, so the logs are almost never identical. `until: {converged: true}` is therefore
+    replaced with a short wait.
     """
     return replace(
         scenario,
@@ -113,9 +118,10 @@ def _without_converging(action: Action) -> Action:
 
 
 def longest_outage(history: Iterable[Operation]) -> float:
-    """The longest time between two responses.
+    """Return the longest gap between two responses.
 
-    Clients stop while a scenario checks a history, and continue under new names, so each shift is measured by itself.
+    Clients stop while a scenario checks a history and then resume under new names, so each period is measured
+    separately.
     """
     answers: dict[str, list[float]] = {}
     for operation in history:

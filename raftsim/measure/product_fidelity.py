@@ -1,4 +1,4 @@
-"""Runs a scenario on a product's real servers and on simulated servers that model them, and summarizes each run."""
+"""Run a scenario on a product's live servers and on simulated servers that model them, and summarize each run."""
 
 from __future__ import annotations
 
@@ -22,12 +22,16 @@ from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Look
 from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
 from raftsim.server.faults.message_match import Comparison as NumberComparison
 
-FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # a write costs the products far more CPU time
+FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # real products use far more CPU time per write
 
 
 @dataclass(frozen=True, slots=True)
 class Course:
-    """One run. `leaders`: in their order. `lost`: whether an acknowledged write is lost, None if unchecked."""
+    """A summary of one run.
+
+    `leaders` lists the leaders in order. `lost` is whether an acknowledged write was lost, or None if that wasn't
+    checked.
+    """
 
     verdict: str
     reason: str
@@ -38,7 +42,7 @@ class Course:
 
 @dataclass(frozen=True, slots=True)
 class _Whole:
-    """Stands for `converged`, since the logs are hardly ever equal while clients write."""
+    """A substitute for `converged`, because the logs are almost never identical while clients are writing."""
 
     def holds(self, view: View) -> bool:
         leader = view.leader() or ""
@@ -46,13 +50,13 @@ class _Whole:
 
 
 def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course]:
-    """The simulated and the real run of a scenario on its product. Clients write all the time."""
+    """Run a scenario in the simulator and on its product, with clients writing continuously. Return both summaries."""
     scenario = replace(drawn(scenario, seed), varies={}, on=scenario.on)
     checks = [check for condition in scenario.expect for check in condition.final_checks]
     expect = scenario.expect
     if not any(isinstance(check, Durable) for check in checks):
         expect = (*expect, Condition("{acked: present}", 0, (), final_checks=(Durable(),)))
-    # A pause counts between two answers, so the clients get some before the first step and after the last.
+    # Downtime is measured between two responses, so wait for a few responses before the first step and after the last.
     answered = Condition("{the clients have answers}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),))
     served = Step(0, GROUP, Until(answered, DEFAULT_WITHIN_S, None))
     alike = replace(
@@ -93,7 +97,11 @@ def _course(play: Callable[[Tell, Look], Report]) -> Course:
 
 @dataclass(frozen=True, slots=True)
 class ProductComparison:
-    """`courses` has the runs by world, "simulated" or "real". `failures` has the world and seed of each failed one."""
+    """The results of comparing a product with its model.
+
+    `courses` holds the runs for each mode, "simulated" or "real". `failures` holds each failed run with its mode and
+    seed.
+    """
 
     courses: dict[str, list[Course]]
     failures: list[tuple[str, int, Course]]
@@ -102,7 +110,7 @@ class ProductComparison:
 def compare_with_product(
     scenario: Scenario, seeds: Sequence[int], slack: float, show_progress: Callable[[str], None]
 ) -> ProductComparison:
-    """Run a scenario with each seed, on simulated servers and on its product's real servers."""
+    """Run a scenario with each seed, both in the simulator and on its product's live servers."""
     comparison = ProductComparison({"simulated": [], "real": []}, [])
     for number, seed in enumerate(seeds, 1):
         show_progress(f"{scenario.name} on {scenario.cluster.product.name}: run {number} of {len(seeds)}")

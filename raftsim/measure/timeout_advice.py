@@ -1,7 +1,8 @@
-"""Compares ranges of election timeouts: failover time, split votes, and tolerated pauses.
+"""Compare election timeout ranges by failover time, split vote rate, and the longest pause they tolerate.
 
-Rule of thumb (dissertation 9.3): a range of 10 to 20 times the latency. Short timeouts replace a leader soon, but
-elections split, and a pause of a server or of the network already looks like its death; long ones the other way round.
+The rule of thumb (dissertation 9.3) is a range of 10 to 20 times the latency. Short timeouts replace a failed leader
+quickly, but they cause more split votes and make a brief server or network pause look like a failure. Long timeouts
+have the opposite tradeoff.
 """
 
 from __future__ import annotations
@@ -21,13 +22,15 @@ from raftsim.measure.published.election_formula import Timing
 from raftsim.measure.published.election_trial import Election, elect
 from raftsim.measure.published.experiment_result import curve
 
-SPLIT: Final = 0.2  # the largest acceptable share of split votes
+SPLIT: Final = 0.2  # the highest acceptable split vote rate
 TIMES_LATENCY: Final = 10
-HEARTBEATS: Final = 5  # in the shortest election timeout
-SHORTEST: Final = 3  # times the time it takes to hear of a candidate: with less, elections may split for ever
-BEFORE: Final = 4  # rows before the recommended one
-AFTER: Final = 2  # rows after it
-AGREES: Final = 0.1  # the tolerated difference from the closed form, beside chance
+HEARTBEATS: Final = 5  # number of heartbeats per minimum election timeout
+# The shortest timeout to simulate, as a multiple of the time it takes to hear from a candidate. With anything shorter,
+# elections may split indefinitely.
+SHORTEST: Final = 3
+BEFORE: Final = 4  # number of rows to show before the recommended one
+AFTER: Final = 2  # number of rows to show after it
+AGREES: Final = 0.1  # allowed relative difference from the closed form, on top of sampling error
 SIGMAS: Final = 3.5
 STEPS_S: Final = tuple(step * 10.0**power for power in range(-3, 4) for step in (1, 1.5, 2, 3, 5, 7))
 BATCH: Final = 50
@@ -35,10 +38,10 @@ BATCH: Final = 50
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """Election timeouts from `timeout_s` to twice as much, and their effects.
+    """The results for election timeouts ranging from `timeout_s` to twice that.
 
-    Failover: from the leader's death until all others have heard of the next one; `simulated_s`, `p99_s` and
-    `simulated_split` were measured in simulated failovers.
+    Failover time is measured from the leader's crash until all the other servers have heard from the new leader.
+    `simulated_s`, `p99_s`, and `simulated_split` come from simulated failovers.
     """
 
     timeout_s: float
@@ -47,8 +50,8 @@ class Row:
     failover_s: float
     simulated_s: float
     p99_s: float
-    pause_s: float  # the longest silence after which a leader still leads
-    chance: float  # the tolerated random error of the simulated mean, as a share
+    pause_s: float  # the longest that a leader can pause without losing leadership
+    chance: float  # allowed sampling error, as a fraction of the simulated mean
 
     @property
     def heartbeat_s(self) -> float:
@@ -56,7 +59,7 @@ class Row:
 
     @property
     def agrees(self) -> bool:
-        """Whether simulation and closed form agree about the failover."""
+        """Whether the simulated failover time agrees with the closed form."""
         return abs(self.simulated_s / self.failover_s - 1) <= AGREES + self.chance
 
 
@@ -73,16 +76,17 @@ def timing(wanted: Wanted, timeout_s: float) -> Timing:
 
 
 def pause_s(wanted: Wanted, timeout_s: float) -> float:
-    """The longest silence of a leader that causes no election.
+    """Return the longest that a leader can pause without triggering an election.
 
-    A heartbeat interval has passed when it begins, and the first heartbeat after it may travel slowly.
+    In the worst case, the pause starts a full interval after the last heartbeat, and the next heartbeat is slow to
+    arrive.
     """
     spread_s = wanted.latency.slow_s - wanted.latency.fast_s
     return max(0.0, timeout_s - timeout_s / HEARTBEATS - spread_s)
 
 
 def objection(wanted: Wanted, timeout_s: float, split: float) -> str:
-    """The reason why these timeouts are too short; "" if they are not."""
+    """Explain why these timeouts are too short, or return "" if they're long enough."""
     tolerated_s = pause_s(wanted, timeout_s)
     if timeout_s < TIMES_LATENCY * wanted.latency.mean_s:
         return f"the range is less than {TIMES_LATENCY} times the latency"
@@ -94,7 +98,7 @@ def objection(wanted: Wanted, timeout_s: float, split: float) -> str:
 
 
 def elections_s(wanted: Wanted, timeout_s: float, seeds: Sequence[int]) -> list[tuple[float, bool]]:
-    """Simulate failovers. For each: the time from the leader's death on, and whether an election split."""
+    """Simulate one failover per seed. For each, return the time since the leader crashed and whether a vote split."""
     election = Election(
         servers=wanted.servers,
         failed=wanted.failed,
@@ -122,7 +126,7 @@ def row(wanted: Wanted, timeout_s: float, trials: int, seed: int, executor: Exec
     outcomes = [outcome for result in results for outcome in result]
     times_s = [took_s for took_s, _ in outcomes]
     theory = timing(wanted, timeout_s)
-    travel_s = 2 * wanted.latency.mean_s  # the last heartbeat there, and the first of the new leader
+    travel_s = 2 * wanted.latency.mean_s  # the old leader's last heartbeat plus the new leader's first one
     mean_s = fmean(times_s)
     return Row(
         timeout_s=timeout_s,
@@ -138,7 +142,7 @@ def row(wanted: Wanted, timeout_s: float, trials: int, seed: int, executor: Exec
 
 @dataclass(frozen=True, slots=True)
 class Advice:
-    """`rows` by their timeouts; `best` is the shortest one without an objection."""
+    """A recommendation. `rows` are sorted by timeout, and `best` is the shortest one that meets every requirement."""
 
     wanted: Wanted
     trials: int
@@ -147,7 +151,7 @@ class Advice:
 
     @property
     def reason(self) -> str:
-        """The reason for `best`, in a sentence."""
+        """An explanation of why `best` is recommended."""
         text = f"the shortest timeouts with a range of {TIMES_LATENCY} times the latency"
         text += f" and at most {SPLIT:.0%} of the elections split"
         if self.wanted.pause_s:
@@ -161,9 +165,10 @@ class Advice:
 
 
 def advise(wanted: Wanted, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]) -> Advice:
-    """Simulate `trials` failovers for each row; `progress` is called with the row's shortest timeout first.
+    """Recommend timeouts, simulating `trials` failovers for each row.
 
-    Raises NoAdvice when no timeouts are long enough.
+    `progress` is called with each row's minimum timeout before that row is simulated. Raises NoAdvice if no timeouts
+    are long enough.
     """
 
     def simulated(step_s: float) -> Row:

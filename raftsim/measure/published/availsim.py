@@ -1,7 +1,8 @@
-"""AvailSim (dissertation chapter 9): elections over a wide area, with fresh timers and infinitely fast disks.
+"""AvailSim (dissertation chapter 9): elections on a wide area network, with fresh timers and infinitely fast disks.
 
-Five servers, one-way latency of 30 to 40 ms, timeouts of 300 to 600 ms; it ends when a candidate has its majority.
-Where logs differ they all have different lengths, so two of the survivors cannot win.
+There are five servers, with a one-way latency of 30 to 40 ms and timeouts of 300 to 600 ms. A trial ends when a
+candidate wins a majority. In the series with differing logs, every log has a different length, so two of the surviving
+servers can't win.
 """
 
 from __future__ import annotations
@@ -21,5 +22,5 @@ AVAILSIM: Final = {
 
 
 def majority_ms(series: str, seed: int) -> float:
-    """The time until a candidate has its majority, in ms."""
+    """Return the time until a candidate wins a majority, in ms."""
     return 1000 * elect(AVAILSIM[series], seed).after_s

@@ -1,12 +1,12 @@
-"""Catching up in rounds (dissertation 4.2.1): a new server receives the log, then the entries added since.
+"""Catching up in rounds (dissertation 4.2.1): a new server receives the log, then the entries added in the meantime.
 
-Each round replicates the entries that the log had when the round began. While commands arrive at a constant rate, a
-round is shorter than the one before it by the ratio of that rate to the rate of replication: the rounds are
-geometric. The server gets its vote when a round was shorter than an election timeout; after ten rounds the attempt
-fails. A second attempt goes on where the first one ended.
+Each round replicates the entries that were in the log when the round started. If commands arrive at a constant rate,
+the round durations form a geometric series whose ratio is the arrival rate divided by the replication rate. The server
+is promoted to voter once a round takes less than an election timeout. The attempt fails after ten rounds, and a second
+attempt picks up where the first one left off.
 
-So with a first round d, a ratio r and an election timeout T, round k takes d * r^(k-1), and the vote is given after
-round 1 + ceil(ln(T/d) / ln r), if that is among the ten.
+Given a first round of duration d, a ratio r, and an election timeout T, round k takes d * r^(k-1). The server is
+therefore promoted after round 1 + ceil(ln(T/d) / ln r), provided that's at most ten.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from raftsim.raft.change_ops import LEARNER, VOTER
 from raftsim.server.requests import OK
 
 RATIOS: Final = (0.25, 0.5, 0.75, 0.9, 1.1)
-ROUNDS: Final = 10  # of one attempt
+ROUNDS: Final = 10  # per attempt
 FIRST_S: Final = ENTRIES / ENTRIES_PER_S
 TRIALS: Final = 5
 CHART: Final = Chart(
@@ -36,17 +36,18 @@ CHART: Final = Chart(
 
 
 def rounds_needed(ratio: float, first_s: float = FIRST_S, timeout_s: float = TIMEOUT_S) -> float:
-    """The first round that is shorter than an election timeout; infinite if none ever is."""
+    """Return the number of the first round that's shorter than an election timeout, or infinity if there is none."""
     if first_s < timeout_s:
         return 1
     return 1 + ceil(log(timeout_s / first_s) / log(ratio)) if ratio < 1 else float("inf")
 
 
 def catch_up(ratio: float, seed: int) -> Measured:
-    """One trial. A value is 0 if its attempt did not take place.
+    """Run one trial.
 
-    (the ratio of a round to the one before, rounds of the first attempt, whether the server then got its vote, rounds
-    of the second attempt), and the duration of each round in ms.
+    The measured values are the ratio between consecutive rounds, the number of rounds in the first attempt, whether
+    that attempt promoted the server, and the number of rounds in the second attempt (0 if there wasn't one). The line
+    holds the duration of each round in ms.
     """
     cluster = Cluster(3, seed)
     cluster.add("n4")
@@ -66,7 +67,7 @@ def catch_up(ratio: float, seed: int) -> Measured:
 
 
 class _Rounds:
-    """The rounds of one server as its leader counts them."""
+    """Tracks one server's catch-up rounds, as seen by the leader."""
 
     def __init__(self, cluster: Cluster, name: str) -> None:
         self.durations: list[float] = []
@@ -76,7 +77,7 @@ class _Rounds:
         self._began = self._leader.progress[self._id].catch_up.began
 
     def attempt(self) -> int:
-        """Wait until a round was shorter than an election timeout, or there were ten. Returns how many there were."""
+        """Run until a round is shorter than an election timeout or ten rounds have passed. Return the round count."""
         before = len(self.durations)
 
         def over() -> bool:

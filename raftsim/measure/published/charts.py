@@ -1,4 +1,4 @@
-"""Draws the lines of an experiment's report as terminal text or as SVG."""
+"""Plot the lines in an experiment's report as terminal text or SVG."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftsim.measure.published.experiment_result import Axis, Point, Report
 
 COLUMNS: Final = 64
 ROWS: Final = 10
-MARGIN: Final = 7  # columns of the labels
+MARGIN: Final = 7  # width of the y-axis labels, in columns
 _BOTH: Final = {" ": "o", "*": "@"}
 COLOURS: Final = ("#1b6ca8", "#b5541c", "#2e7d32", "#7b3fa0", "#a8201a", "#00796b", "#8a6d00", "#455a64")
 WIDTH: Final = 800
@@ -21,12 +21,12 @@ LEFT: Final = 64
 TOP: Final = 40
 RIGHT: Final = 190
 BOTTOM: Final = 48
-STEPS: Final = 201  # points of a line in an SVG, if the line can have any number of them
+STEPS: Final = 201  # number of points to sample from a continuous curve in an SVG
 
 
 @dataclass(frozen=True, slots=True)
 class _Scale:
-    """Maps a value between the least and the most to 0 to 1."""
+    """Maps values between `minimum` and `maximum` to the range 0 to 1."""
 
     axis: Axis
     least: float
@@ -40,7 +40,7 @@ class _Scale:
         return (value - self.least) / (self.most - self.least)
 
     def ticks(self) -> list[float]:
-        """Round values for the labels of the axis."""
+        """Return round values to use as axis labels."""
         if self.axis.unit == "%":
             return [0.0, 0.25, 0.5, 0.75, 1.0]
         if not self.axis.log:
@@ -56,7 +56,7 @@ def _scales(report: Report, lines: Iterable[list[Point]]) -> tuple[_Scale, _Scal
 
 
 def text(report: Report, series: str) -> list[str]:
-    """One series as text: `*` simulated, `o` published or expected."""
+    """Plot one series as text, using `*` for simulated points and `o` for published or expected ones."""
     ours = report.simulated[series].drawn(ROWS)
     theirs = report.published[series].drawn(ROWS)
     x, y = _scales(report, [ours, theirs])
@@ -78,7 +78,8 @@ def text(report: Report, series: str) -> list[str]:
 
 
 def svg(report: Report) -> str:
-    """All series as SVG: simulated ones as lines, published or expected ones dashed."""
+    """Plot all series as SVG, with solid lines for simulated results and dashed lines for published or expected ones.
+    """
     pairs = {name: (ours.drawn(STEPS), report.published[name].drawn(STEPS)) for name, ours in report.simulated.items()}
     x, y = _scales(report, [line for pair in pairs.values() for line in pair])
     chart = report.chart

@@ -1,10 +1,12 @@
-"""The closed form of election times, without simulation (dissertation 9.1 to 9.3).
+"""Closed-form election times, computed without simulation (dissertation 9.1 to 9.3).
 
-Timeouts are uniform in a range; of n servers s are up. The first of s timeouts comes after 1/(s+1) of the range, on
-average. The vote splits when so many servers become candidates before they hear of each other that none can get a
-majority: the c = s - floor(n/2) + 1 earliest timeouts lie within the time it takes to hear of a candidate. The
-distance between the first and the c-th of s uniform draws is Beta(c-1, s-c+2) distributed, so the probability is a
-binomial tail.
+Timeouts are drawn uniformly from a range, and s of the n servers are up. On average, the earliest of the s timeouts
+falls 1/(s+1) of the way through the range.
+
+A split vote occurs when so many servers become candidates before hearing from each other that none can win a majority.
+That happens when the c = s - floor(n/2) + 1 earliest timeouts all fall within the time it takes to hear from a
+candidate. The distance between the first and the c-th of s uniform draws follows a Beta(c-1, s-c+2) distribution, so
+the probability is a binomial tail.
 """
 
 from __future__ import annotations
@@ -14,7 +16,10 @@ from math import comb
 
 
 def split_probability(servers: int, failed: int, window: float) -> float:
-    """The probability of a split vote. `window`: the time to hear of a candidate, as a share of the range."""
+    """Return the probability of a split vote.
+
+    `window` is the time it takes to hear from a candidate, as a fraction of the timeout range.
+    """
     up = servers - failed
     least = up - servers // 2
     window = min(window, 1.0)
@@ -23,7 +28,10 @@ def split_probability(servers: int, failed: int, window: float) -> float:
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """The times of an election, in seconds: means of a message and of a write; `pre_vote` adds a round of pre-votes."""
+    """The timing parameters of an election, in seconds.
+
+    `latency_s` and `write_s` are the mean message and write latencies. `pre_vote` adds a pre-vote round.
+    """
 
     servers: int
     failed: int
@@ -35,7 +43,7 @@ class Timing:
 
     @property
     def window_s(self) -> float:
-        """From the timeout of a candidate until the others hear of it: its vote for itself is durable first."""
+        """The time from a candidate's timeout until the others hear from it, including persisting its own vote."""
         return self.write_s + self.latency_s
 
     @property
@@ -46,9 +54,9 @@ class Timing:
 
     @property
     def election_s(self) -> float:
-        """From when all timers begin until a candidate has its votes, on average; infinite if every election splits.
+        """The mean time from when all timers start until a candidate wins, or infinity if every election splits.
 
-        Each election that splits costs a timeout anew. The last one's votes are written and travel back.
+        Each split vote costs another timeout. In the final election, the votes also have to be persisted and sent back.
         """
         up = self.servers - self.failed
         first_s = self.timeout_min_s + (self.timeout_max_s - self.timeout_min_s) / (up + 1)

@@ -1,4 +1,4 @@
-"""Simulates a single leader election and measures how long it takes."""
+"""Simulate a single leader election and measure how long it takes."""
 
 from __future__ import annotations
 
@@ -16,20 +16,23 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 
-PATIENCE_S: Final = 3600.0  # virtual time; more means that no leader can be elected
+PATIENCE_S: Final = 3600.0  # in virtual time; if it takes longer, assume that no leader can be elected
 
 
 @dataclass(frozen=True, slots=True)
 class Election:
-    """The parameters of a trial. The rules are those of the paper alone, unless `pre_vote` is on.
+    """The parameters for one trial.
 
-    With `pre_vote`, check-quorum and stickiness are on, too, as they are by default. A dead leader is never noticed
-    before an election timeout.
+    By default, servers follow only the rules in the Raft paper. Setting `pre_vote` also enables check-quorum and leader
+    stickiness, which matches raftsim's defaults. In both cases, a dead leader is only detected by an election timeout.
 
-    `servers`: in the configuration; `failed` of them are down for good. `unequal`: each of the others has a longer log
-    than the one before it; the shortest cannot win, and none gets the votes of those with longer logs. `synchronised`:
-    every timer begins when the last heartbeat, sent at 0, arrives; else all begin at 0. `heard`: the trial ends when
-    all others have heard of the new leader, else when it has its votes.
+    - `servers` is the size of the configuration, and `failed` of those servers are permanently down.
+    - `unequal` gives each surviving server a longer log than the previous one. The server with the shortest log can't
+      win, and no server gets a vote from one with a longer log.
+    - `synchronised` starts each timer when the last heartbeat, sent at time 0, arrives. Otherwise, all timers start at
+      time 0.
+    - `heard` ends the trial when all the other servers have heard from the new leader. Otherwise, it ends as soon as a
+      candidate wins.
     """
 
     servers: int
@@ -37,7 +40,7 @@ class Election:
     unequal: bool
     timeout_min_s: float
     timeout_max_s: float
-    delay: Delay  # one way
+    delay: Delay  # one-way latency
     write_min_s: float = 0.0
     write_max_s: float = 0.0
     synchronised: bool = False
@@ -51,14 +54,14 @@ class Election:
 
 @dataclass(frozen=True, slots=True)
 class Elected:
-    """The result of a trial. `after_s`: the time of the election, counted from 0. `terms`: the number of elections."""
+    """The result of a trial. `after_s` is when the election finished, and `terms` is the number of elections held."""
 
     after_s: float
     terms: int
 
 
 def elect(election: Election, seed: int) -> Elected:
-    """Play one trial. The same seed gives the same trial."""
+    """Run one trial. The same seed always gives the same result."""
     names = [f"n{number + 1}" for number in range(election.servers)]
     up = names[: election.servers - election.failed]
     settings = Settings(
@@ -110,12 +113,12 @@ def _rafts(world: World, names: list[str]) -> list[Raft]:
 
 
 def _log(config: Config, entries: int) -> Restored:
-    """A log of term 1, whose leader has crashed."""
+    """Return a log from term 1, as left behind by a crashed leader."""
     return Restored(HardState(1), [Entry(0, CONFIG, config), *[Entry(1, NOOP)] * entries])
 
 
 def _arrivals(election: Election, up: list[str], rng: Random) -> list[tuple[float, str]]:
-    """The times at which the election timers begin."""
+    """Return the time at which each server's election timer starts."""
     if not election.synchronised:
         return [(0.0, name) for name in up]
     return sorted((election.delay.draw(rng), name) for name in up)

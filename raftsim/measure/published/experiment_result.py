@@ -1,6 +1,7 @@
-"""The results of an experiment: measured and expected values, distributions, and the lines to draw.
+"""The results of an experiment: measured and expected values, distributions, and the lines to plot.
 
-A `Part` is a series whose trials each measure several values. `judge` compares their means with the expected values.
+A `Part` is a series in which each trial measures several values. `add_series` compares their means with the expected
+values.
 """
 
 from __future__ import annotations
@@ -11,15 +12,16 @@ from math import sqrt
 from statistics import fmean
 from typing import Final
 
-SIGMAS: Final = 3.5  # tolerated standard deviations
+SIGMAS: Final = 3.5  # tolerance, in standard deviations
 Point = tuple[float, float]
 
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """One number of a series. `within`: the tolerated difference from the expected number; None: it is only shown.
+    """One result in a series.
 
-    `unit` is "" for a share or a ratio.
+    `within` is the allowed difference from the expected value, or None if the result is shown but not checked. `unit`
+    is "" for a fraction or a ratio.
     """
 
     series: str
@@ -36,18 +38,19 @@ class Figure:
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """Points that were measured, from left to right."""
+    """Measured points, ordered from left to right."""
 
     points: tuple[Point, ...]
 
     def drawn(self, steps: int) -> list[Point]:
-        """The first `steps` points."""
+        """Return the first `steps` points."""
         return list(self.points[:steps])
 
 
 @dataclass(frozen=True, slots=True)
 class Axis:
-    """An axis of a chart. `unit` follows numbers, and `one` follows the number 1; `log`: the scale is logarithmic."""
+    """A chart axis. `unit` is the label suffix, `singular` replaces it for the value 1, and `log` selects a log scale.
+    """
 
     unit: str
     log: bool = False
@@ -61,7 +64,7 @@ class Axis:
 
 @dataclass(frozen=True, slots=True)
 class Chart:
-    """The title and the axes of an experiment's lines; `other` is the name of the lines beside the simulated ones."""
+    """The title and axes of an experiment's chart. `other` labels the lines that the simulation is compared with."""
 
     title: str
     x: Axis
@@ -74,7 +77,10 @@ DISTRIBUTION: Final = Chart("share of the trials over time", Axis("ms", log=True
 
 @dataclass(slots=True)
 class Report:
-    """`simulated` and `published`: the lines by the name of their series; empty if the experiment has none."""
+    """The results of one experiment.
+
+    `simulated` and `published` map series names to lines. They're empty if the experiment has nothing to plot.
+    """
 
     experiment: str
     trials: int
@@ -90,7 +96,7 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """One trial: a value for each figure of its part, and the points of its line if it has one."""
+    """The result of one trial: a value for each figure in its `Part`, and optionally the points of a line."""
 
     values: tuple[float, ...]
     line: tuple[Point, ...] = ()
@@ -98,9 +104,10 @@ class Measured:
 
 @dataclass(frozen=True, slots=True)
 class Expected:
-    """One figure: the expected value, and the tolerated error of the mean; None: it is only shown.
+    """The expected value for one figure.
 
-    `deviation`: the standard deviation of one random trial, which widens the bound.
+    `within` is the allowed error in the mean, or None if the figure is shown but not checked. `deviation` is the
+    standard deviation of a single trial, which widens the tolerance.
     """
 
     name: str
@@ -115,7 +122,7 @@ class Expected:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One series. `trial(seed)` gives a value for each of `figures`; `line` is drawn beside its lines."""
+    """One series. `trial(seed)` returns a value for each of `figures`, and `line` is the expected line to plot."""
 
     trial: Callable[[int], Measured]
     figures: tuple[Expected, ...]
@@ -123,26 +130,30 @@ class Part:
 
 
 def judge(report: Report, series: str, part: Part, outcomes: Sequence[Measured]) -> None:
-    """Add the figures of a series, the means of its trials, and its line."""
+    """Add a series to the report, averaging its figures and its line over all trials."""
     columns = zip(*(outcome.values for outcome in outcomes), strict=True)
     for expected, column in zip(part.figures, columns, strict=True):
         bound = expected.bound(len(outcomes))
         report.figures.append(Figure(series, expected.name, fmean(column), expected.value, bound, expected.unit))
     if part.line:
-        steps = zip(*(outcome.line for outcome in outcomes), strict=False)  # up to the length of the shortest line
+        steps = zip(*(outcome.line for outcome in outcomes), strict=False)  # truncate to the shortest line
         report.simulated[series] = Line(tuple((step[0][0], fmean(y for _, y in step)) for step in steps))
         report.published = {**report.published, series: Line(part.line)}
 
 
 @dataclass(frozen=True, slots=True)
 class Curve:
-    """A distribution of times. `points`: (share, ms), ascending: this share of the trials took at most that long."""
+    """A cumulative distribution of times.
+
+    `points` holds (fraction, ms) pairs in ascending order. Each pair means that this fraction of the trials took at
+    most that long.
+    """
 
     mean_ms: float
     points: tuple[Point, ...]
 
     def at(self, share: float) -> float:
-        """The time at that share, interpolated between the points."""
+        """Return the time at the given quantile, interpolating between points."""
         before = self.points[0]
         for point in self.points:
             if point[0] >= share:
@@ -152,12 +163,12 @@ class Curve:
         return before[1]
 
     def drawn(self, steps: int) -> list[Point]:
-        """The distribution as a line of `steps` points (time, share)."""
+        """Sample the distribution as a line of `steps` (time, fraction) points."""
         return [(self.at(step / (steps - 1)), step / (steps - 1)) for step in range(steps)]
 
 
 def curve(times_ms: Sequence[float]) -> Curve:
-    """The distribution of simulated times."""
+    """Build the distribution of the given simulated times."""
     ordered = sorted(times_ms)
     last = len(ordered) - 1
     points = [(place / last if last else 1.0, time) for place, time in enumerate(ordered)]

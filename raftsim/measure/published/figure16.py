@@ -1,10 +1,13 @@
-"""Figure 16 of the extended Raft paper: time without a leader on a fast network, by the range of the timeouts.
+"""Figure 16 of the extended Raft paper: time without a leader on a fast network, for various timeout ranges.
 
-Five servers; the leader crashes at a random moment between two heartbeats, which all others got at about the same
-time; the four survivors have logs of different lengths, so two cannot win. Measured from the crash until the others
-have heard the new leader. The paper gives a broadcast time of about 15 ms and nothing more about network and disk;
-the latencies below are chosen so that the curves agree. A candidate here waits for its own disk before it asks for
-votes (LogCabin did both at once), so its write counts in the time in which other servers may become candidates, too.
+There are five servers. The leader crashes at a random point between two heartbeats, and all followers received the last
+heartbeat at about the same time. The four survivors have logs of different lengths, so two of them can't win. The time
+is measured from the crash until the other servers hear from the new leader.
+
+The paper gives a broadcast time of about 15 ms but no other details about the network or the disks, so the latencies
+below were chosen to match the published curves. Here, a candidate waits for its own disk write before requesting votes,
+whereas LogCabin did both in parallel. The write therefore extends the window in which other servers can also become
+candidates.
 """
 
 from __future__ import annotations
@@ -36,7 +39,7 @@ FIGURE_16: Final = {
 
 
 def leaderless_ms(series: str, seed: int) -> float:
-    """Time without a leader, in ms: the crash comes at a random moment within a heartbeat interval."""
+    """Return the time without a leader, in ms. The crash occurs at a random point within a heartbeat interval."""
     election = FIGURE_16[series]
     crash_s = Random(f"{seed}/crash").uniform(0, election.heartbeat_s)
     return 1000 * (elect(election, seed).after_s - crash_s)

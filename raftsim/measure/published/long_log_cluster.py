@@ -20,13 +20,13 @@ from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 from raftsim.trace.events import SEND, Event
 
-ENTRIES: Final = 200  # in the log of the cluster
-ENTRIES_PER_S: Final = 200.0  # over the link to a new server
+ENTRIES: Final = 200  # initial length of the cluster's log
+ENTRIES_PER_S: Final = 200.0  # throughput of the link to a new server
 ONE_WAY_S: Final = 0.001
 WRITE_S: Final = 0.0005
 TIMEOUT_S: Final = 0.3
 PUT: Final = Command(put_command("default", "key", {"value": "x" * 10_000}, None, 0))
-FILLING: Final = bytes(len(PUT.data))  # of entries that are in the log at first
+FILLING: Final = bytes(len(PUT.data))  # payload of the initial log entries
 NETWORK: Final = NetworkModel(Uniform(0.9 * ONE_WAY_S, 1.1 * ONE_WAY_S), fifo=True)
 THIN: Final = replace(NETWORK, bytes_per_s=ENTRIES_PER_S * (HEADER_BYTES + len(PUT.data)), queue_bytes=1 << 40)
 PATIENCE_S: Final = 60.0
@@ -35,20 +35,21 @@ Held = Callable[[str, Config], Restored]
 
 
 def log_of(config: Config, *terms: int) -> Restored:
-    """A log with the configuration and one entry of each of these terms."""
+    """Return a log that holds the configuration, followed by one entry for each of `terms`."""
     entries = [Entry(0, CONFIG, config), *(Entry(term, NOOP, FILLING) for term in terms)]
     return Restored(HardState(max(terms, default=0)), entries)
 
 
 def full_but(*empty: str) -> Held:
-    """Full logs on all servers except these, which have the configuration alone."""
+    """Give every server a full log, except for those in `empty`, which get only the configuration."""
     return lambda name, config: log_of(config) if name in empty else log_of(config, *[1] * ENTRIES)
 
 
 class Cluster:
-    """A simulated cluster. `thin`: servers that all others reach over a link of low bandwidth.
+    """A simulated cluster with a long log.
 
-    `held`: the first content of the disks, full logs if None. `refused` counts rejected Appends.
+    `thin` lists the servers that the others reach over a low-bandwidth link. `held` supplies each server's initial disk
+    contents, and defaults to full logs. `rejected_appends` counts the Appends that followers rejected.
     """
 
     def __init__(
@@ -62,7 +63,8 @@ class Cluster:
     ) -> None:
         self.refused = 0
         self._rng = Random(f"{seed}/load")
-        # One entry in an Append: a round then ends with its last entry, and not with later entries of the same Append.
+        # Send one entry per Append, so that a round ends with its own last entry rather than with later entries in the
+        # same batch.
         settings = Settings(
             election_timeout_min_s=TIMEOUT_S,
             election_timeout_max_s=2 * TIMEOUT_S,
@@ -89,32 +91,32 @@ class Cluster:
         return node.raft
 
     def leader(self) -> str:
-        """Run until a leader has committed an entry of its own. Returns its name."""
+        """Run until a leader has committed an entry in its own term, and return its name."""
         self.until(lambda: self._ready() is not None)
         name = self._ready()
         assert name is not None
         return name
 
     def until(self, over: Callable[[], bool]) -> float:
-        """Run until `over()` holds. Returns the time this took, in s."""
+        """Run until `condition()` is true, and return the elapsed time in seconds."""
         began = self.world.now
         if not self.world.run_until(over, PATIENCE_S):
             raise ValueError(f"it took longer than {PATIENCE_S:.0f} s")
         return self.world.now - began
 
     def add(self, name: str) -> None:
-        """Start a new server with a thin link; it is in no configuration yet."""
+        """Start a new server behind a low-bandwidth link, without adding it to the configuration."""
         self.world.add(name)
         self._thin(name)
-        self.world.run(10 * ONE_WAY_S)  # until the connections are made
+        self.world.run(10 * ONE_WAY_S)  # wait for the connections to be established
 
     def change(self, op: str, *names: str) -> Outcome:
-        """Ask the leader for one change of the membership."""
+        """Request a single membership change from the leader."""
         ids = [self.world.ids[name] for name in names]
         return self.world.ask(self.leader(), ChangeMembership(tuple((op, id, id) for id in ids)))
 
     def load(self, entries_per_s: float) -> None:
-        """Send commands at a constant rate from now on."""
+        """Start sending commands at a constant rate."""
         leader = self.leader()
 
         def arrive() -> None:

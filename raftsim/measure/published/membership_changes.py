@@ -1,9 +1,12 @@
-"""Membership changes of the dissertation's chapter 4, measured with simulated servers.
+"""The membership changes from chapter 4 of the dissertation, measured with simulated servers.
 
-A new server that gets a vote at once counts in majorities while its log is empty: when another server fails, or when
-several are added in quick succession, no entry is committed until the whole log is transferred. Here a server gets
-its vote when it has caught up, so both are shown: servers with votes from the beginning, and the real order of steps.
-The last matching index of two logs is found with one rejected Append, however long the follower's log is.
+A new server that becomes a voter immediately counts toward quorum while its log is still empty. If another server then
+fails, or if several servers are added in quick succession, nothing can commit until the entire log has been
+transferred. raftsim only promotes a server once it has caught up, so the experiment shows both cases: servers that are
+voters from the start, and raftsim's actual procedure.
+
+It also shows that a single rejected Append is enough to find the last index at which two logs match, no matter how long
+the follower's log is.
 """
 
 from __future__ import annotations
@@ -34,20 +37,21 @@ from raftsim.server.requests import LAGGING, OK
 TRANSFER_S: Final = ENTRIES / ENTRIES_PER_S
 COMMIT_S: Final = 2 * ONE_WAY_S + WRITE_S
 WITHIN: Final = 0.03
-WRITES: Final = 50  # commands that are written while new servers catch up
+WRITES: Final = 50  # number of commands to write while the new servers catch up
 
 
 def vote_at_once(servers: int, new: tuple[str, ...], down: tuple[str, ...], seed: int) -> Measured:
-    """(ms without commits): new servers have votes and no log, and a majority needs one of them."""
+    """Measure the time without commits, in ms, when quorum depends on a new voter with an empty log."""
     cluster = Cluster(servers, seed, thin=new, down=down, held=full_but(*new))
     cluster.until(lambda: cluster.world.leader() is not None)
     return Measured((1000 * cluster.until(lambda: cluster.raft(cluster.leader()).ready),))
 
 
 def vote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Measured:
-    """(slowest commit in ms, whether a vote is refused), while a cluster of three adds servers and one member may fail.
+    """Add servers to a three-server cluster, optionally while one member is down.
 
-    A write that is not committed counts with the longest waiting time.
+    This measures the slowest commit in ms, and whether an early promotion is rejected. A write that doesn't commit is
+    counted as taking the maximum wait time.
     """
     cluster = Cluster(3, seed)
     leader = cluster.leader()
@@ -67,7 +71,11 @@ def vote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Measu
 
 
 def leader_leaves(seed: int) -> Measured:
-    """(ms until the other server leads, whether the first one still does): the leader of two servers removes itself."""
+    """Have the leader of a two-server cluster remove itself.
+
+    This measures the time in ms until the other server becomes leader, and whether the old leader still holds that
+    role.
+    """
     cluster = Cluster(2, seed)
     leader = cluster.leader()
     other = next(name for name in cluster.world.names if name != leader)
@@ -77,7 +85,10 @@ def leader_leaves(seed: int) -> Measured:
 
 
 def agree(terms: tuple[int, ...], seed: int) -> Measured:
-    """(rejected Appends): one of three servers has a log of these terms, the others have one of terms 1 and 3."""
+    """Count the rejected Appends when one of three servers has a log with the given terms.
+
+    The other two servers have entries from terms 1 and 3.
+    """
     half = ENTRIES // 2
 
     def held(name: str, config: Config) -> Restored:

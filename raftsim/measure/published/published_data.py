@@ -1,4 +1,4 @@
-"""Loads the published results from published.json."""
+"""Load the published results from published.json."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftsim.measure.published.experiment_result import Curve
 
 @cache
 def published(experiment: str) -> dict[str, Curve]:
-    """The published curves of an experiment, by the name of the series."""
+    """Return an experiment's published curves, keyed by series name."""
     return {
         name: Curve(data["mean_ms"], tuple((share, time) for share, time in data["points"]))
         for name, data in published_data(experiment).items()
@@ -20,7 +20,7 @@ def published(experiment: str) -> dict[str, Curve]:
 
 
 def published_data(experiment: str) -> dict[str, Any]:
-    """The published results of an experiment. Their form depends on the experiment."""
+    """Return an experiment's raw published results. The format depends on the experiment."""
     text = files("raftsim.measure.published").joinpath("published.json").read_text(encoding="utf-8")
     data: dict[str, Any] = json.loads(text)[experiment]
     return data

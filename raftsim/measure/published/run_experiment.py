@@ -1,4 +1,4 @@
-"""Runs the trials of an experiment and compares the results with the expected ones."""
+"""Run an experiment's trials and compare the results with the expected values."""
 
 from __future__ import annotations
 
@@ -14,15 +14,18 @@ from raftsim.measure.published.experiment_result import Chart, Curve, Figure, Me
 from raftsim.measure.published.figure16 import FIGURE_16, leaderless_ms
 from raftsim.measure.published.split_votes import SPLIT_VOTES
 
-BATCH: Final = 100  # trials a worker does at a time
-SEEDS: Final = 1_000_000  # distance between the seeds of two series, so that they share none
+BATCH: Final = 100  # number of trials that a worker runs at a time
+SEEDS: Final = 1_000_000  # offset between the seeds of consecutive series, so that they don't overlap
 
 Progress = Callable[[int, int], None]
 
 
 @dataclass(frozen=True, slots=True)
 class Experiment:
-    """`trials`: the default number for each series. `trial(series, seed)` plays one of them."""
+    """An experiment's definition.
+
+    `trials` is the default number of trials per series, and `trial(series, seed)` runs one of them.
+    """
 
     series: tuple[str, ...]
     trials: int
@@ -32,7 +35,7 @@ class Experiment:
 
 
 def run(name: str, trials: int | None, seed: int, executor: Executor, progress: Progress) -> Report:
-    """Run all trials of the experiment `name`; `progress` is called with the number of finished trials and of all."""
+    """Run all trials of the named experiment. `progress` is called with the number of finished trials and the total."""
     experiment = EXPERIMENTS[name]
     count = trials or experiment.trials
     report = Report(name, count, chart=experiment.chart)
@@ -57,7 +60,8 @@ def _seeds(first: int, count: int) -> Iterator[range]:
 
 
 def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
-    """Run some trials. The arguments are names, so that they can be sent to another process."""
+    """Run a batch of trials. The experiment and series are passed by name so that they can be sent to another process.
+    """
     trial = EXPERIMENTS[name].trial
     return [trial(series, seed) for seed in seeds]
 
@@ -101,14 +105,14 @@ def _of_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experimen
 
 
 EXPERIMENTS: Final = {
-    # Time without a leader, by the range of the timeouts (Figure 16 of the paper)
+    # Time without a leader for various timeout ranges (Figure 16 of the paper)
     "figure16": Experiment(tuple(FIGURE_16), 1000, leaderless_ms, _judge_figure16),
-    # Elections over a wide area (AvailSim, dissertation chapter 9)
+    # Elections on a wide area network (AvailSim, dissertation chapter 9)
     "availsim": Experiment(tuple(AVAILSIM), 10_000, majority_ms, _judge_availsim),
-    # How often an election splits, against the closed form (dissertation 9.1)
+    # Split vote rates, compared with the closed form (dissertation 9.1)
     "split-votes": _of_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
-    # A new server catches up in rounds (dissertation chapter 4)
+    # A new server catching up in rounds (dissertation chapter 4)
     "catch-up": _of_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART),
-    # Latency and throughput of a leader (LogCabin, dissertation chapter 10)
+    # Leader latency and throughput (LogCabin, dissertation chapter 10)
     "throughput": _of_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
 }

@@ -1,7 +1,7 @@
-"""Split votes (dissertation section 9.1): how often a first election fails, with a fixed latency.
+"""Split votes (dissertation section 9.1): how often the first election fails, given a fixed latency.
 
-Timeouts are drawn from [1, 2]; the latency is one way. The probability is a binomial tail and needs no simulation:
-the experiment checks the simulator.
+Timeouts are drawn from [1, 2], and the latency is one-way. The probability is a binomial tail that can be computed
+without simulation, so this experiment serves as a check on the simulator.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ def _splits(election: Election, seed: int) -> Measured:
 
 
 def _split_votes(servers: int, failed: int, latency: float) -> Part:
-    """`latency`: as a share of the range of the timeouts."""
+    """Define one series. `latency` is a fraction of the timeout range."""
     election = Election(
         servers, failed, unequal=False, timeout_min_s=1.0, timeout_max_s=2.0, delay=Uniform(latency, latency)
     )
@@ -29,7 +29,7 @@ def _split_votes(servers: int, failed: int, latency: float) -> Part:
     return Part(partial(_splits, election), (Expected("share of split votes", p, 0, "", sqrt(p * (1 - p))),))
 
 
-SPLIT_VOTES: Final = {  # of 18 series one is outside by chance in 120 runs
+SPLIT_VOTES: Final = {  # with 18 series, about 1 run in 120 has a result outside the tolerance by chance
     f"{servers} servers, {failed} failed, latency {latency:.0%}": _split_votes(servers, failed, latency)
     for servers, failed in ((3, 1), (5, 1), (5, 2), (7, 1), (9, 2), (9, 4))
     for latency in (0.05, 0.1, 0.2)

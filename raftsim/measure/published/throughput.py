@@ -1,15 +1,19 @@
-"""Latency and throughput of a leader (dissertation chapter 10), by the number of servers and of clients.
+"""Leader latency and throughput for various numbers of servers and clients (dissertation chapter 10).
 
-The published numbers were measured with LogCabin on real machines; the simulation computes them from a few costs. Three
-of these are fitted to three of the published numbers: the way of a client and the processing of its request to the
-latency of one server, the way between servers to that of two, and the leader's work with each entry to the throughput
-of one server with a hundred clients. A durable write of 1 KiB took 0.25 ms there, and sending 1 KiB over a gigabit link
-takes 8 us for each follower: both are printed. All other numbers are results.
+The published numbers were measured with LogCabin on real machines. The simulation derives them from a few basic costs,
+three of which are fitted to published numbers:
 
-The simulation reproduces that a second server costs a round trip and no second write, that more servers then cost a
-single client nothing, and how far many clients raise the throughput, which falls with each follower that must get all
-entries. It does not reproduce ten clients: LogCabin served them half as fast. The cost of its threads to each other is
-not in this list.
+- The client's round trip, including request processing, is fitted to the latency with one server.
+- The latency between servers is fitted to the latency with two servers.
+- The leader's work per entry is fitted to the throughput of one server with 100 clients.
+
+Two more costs come directly from the dissertation. A durable 1 KiB write took 0.25 ms, and sending 1 KiB over a gigabit
+link takes 8 us per follower. All other numbers are results of the simulation.
+
+The simulation reproduces several findings. A second server adds a round trip but not a second write, and further
+servers add no latency for a single client. It also matches the throughput gained from many clients, which drops with
+each follower that has to receive every entry. It doesn't reproduce the results for ten clients, where LogCabin was only
+half as fast. The model doesn't include contention between LogCabin's threads.
 """
 
 from __future__ import annotations
@@ -27,12 +31,12 @@ from raftsim.server.requests import OK, Command, Outcome
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 
-WRITE_S: Final = 0.00025  # a durable write of 1 KiB, as printed
-CLIENT_S: Final = 0.00042  # to a server and back, with the work on a request there: 0.67 ms less a write
-ONE_WAY_S: Final = 0.000155  # between servers: half of 0.98 - 0.67 ms
-ENTRY_S: Final = 0.000034  # the leader's work with each entry: 1 / 29,464
-SEND_S: Final = 0.0000082  # for each follower, 1 KiB at a gigabit a second
-JITTER: Final = 0.1  # latencies and writes take up to so much more or less
+WRITE_S: Final = 0.00025  # a durable 1 KiB write, as published
+CLIENT_S: Final = 0.00042  # client round trip, including request processing: 0.67 ms minus one write
+ONE_WAY_S: Final = 0.000155  # latency between servers: (0.98 ms - 0.67 ms) / 2
+ENTRY_S: Final = 0.000034  # the leader's work per entry: 1 / 29,464
+SEND_S: Final = 0.0000082  # cost per follower: 1 KiB at 1 Gbit/s
+JITTER: Final = 0.1  # latencies and write times vary by up to this fraction in either direction
 
 SERVERS: Final = (1, 2, 3, 4, 5)
 CLIENTS: Final = (1, 10, 100)
@@ -50,7 +54,7 @@ VALUE: Final = Command(put_command("default", "key", {"value": "x" * 1024}, None
 
 
 def _cluster(servers: int, seed: int, jitter: float) -> tuple[World, str]:
-    """A cluster that has elected a leader, and the leader's name."""
+    """Start a cluster and wait for it to elect a leader. Return the simulation and the leader's name."""
 
     def around(mean_s: float) -> tuple[float, float]:
         return mean_s * (1 - jitter), mean_s * (1 + jitter)
@@ -70,7 +74,10 @@ def _ready(world: World, name: str) -> bool:
 
 
 class _Clients:
-    """A closed loop: each client sends its next request when it has an answer. `done` counts the answers."""
+    """Closed-loop clients, each of which sends its next request as soon as it gets a response.
+
+    `completed` counts the responses.
+    """
 
     def __init__(self, world: World, leader: str, count: int) -> None:
         self.done = 0
@@ -95,7 +102,7 @@ class _Clients:
 
 
 def operations_per_s(servers: int, clients: int, seed: int) -> float:
-    """The throughput of a cluster with this many clients, each of which writes as fast as it gets answers."""
+    """Return a cluster's throughput with the given number of closed-loop clients."""
     world, leader = _cluster(servers, seed, JITTER)
     world.slow_apply(leader, ENTRY_S + SEND_S * (servers - 1))
     load = _Clients(world, leader, clients)
@@ -130,27 +137,27 @@ def _counted(count: int, noun: str) -> str:
     return f"1 {noun}" if count == 1 else f"{count} {noun}s"
 
 
-# one write, without the latency of clients and without jitter
+# Latency of a single write, excluding client latency and jitter
 
 
 def as_it_is(world: World, leader: str) -> None:
-    """Change nothing: the leader's Appends travel while its own disk works."""
+    """Leave the cluster unchanged, so that the leader sends Appends in parallel with its own disk write."""
 
 
 def write_first(world: World, leader: str) -> None:
-    """Imitate a leader that sends an entry only after its own disk has it: its messages travel longer by one write."""
+    """Emulate a leader that writes an entry to disk before sending it, by delaying its messages by one write."""
     for name in world.names:
         if name != leader:
             world.link(leader, name, NetworkModel(Uniform(ONE_WAY_S + WRITE_S, ONE_WAY_S + WRITE_S)))
 
 
 def slow_leader(world: World, leader: str) -> None:
-    """Make the leader's disk four times as slow as the others; it commits no entry that its own disk does not hold."""
+    """Make the leader's disk four times slower than the others. A leader only commits entries on its own disk."""
     world.disk(leader).slow(4)
 
 
 def latency_ms(prepare: Callable[[World, str], Any], seed: int) -> Measured:
-    """The latency of one write by three servers at rest, from its arrival at the leader to the answer."""
+    """Measure one write on an idle three-server cluster, from its arrival at the leader until the response."""
     world, leader = _cluster(3, seed, 0.0)
     prepare(world, leader)
     began = world.now
