@@ -49,13 +49,13 @@ class Wanted:
 
     def __post_init__(self) -> None:
         if self.servers not in SERVERS:
-            raise NoAdvice(f"advice is for {SERVERS[0]} to {SERVERS[-1]} servers, not for {self.servers}")
+            raise NoAdvice(f"the cluster must have {SERVERS[0]} to {SERVERS[-1]} servers, got {self.servers}")
         if self.failed < 1:
-            raise NoAdvice("at least one server has failed, or there is no election")
+            raise NoAdvice(f"at least one server must fail to trigger an election, got {self.failed}")
         if 2 * (self.servers - self.failed) <= self.servers:
-            raise NoAdvice(f"with {self.failed} of {self.servers} servers failed, nobody can be elected")
+            raise NoAdvice(f"no leader can be elected with {self.failed} of {self.servers} servers down")
         if not 0 <= self.pause_s <= LONGEST_PAUSE_S:
-            raise NoAdvice(f"the pause must be from 0 to {LONGEST_PAUSE_S:g} s")
+            raise NoAdvice(f"the pause must be between 0 and {LONGEST_PAUSE_S:g} s, got {self.pause_s:g} s")
 
 
 def parse_latency(text: str) -> Latency:
@@ -63,11 +63,11 @@ def parse_latency(text: str) -> Latency:
     if text.startswith("p50="):
         median, comma, p99 = text.removeprefix("p50=").partition(",p99=")
         if not comma:
-            raise NoAdvice(f"a latency with p50 needs a p99 too, as in p50=2ms,p99=9ms, got {text!r}")
+            raise NoAdvice(f"a latency with p50 also needs p99, as in p50=2ms,p99=9ms, got {text!r}")
         return long_tail(_duration("latency", median), _duration("latency", p99))
     fast_s, slow_s = parse_span("latency", text)
     if fast_s <= 0:
-        raise NoAdvice("a latency must be more than nothing")
+        raise NoAdvice(f"the latency must be greater than zero, got {text!r}")
     return Latency(Uniform(fast_s, slow_s), (fast_s + slow_s) / 2, fast_s, slow_s)
 
 
@@ -80,7 +80,7 @@ def parse_span(what: str, text: str) -> tuple[float, float]:
     least_s = _duration(what, first)
     most_s = _duration(what, last) if dots else least_s
     if least_s > most_s:
-        raise NoAdvice(f"the {what} {text} ends before it begins")
+        raise NoAdvice(f"the -{what} range must have its lower bound first, got {text!r}")
     return least_s, most_s
 
 
@@ -89,13 +89,13 @@ def parse_pause(text: str) -> float:
     try:
         return parse_duration(text)
     except ValueError as error:
-        raise NoAdvice(f"the pause is {error}") from None
+        raise NoAdvice(f"the -pause value is {error}") from None
 
 
 def long_tail(median_s: float, p99_s: float) -> Latency:
     """Create a long-tailed latency from its median and 99th percentile. Raises NoAdvice if they're out of range."""
     if not 0 < median_s <= p99_s <= MOST_S:
-        raise NoAdvice(f"a latency needs 0 < p50 <= p99 <= {MOST_S:g} s")
+        raise NoAdvice(f"the latency must satisfy 0 < p50 <= p99 <= {MOST_S:g} s")
     deviation = log(p99_s / median_s) / Z99
     return Latency(LongTail(median_s, p99_s), median_s * exp(deviation**2 / 2), median_s**2 / p99_s, p99_s)
 
@@ -104,9 +104,9 @@ def _duration(what: str, text: str) -> float:
     try:
         seconds = parse_duration(text)
     except ValueError as error:
-        raise NoAdvice(f"the {what} is {error}") from None
+        raise NoAdvice(f"the -{what} value is {error}") from None
     if seconds > MOST_S:
-        raise NoAdvice(f"a {what} of more than {MOST_S:g} s is no {what} to plan for")
+        raise NoAdvice(f"the -{what} value can't be more than {MOST_S:g} s, got {text!r}")
     return seconds
 
 

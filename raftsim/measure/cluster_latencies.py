@@ -25,15 +25,15 @@ def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
             try:
                 leader = measured(record(client.read("/v1/raftsim/status", leader="true")))
             except (KeyError, TypeError) as error:
-                raise ApiError(f"the answer is not the status of a raftsim server: {error!r}") from error
+                raise ApiError(f"the response isn't a raftsim server status: {error!r}") from error
             if leader.voters == 1:
-                raise ApiError(f"{leader.server} is the only server with a vote: it needs no election timeouts")
+                raise ApiError(f"{leader.server} is the only voter, so there are no election timeouts to tune")
             if leader.latency is not None:
                 return leader
             if time.monotonic() > end:
                 raise ApiError(
-                    f"the leader, {leader.server}, has measured {leader.samples} round trips;"
-                    f" {ENOUGH} to one follower are needed"
+                    f"not enough samples: the leader, {leader.server}, has measured {leader.samples} of the {ENOUGH} "
+                    "round trips needed to a single follower"
                 )
             show(f"{leader.server} has measured {leader.samples} of {ENOUGH} round trips")
             time.sleep(LOOK_AGAIN_S)

@@ -158,7 +158,7 @@ def _passed(runs: Iterable[tuple[Report, int]], failures: list[str]) -> list[Fig
         history = report.histories.get(GROUP, [])
         answers = sum(operation.returned is not None for operation in history)
         if report.verdict != PASS or not answers:
-            failures.append(report.reason or "clients had no answer")
+            failures.append(report.reason or "the clients received no responses")
         else:
             figures.append(Figures(longest_outage(history), report.elections, messages / answers))
     return figures

@@ -57,7 +57,7 @@ def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course
     if not any(isinstance(check, Durable) for check in checks):
         expect = (*expect, Condition("{acked: present}", 0, (), final_checks=(Durable(),)))
     # Downtime is measured between two responses, so wait for a few responses before the first step and after the last.
-    answered = Condition("{the clients have answers}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),))
+    answered = Condition("{the clients have received responses}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),))
     served = Step(0, GROUP, Until(answered, DEFAULT_WITHIN_S, None))
     alike = replace(
         scenario,

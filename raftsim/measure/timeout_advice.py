@@ -91,9 +91,9 @@ def objection(wanted: Wanted, timeout_s: float, split: float) -> str:
     if timeout_s < TIMES_LATENCY * wanted.latency.mean_s:
         return f"the range is less than {TIMES_LATENCY} times the latency"
     if split > SPLIT:
-        return f"{split:.0%} of the elections split"
+        return f"{split:.0%} of elections end in a split vote"
     if tolerated_s < wanted.pause_s:
-        return f"a leader may fall silent for {1000 * tolerated_s:.3g} ms only"
+        return f"a leader can only pause for {1000 * tolerated_s:.3g} ms"
     return ""
 
 
@@ -152,16 +152,16 @@ class Advice:
     @property
     def reason(self) -> str:
         """An explanation of why `best` is recommended."""
-        text = f"the shortest timeouts with a range of {TIMES_LATENCY} times the latency"
-        text += f" and at most {SPLIT:.0%} of the elections split"
+        text = f"these are the shortest timeouts that span at least {TIMES_LATENCY} times the latency"
+        text += f" and keep the split vote rate at or below {SPLIT:.0%}"
         if self.wanted.pause_s:
-            text += f", with which a leader may fall silent for {1000 * self.wanted.pause_s:.3g} ms"
+            text += f", while letting a leader pause for {1000 * self.wanted.pause_s:.3g} ms"
         place = self.rows.index(self.best)
         if place == 0:
             return text
         shorter = self.rows[place - 1]
         why = objection(self.wanted, shorter.timeout_s, max(shorter.split, shorter.simulated_split))
-        return f"{text}; with the next shorter ones {why}"
+        return f"{text}. With the next shorter timeouts, {why}"
 
 
 def advise(wanted: Wanted, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]) -> Advice:
@@ -189,5 +189,5 @@ def advise(wanted: Wanted, trials: int, seed: int, executor: Executor, progress:
         if best is not None and len(rows) > rows.index(best) + AFTER:
             break
     if best is None:
-        raise NoAdvice("no election timeouts are long enough for that")
+        raise NoAdvice("no election timeouts are long enough to meet these requirements")
     return Advice(wanted, trials, tuple(rows), best)

@@ -30,9 +30,7 @@ RATIOS: Final = (0.25, 0.5, 0.75, 0.9, 1.1)
 ROUNDS: Final = 10  # per attempt
 FIRST_S: Final = ENTRIES / ENTRIES_PER_S
 TRIALS: Final = 5
-CHART: Final = Chart(
-    "duration of a round over its number", Axis("rounds", one="round"), Axis("ms", log=True), "geometric"
-)
+CHART: Final = Chart("duration of each round", Axis("rounds", one="round"), Axis("ms", log=True), "geometric")
 
 
 def rounds_needed(ratio: float, first_s: float = FIRST_S, timeout_s: float = TIMEOUT_S) -> float:

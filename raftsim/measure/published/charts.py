@@ -78,12 +78,11 @@ def text(report: Report, series: str) -> list[str]:
 
 
 def svg(report: Report) -> str:
-    """Plot all series as SVG, with solid lines for simulated results and dashed lines for published or expected ones.
-    """
+    """Plot all series as SVG, with solid lines for simulated results and dashed lines for published or expected ones."""
     pairs = {name: (ours.drawn(STEPS), report.published[name].drawn(STEPS)) for name, ours in report.simulated.items()}
     x, y = _scales(report, [line for pair in pairs.values() for line in pair])
     chart = report.chart
-    title = escape(f"{report.experiment}: {chart.title}, simulated (lines) and {chart.other} (dashed)")
+    title = escape(f"{report.experiment}: {chart.title}, simulated (solid) and {chart.other} (dashed)")
     size = f'viewBox="0 0 {WIDTH} {HEIGHT}" role="img" font-family="sans-serif" font-size="12"'
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" {size}><title>{title}</title>',

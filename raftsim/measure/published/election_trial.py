@@ -104,7 +104,7 @@ def elect(election: Election, seed: int) -> Elected:
     world.run_until(over, PATIENCE_S)
     new = leader()
     if new is None:
-        raise ValueError(f"nobody was elected within {PATIENCE_S:.0f} s")
+        raise ValueError(f"no leader was elected within {PATIENCE_S:.0f} s")
     return Elected(world.now, new.term - 1)
 
 

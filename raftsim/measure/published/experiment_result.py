@@ -49,8 +49,7 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Axis:
-    """A chart axis. `unit` is the label suffix, `singular` replaces it for the value 1, and `log` selects a log scale.
-    """
+    """A chart axis. `unit` is the label suffix, `singular` replaces it for the value 1, and `log` selects a log scale."""
 
     unit: str
     log: bool = False
@@ -72,7 +71,7 @@ class Chart:
     other: str = "published"
 
 
-DISTRIBUTION: Final = Chart("share of the trials over time", Axis("ms", log=True), Axis("%"))
+DISTRIBUTION: Final = Chart("cumulative distribution of trial times", Axis("ms", log=True), Axis("%"))
 
 
 @dataclass(slots=True)

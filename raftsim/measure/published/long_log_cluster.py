@@ -101,7 +101,7 @@ class Cluster:
         """Run until `condition()` is true, and return the elapsed time in seconds."""
         began = self.world.now
         if not self.world.run_until(over, PATIENCE_S):
-            raise ValueError(f"it took longer than {PATIENCE_S:.0f} s")
+            raise ValueError(f"the condition wasn't met within {PATIENCE_S:.0f} s")
         return self.world.now - began
 
     def add(self, name: str) -> None:

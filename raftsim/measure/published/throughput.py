@@ -45,9 +45,7 @@ WARM_UP_S: Final = 0.02
 RUN_S: Final = 0.2
 WITHIN: Final = 0.15
 EXACT: Final = 0.01
-CHART: Final = Chart(
-    "operations per second over the number of servers", Axis("servers", one="server"), Axis("/s", log=True)
-)
+CHART: Final = Chart("operations per second by number of servers", Axis("servers", one="server"), Axis("/s", log=True))
 
 PUBLISHED: Final[dict[str, list[float]]] = published_data("throughput")["operations_per_s"]
 VALUE: Final = Command(put_command("default", "key", {"value": "x" * 1024}, None, 0))
