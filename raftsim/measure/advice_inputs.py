@@ -71,17 +71,17 @@ def parse_latency(text: str) -> Latency:
     return Latency(Uniform(fast_s, slow_s), (fast_s + slow_s) / 2, fast_s, slow_s)
 
 
-def parse_span(what: str, text: str) -> tuple[float, float]:
+def parse_span(option: str, text: str) -> tuple[float, float]:
     """Parse `2ms` or `1ms..4ms` into a range in seconds. Raises NoAdvice.
 
     `option` is the name of the command-line option, for use in error messages.
     """
     first, dots, last = text.partition("..")
-    least_s = _duration(what, first)
-    most_s = _duration(what, last) if dots else least_s
-    if least_s > most_s:
-        raise NoAdvice(f"the -{what} range must have its lower bound first, got {text!r}")
-    return least_s, most_s
+    min_s = _duration(option, first)
+    max_s = _duration(option, last) if dots else min_s
+    if min_s > max_s:
+        raise NoAdvice(f"the -{option} range must have its lower bound first, got {text!r}")
+    return min_s, max_s
 
 
 def parse_pause(text: str) -> float:
@@ -100,13 +100,13 @@ def long_tail(median_s: float, p99_s: float) -> Latency:
     return Latency(LongTail(median_s, p99_s), median_s * exp(deviation**2 / 2), median_s**2 / p99_s, p99_s)
 
 
-def _duration(what: str, text: str) -> float:
+def _duration(option: str, text: str) -> float:
     try:
         seconds = parse_duration(text)
     except ValueError as error:
-        raise NoAdvice(f"the -{what} value is {error}") from None
+        raise NoAdvice(f"the -{option} value is {error}") from None
     if seconds > MOST_S:
-        raise NoAdvice(f"the -{what} value can't be more than {MOST_S:g} s, got {text!r}")
+        raise NoAdvice(f"the -{option} value can't be more than {MOST_S:g} s, got {text!r}")
     return seconds
 
 
@@ -133,25 +133,25 @@ def measured(status: dict[str, Any]) -> Measured:
     `status` is malformed, and NoAdvice if the measurements are unusable.
     """
     trips = [_seconds(times) for times in status["measured"]["round_trips"] if times["count"]]
-    enough = [times for times in trips if times["count"] >= ENOUGH]
+    well_sampled = [times for times in trips if times["count"] >= ENOUGH]
     latency = None
-    if enough:
-        slowest = max(enough, key=lambda times: times["p99"])
+    if well_sampled:
+        slowest = max(well_sampled, key=lambda times: times["p99"])
         tail = long_tail(slowest["median"] / 2, slowest["p99"] / 2)
         latency = replace(tail, fast_s=slowest["min"] / 2)
     write_s = (0.0, 0.0)
-    kinds = trips
+    all_times = trips
     if status["measured"]["syncs"]["count"]:
         syncs = _seconds(status["measured"]["syncs"])
         write_s = syncs["min"], 2 * syncs["median"] - syncs["min"]  # centered on the median
-        kinds = [*trips, syncs]
+        all_times = [*trips, syncs]
     return Measured(
         server=status["name"],
         voters=sum(server["voter"] for server in status["configuration"]["servers"]),
         samples=round(max((times["count"] for times in trips), default=0)),
         latency=latency,
         write_s=write_s,
-        longest_s=max((times["max"] for times in kinds), default=0.0),
+        longest_s=max((times["max"] for times in all_times), default=0.0),
     )
 
 

@@ -66,28 +66,28 @@ class Comparison:
 
     def ratio(self, figure: str) -> float:
         """Return the larger median divided by the smaller one."""
-        least, most = sorted(self.medians(figure))
-        if least:
-            return most / least
-        return 1.0 if most == least else float("inf")
+        smaller, larger = sorted(self.medians(figure))
+        if smaller:
+            return larger / smaller
+        return 1.0 if larger == smaller else float("inf")
 
 
 class NotCompared(Exception):
     """Raised when all the simulated runs or all the live runs failed. The message gives the last failure's reason."""
 
 
-def compare(scenario: Scenario, seeds: Sequence[int], slack: float, tell: Callable[[str], None]) -> Comparison:
+def compare(scenario: Scenario, seeds: Sequence[int], slack: float, progress: Callable[[str], None]) -> Comparison:
     """Run the scenario with each seed, both simulated and live.
 
     `progress` is called with a status message before each live run. Raises NotCompared.
     """
-    alike = measurable(scenario)
+    comparable = measurable(scenario)
     failures: list[str] = []
-    simulated = _passed((_simulated(alike, seed) for seed in seeds), failures)
+    simulated = _passed((_simulated(comparable, seed) for seed in seeds), failures)
     live = []
     for number, seed in enumerate(seeds, 1):
-        tell(f"{scenario.name}: live run {number} of {len(seeds)}")
-        live += _passed([_live(alike, seed, slack)], failures)
+        progress(f"{scenario.name}: live run {number} of {len(seeds)}")
+        live += _passed([_live(comparable, seed, slack)], failures)
     if not simulated or not live:
         raise NotCompared(f"{scenario.name}: {failures[-1]}")
     return Comparison(scenario.name, tuple(simulated), tuple(live), tuple(failures))
@@ -123,11 +123,11 @@ def longest_outage(history: Iterable[Operation]) -> float:
     Clients stop while a scenario checks a history and then resume under new names, so each period is measured
     separately.
     """
-    answers: dict[str, list[float]] = {}
+    response_times: dict[str, list[float]] = {}
     for operation in history:
         if operation.returned is not None:
-            answers.setdefault(operation.process.rpartition("-")[0], []).append(operation.returned)
-    gaps = (after - before for times in answers.values() for before, after in pairwise(sorted(times)))
+            response_times.setdefault(operation.process.rpartition("-")[0], []).append(operation.returned)
+    gaps = (after - before for times in response_times.values() for before, after in pairwise(sorted(times)))
     return max(gaps, default=0.0)
 
 
@@ -156,9 +156,9 @@ def _passed(runs: Iterable[tuple[Report, int]], failures: list[str]) -> list[Fig
     figures = []
     for report, messages in runs:
         history = report.histories.get(GROUP, [])
-        answers = sum(operation.returned is not None for operation in history)
-        if report.verdict != PASS or not answers:
+        responses = sum(operation.returned is not None for operation in history)
+        if report.verdict != PASS or not responses:
             failures.append(report.reason or "the clients received no responses")
         else:
-            figures.append(Figures(longest_outage(history), report.elections, messages / answers))
+            figures.append(Figures(longest_outage(history), report.elections, messages / responses))
     return figures

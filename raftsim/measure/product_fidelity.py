@@ -57,18 +57,24 @@ def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course
     if not any(isinstance(check, Durable) for check in checks):
         expect = (*expect, Condition("{acked: present}", 0, (), final_checks=(Durable(),)))
     # Downtime is measured between two responses, so wait for a few responses before the first step and after the last.
-    answered = Condition("{the clients have received responses}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),))
-    served = Step(0, GROUP, Until(answered, DEFAULT_WITHIN_S, None))
-    alike = replace(
+    has_responses = Condition(
+        "{the clients have received responses}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),)
+    )
+    wait_for_responses = Step(0, GROUP, Until(has_responses, DEFAULT_WITHIN_S, None))
+    comparable = replace(
         scenario,
-        steps=(served, *(replace(step, action=_whole_for_converged(step.action)) for step in scenario.steps), served),
+        steps=(
+            wait_for_responses,
+            *(replace(step, action=_whole_for_converged(step.action)) for step in scenario.steps),
+            wait_for_responses,
+        ),
         clients=(*scenario.clients, FEW_CLIENTS),
         expect=expect,
     )
-    model = as_simulated(alike)
+    model = as_simulated(comparable)
     target = SimTarget(model, seed, digested=False)
     target.slack = slack * slack_of(scenario.on)
-    return _course(partial(run, model, target, seed)), _course(partial(play_live, alike, seed, slack))
+    return _course(partial(run, model, target, seed)), _course(partial(play_live, comparable, seed, slack))
 
 
 def _whole_for_converged(action: Action) -> Action:
@@ -81,11 +87,11 @@ def _whole_for_converged(action: Action) -> Action:
 def _course(play: Callable[[Tell, Look], Report]) -> Course:
     leaders: list[str] = []
 
-    def look(_now_s: float, _line: int, view: View) -> None:
+    def observe(_now_s: float, _line: int, view: View) -> None:
         if (leader := view.leader()) and [leader] != leaders[-1:]:
             leaders.append(leader)
 
-    report = play(lambda _: None, look)
+    report = play(lambda _: None, observe)
     lost = None
     if report.judge == DURABILITY:
         lost = True
@@ -114,8 +120,8 @@ def compare_with_product(
     comparison = ProductComparison({"simulated": [], "real": []}, [])
     for number, seed in enumerate(seeds, 1):
         show_progress(f"{scenario.name} on {scenario.cluster.product.name}: run {number} of {len(seeds)}")
-        for world, course in zip(comparison.courses, courses(scenario, seed, slack), strict=True):
-            comparison.courses[world].append(course)
-            if course.reason:
-                comparison.failures.append((world, seed, course))
+        for mode, summary in zip(comparison.courses, courses(scenario, seed, slack), strict=True):
+            comparison.courses[mode].append(summary)
+            if summary.reason:
+                comparison.failures.append((mode, seed, summary))
     return comparison

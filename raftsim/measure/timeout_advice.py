@@ -63,51 +63,51 @@ class Row:
         return abs(self.simulated_s / self.failover_s - 1) <= AGREES + self.chance
 
 
-def timing(wanted: Wanted, timeout_s: float) -> Timing:
+def timing(requirements: Wanted, timeout_s: float) -> Timing:
     return Timing(
-        servers=wanted.servers,
-        failed=wanted.failed,
+        servers=requirements.servers,
+        failed=requirements.failed,
         timeout_min_s=timeout_s,
         timeout_max_s=2 * timeout_s,
-        latency_s=wanted.latency.mean_s,
-        write_s=fmean(wanted.write_s),
+        latency_s=requirements.latency.mean_s,
+        write_s=fmean(requirements.write_s),
         pre_vote=True,
     )
 
 
-def pause_s(wanted: Wanted, timeout_s: float) -> float:
+def pause_s(requirements: Wanted, timeout_s: float) -> float:
     """Return the longest that a leader can pause without triggering an election.
 
     In the worst case, the pause starts a full interval after the last heartbeat, and the next heartbeat is slow to
     arrive.
     """
-    spread_s = wanted.latency.slow_s - wanted.latency.fast_s
+    spread_s = requirements.latency.slow_s - requirements.latency.fast_s
     return max(0.0, timeout_s - timeout_s / HEARTBEATS - spread_s)
 
 
-def objection(wanted: Wanted, timeout_s: float, split: float) -> str:
+def objection(requirements: Wanted, timeout_s: float, split: float) -> str:
     """Explain why these timeouts are too short, or return "" if they're long enough."""
-    tolerated_s = pause_s(wanted, timeout_s)
-    if timeout_s < TIMES_LATENCY * wanted.latency.mean_s:
+    tolerated_s = pause_s(requirements, timeout_s)
+    if timeout_s < TIMES_LATENCY * requirements.latency.mean_s:
         return f"the range is less than {TIMES_LATENCY} times the latency"
     if split > SPLIT:
         return f"{split:.0%} of elections end in a split vote"
-    if tolerated_s < wanted.pause_s:
+    if tolerated_s < requirements.pause_s:
         return f"a leader can only pause for {1000 * tolerated_s:.3g} ms"
     return ""
 
 
-def elections_s(wanted: Wanted, timeout_s: float, seeds: Sequence[int]) -> list[tuple[float, bool]]:
+def elections_s(requirements: Wanted, timeout_s: float, seeds: Sequence[int]) -> list[tuple[float, bool]]:
     """Simulate one failover per seed. For each, return the time since the leader crashed and whether a vote split."""
     election = Election(
-        servers=wanted.servers,
-        failed=wanted.failed,
+        servers=requirements.servers,
+        failed=requirements.failed,
         unequal=False,
         timeout_min_s=timeout_s,
         timeout_max_s=2 * timeout_s,
-        delay=wanted.latency.delay,
-        write_min_s=wanted.write_s[0],
-        write_max_s=wanted.write_s[1],
+        delay=requirements.latency.delay,
+        write_min_s=requirements.write_s[0],
+        write_max_s=requirements.write_s[1],
         synchronised=True,
         heard=True,
         pre_vote=True,
@@ -120,13 +120,13 @@ def elections_s(wanted: Wanted, timeout_s: float, seeds: Sequence[int]) -> list[
     return elections
 
 
-def row(wanted: Wanted, timeout_s: float, trials: int, seed: int, executor: Executor) -> Row:
+def row(requirements: Wanted, timeout_s: float, trials: int, seed: int, executor: Executor) -> Row:
     batches = [range(first, min(first + BATCH, seed + trials)) for first in range(seed, seed + trials, BATCH)]
-    results = executor.map(partial(elections_s, wanted, timeout_s), batches)
+    results = executor.map(partial(elections_s, requirements, timeout_s), batches)
     outcomes = [outcome for result in results for outcome in result]
-    times_s = [took_s for took_s, _ in outcomes]
-    theory = timing(wanted, timeout_s)
-    travel_s = 2 * wanted.latency.mean_s  # the old leader's last heartbeat plus the new leader's first one
+    times_s = [duration_s for duration_s, _ in outcomes]
+    theory = timing(requirements, timeout_s)
+    travel_s = 2 * requirements.latency.mean_s  # the old leader's last heartbeat plus the new leader's first one
     mean_s = fmean(times_s)
     return Row(
         timeout_s=timeout_s,
@@ -135,7 +135,7 @@ def row(wanted: Wanted, timeout_s: float, trials: int, seed: int, executor: Exec
         failover_s=theory.election_s + travel_s - timeout_s / HEARTBEATS / 2,
         simulated_s=mean_s,
         p99_s=curve(times_s).at(0.99),
-        pause_s=pause_s(wanted, timeout_s),
+        pause_s=pause_s(requirements, timeout_s),
         chance=SIGMAS * pstdev(times_s) / sqrt(trials) / mean_s,
     )
 
@@ -156,15 +156,17 @@ class Advice:
         text += f" and keep the split vote rate at or below {SPLIT:.0%}"
         if self.wanted.pause_s:
             text += f", while letting a leader pause for {1000 * self.wanted.pause_s:.3g} ms"
-        place = self.rows.index(self.best)
-        if place == 0:
+        position = self.rows.index(self.best)
+        if position == 0:
             return text
-        shorter = self.rows[place - 1]
-        why = objection(self.wanted, shorter.timeout_s, max(shorter.split, shorter.simulated_split))
-        return f"{text}. With the next shorter timeouts, {why}"
+        shorter = self.rows[position - 1]
+        problem = objection(self.wanted, shorter.timeout_s, max(shorter.split, shorter.simulated_split))
+        return f"{text}. With the next shorter timeouts, {problem}"
 
 
-def advise(wanted: Wanted, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]) -> Advice:
+def advise(
+    requirements: Wanted, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]
+) -> Advice:
     """Recommend timeouts, simulating `trials` failovers for each row.
 
     `progress` is called with each row's minimum timeout before that row is simulated. Raises NoAdvice if no timeouts
@@ -173,21 +175,25 @@ def advise(wanted: Wanted, trials: int, seed: int, executor: Executor, progress:
 
     def simulated(step_s: float) -> Row:
         progress(step_s)
-        return row(wanted, step_s, trials, seed, executor)
+        return row(requirements, step_s, trials, seed, executor)
 
-    least_s = SHORTEST * timing(wanted, inf).window_s
+    min_timeout_s = SHORTEST * timing(requirements, inf).window_s
     first = next(
-        (place for place, step_s in enumerate(STEPS_S) if not objection(wanted, step_s, timing(wanted, step_s).split)),
+        (
+            position
+            for position, step_s in enumerate(STEPS_S)
+            if not objection(requirements, step_s, timing(requirements, step_s).split)
+        ),
         len(STEPS_S),
     )
-    rows = [simulated(step_s) for step_s in STEPS_S[max(bisect_left(STEPS_S, least_s), first - BEFORE) : first]]
+    rows = [simulated(step_s) for step_s in STEPS_S[max(bisect_left(STEPS_S, min_timeout_s), first - BEFORE) : first]]
     best: Row | None = None
     for step_s in STEPS_S[first:]:
         rows.append(simulated(step_s))
-        if best is None and not objection(wanted, step_s, max(rows[-1].split, rows[-1].simulated_split)):
+        if best is None and not objection(requirements, step_s, max(rows[-1].split, rows[-1].simulated_split)):
             best = rows[-1]
         if best is not None and len(rows) > rows.index(best) + AFTER:
             break
     if best is None:
         raise NoAdvice("no election timeouts are long enough to meet these requirements")
-    return Advice(wanted, trials, tuple(rows), best)
+    return Advice(requirements, trials, tuple(rows), best)

@@ -51,17 +51,17 @@ def catch_up(ratio: float, seed: int) -> Measured:
     cluster.add("n4")
     assert cluster.change(LEARNER, "n4").kind == OK
     cluster.load(ratio * ENTRIES_PER_S)
-    watch = _Rounds(cluster, "n4")
-    first = watch.attempt()
-    added = cluster.change(VOTER, "n4").kind == OK
-    rounds = list(watch.durations)
-    again = 0
-    if not added and ratio < 1:
-        again = watch.attempt()
+    tracker = _Rounds(cluster, "n4")
+    first = tracker.attempt()
+    promoted = cluster.change(VOTER, "n4").kind == OK
+    rounds = list(tracker.durations)
+    retry_rounds = 0
+    if not promoted and ratio < 1:
+        retry_rounds = tracker.attempt()
         assert cluster.change(VOTER, "n4").kind == OK
-    shrink = (rounds[-1] / rounds[0]) ** (1 / (len(rounds) - 1))
+    measured_ratio = (rounds[-1] / rounds[0]) ** (1 / (len(rounds) - 1))
     line = tuple((float(number), 1000 * duration) for number, duration in enumerate(rounds, 1))
-    return Measured((shrink, first, float(added), again), line)
+    return Measured((measured_ratio, first, float(promoted), retry_rounds), line)
 
 
 class _Rounds:
@@ -78,12 +78,12 @@ class _Rounds:
         """Run until a round is shorter than an election timeout or ten rounds have passed. Return the round count."""
         before = len(self.durations)
 
-        def over() -> bool:
+        def is_finished() -> bool:
             self._look()
             count = len(self.durations) - before
             return count >= ROUNDS or (count > 0 and self.durations[-1] < TIMEOUT_S)
 
-        self._cluster.until(over)
+        self._cluster.until(is_finished)
         return len(self.durations) - before
 
     def _look(self) -> None:
@@ -95,13 +95,13 @@ class _Rounds:
 
 def _part(ratio: float) -> Part:
     needed = rounds_needed(ratio)
-    added = needed <= ROUNDS
-    again = needed - ROUNDS if not added and ratio < 1 else 0
+    promoted = needed <= ROUNDS
+    retry_rounds = needed - ROUNDS if not promoted and ratio < 1 else 0
     figures = (
         Expected("round / the one before", ratio, 0.05 * ratio, ""),
         Expected("rounds", min(needed, ROUNDS), 0, "rounds"),
-        Expected("gets its vote", float(added), 0, ""),
-        Expected("rounds when tried again", again, 0, "rounds"),
+        Expected("gets its vote", float(promoted), 0, ""),
+        Expected("rounds when tried again", retry_rounds, 0, "rounds"),
     )
     count = int(min(needed, ROUNDS))
     line = tuple((float(number), 1000 * FIRST_S * ratio ** (number - 1)) for number in range(1, count + 1))

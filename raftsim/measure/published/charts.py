@@ -57,11 +57,11 @@ def _scales(report: Report, lines: Iterable[list[Point]]) -> tuple[_Scale, _Scal
 
 def text(report: Report, series: str) -> list[str]:
     """Plot one series as text, using `*` for simulated points and `o` for published or expected ones."""
-    ours = report.simulated[series].drawn(ROWS)
-    theirs = report.published[series].drawn(ROWS)
-    x, y = _scales(report, [ours, theirs])
+    simulated = report.simulated[series].drawn(ROWS)
+    published = report.published[series].drawn(ROWS)
+    x, y = _scales(report, [simulated, published])
     grid = [[" "] * COLUMNS for _ in range(ROWS)]
-    for line, marks in ((ours, {" ": "*"}), (theirs, _BOTH)):
+    for line, marks in ((simulated, {" ": "*"}), (published, _BOTH)):
         for point in line:
             row = grid[round((ROWS - 1) * (1 - y.place(point[1])))]
             column = round((COLUMNS - 1) * x.place(point[0]))
@@ -79,7 +79,10 @@ def text(report: Report, series: str) -> list[str]:
 
 def svg(report: Report) -> str:
     """Plot all series as SVG, with solid lines for simulated results and dashed lines for published or expected ones."""
-    pairs = {name: (ours.drawn(STEPS), report.published[name].drawn(STEPS)) for name, ours in report.simulated.items()}
+    pairs = {
+        name: (simulated.drawn(STEPS), report.published[name].drawn(STEPS))
+        for name, simulated in report.simulated.items()
+    }
     x, y = _scales(report, [line for pair in pairs.values() for line in pair])
     chart = report.chart
     title = escape(f"{report.experiment}: {chart.title}, simulated (solid) and {chart.other} (dashed)")
@@ -90,11 +93,11 @@ def svg(report: Report) -> str:
         f'<text x="{LEFT}" y="22" font-size="14">{title}</text>',
         *_axes(x, y),
     ]
-    for place, (series, (ours, theirs)) in enumerate(pairs.items()):
-        colour = COLOURS[place % len(COLOURS)]
-        parts += [_line(ours, x, y, colour, ""), _line(theirs, x, y, colour, "4 3")]
-        top = TOP + 18 * (place + 1)
-        parts.append(f'<text x="{WIDTH - RIGHT + 12}" y="{top}" fill="{colour}">{escape(series)}</text>')
+    for position, (series, (simulated, published)) in enumerate(pairs.items()):
+        color = COLOURS[position % len(COLOURS)]
+        parts += [_line(simulated, x, y, color, ""), _line(published, x, y, color, "4 3")]
+        top = TOP + 18 * (position + 1)
+        parts.append(f'<text x="{WIDTH - RIGHT + 12}" y="{top}" fill="{color}">{escape(series)}</text>')
     return "\n".join([*parts, "</svg>", ""])
 
 
@@ -106,9 +109,9 @@ def _down(scale: _Scale, value: float) -> float:
     return TOP + (HEIGHT - TOP - BOTTOM) * (1 - scale.place(value))
 
 
-def _line(points: list[Point], x: _Scale, y: _Scale, colour: str, dashes: str) -> str:
+def _line(points: list[Point], x: _Scale, y: _Scale, color: str, dashes: str) -> str:
     placed = " ".join(f"{_across(x, point[0]):.1f},{_down(y, point[1]):.1f}" for point in points)
-    return f'<polyline points="{placed}" fill="none" stroke="{colour}" stroke-width="1.5" stroke-dasharray="{dashes}"/>'
+    return f'<polyline points="{placed}" fill="none" stroke="{color}" stroke-width="1.5" stroke-dasharray="{dashes}"/>'
 
 
 def _axes(x: _Scale, y: _Scale) -> list[str]:

@@ -21,9 +21,9 @@ def split_probability(servers: int, failed: int, window: float) -> float:
     `window` is the time it takes to hear from a candidate, as a fraction of the timeout range.
     """
     up = servers - failed
-    least = up - servers // 2
+    min_rivals = up - servers // 2
     window = min(window, 1.0)
-    return sum(comb(up, k) * window**k * (1 - window) ** (up - k) for k in range(least, up + 1))
+    return sum(comb(up, k) * window**k * (1 - window) ** (up - k) for k in range(min_rivals, up + 1))
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +61,6 @@ class Timing:
         up = self.servers - self.failed
         first_s = self.timeout_min_s + (self.timeout_max_s - self.timeout_min_s) / (up + 1)
         pre_vote_s = 2 * self.latency_s if self.pre_vote else 0.0
-        asked_s = first_s + pre_vote_s + self.window_s
+        attempt_s = first_s + pre_vote_s + self.window_s
         split = self.split
-        return asked_s / (1 - split) + self.write_s + self.latency_s if split < 1 else float("inf")
+        return attempt_s / (1 - split) + self.write_s + self.latency_s if split < 1 else float("inf")

@@ -95,17 +95,17 @@ def elect(election: Election, seed: int) -> Elected:
     def leader() -> Raft | None:
         return next((raft for raft in _rafts(world, up) if raft.role == LEADER), None)
 
-    def over() -> bool:
-        new = leader()
-        if new is None or not election.heard:
-            return new is not None
-        return all(raft.leader == new.id and raft.term == new.term for raft in _rafts(world, up))
+    def is_finished() -> bool:
+        winner = leader()
+        if winner is None or not election.heard:
+            return winner is not None
+        return all(raft.leader == winner.id and raft.term == winner.term for raft in _rafts(world, up))
 
-    world.run_until(over, PATIENCE_S)
-    new = leader()
-    if new is None:
+    world.run_until(is_finished, PATIENCE_S)
+    winner = leader()
+    if winner is None:
         raise ValueError(f"no leader was elected within {PATIENCE_S:.0f} s")
-    return Elected(world.now, new.term - 1)
+    return Elected(world.now, winner.term - 1)
 
 
 def _rafts(world: World, names: list[str]) -> list[Raft]:

@@ -151,15 +151,15 @@ class Curve:
     mean_ms: float
     points: tuple[Point, ...]
 
-    def at(self, share: float) -> float:
+    def at(self, quantile: float) -> float:
         """Return the time at the given quantile, interpolating between points."""
-        before = self.points[0]
+        previous = self.points[0]
         for point in self.points:
-            if point[0] >= share:
-                part = (share - before[0]) / (point[0] - before[0]) if point[0] > before[0] else 1.0
-                return before[1] + part * (point[1] - before[1])
-            before = point
-        return before[1]
+            if point[0] >= quantile:
+                weight = (quantile - previous[0]) / (point[0] - previous[0]) if point[0] > previous[0] else 1.0
+                return previous[1] + weight * (point[1] - previous[1])
+            previous = point
+        return previous[1]
 
     def drawn(self, steps: int) -> list[Point]:
         """Sample the distribution as a line of `steps` (time, fraction) points."""
@@ -170,5 +170,5 @@ def curve(times_ms: Sequence[float]) -> Curve:
     """Build the distribution of the given simulated times."""
     ordered = sorted(times_ms)
     last = len(ordered) - 1
-    points = [(place / last if last else 1.0, time) for place, time in enumerate(ordered)]
+    points = [(rank / last if last else 1.0, time) for rank, time in enumerate(ordered)]
     return Curve(fmean(ordered), tuple(points))

@@ -19,19 +19,19 @@ from raftsim.measure.published.election_trial import Election, elect
 from raftsim.server.faults.delays import Uniform
 
 FIGURE_16: Final = {
-    f"{least_ms}-{most_ms}": Election(
+    f"{min_ms}-{max_ms}": Election(
         servers=5,
         failed=1,
         unequal=True,
-        timeout_min_s=least_ms / 1000,
-        timeout_max_s=most_ms / 1000,
+        timeout_min_s=min_ms / 1000,
+        timeout_max_s=max_ms / 1000,
         delay=Uniform(0.0014, 0.0032),
         write_min_s=0.0004,
         write_max_s=0.0009,
         synchronised=True,
         heard=True,
     )
-    for least_ms, most_ms in (
+    for min_ms, max_ms in (
         *((150, 155), (150, 175), (150, 200), (150, 300)),
         *((12, 24), (25, 50), (50, 100), (100, 200)),
     )

@@ -97,12 +97,12 @@ class Cluster:
         assert name is not None
         return name
 
-    def until(self, over: Callable[[], bool]) -> float:
+    def until(self, condition: Callable[[], bool]) -> float:
         """Run until `condition()` is true, and return the elapsed time in seconds."""
-        began = self.world.now
-        if not self.world.run_until(over, PATIENCE_S):
+        start = self.world.now
+        if not self.world.run_until(condition, PATIENCE_S):
             raise ValueError(f"the condition wasn't met within {PATIENCE_S:.0f} s")
-        return self.world.now - began
+        return self.world.now - start
 
     def add(self, name: str) -> None:
         """Start a new server behind a low-bandwidth link, without adding it to the configuration."""

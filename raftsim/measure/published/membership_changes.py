@@ -60,14 +60,14 @@ def vote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Measu
         assert cluster.change(LEARNER, name).kind == OK
     if failing:
         cluster.world.crash(next(name for name in cluster.world.names if name != leader))
-    refused = cluster.change(VOTER, new[0]).reason == LAGGING
+    rejected = cluster.change(VOTER, new[0]).reason == LAGGING
     world = cluster.world
     slowest_s = 0.0
     for _ in range(WRITES):
-        began = world.now
+        start = world.now
         committed = world.ask(leader, PUT).kind == OK
-        slowest_s = max(slowest_s, world.now - began if committed else PATIENCE_S)
-    return Measured((1000 * slowest_s, float(refused)))
+        slowest_s = max(slowest_s, world.now - start if committed else PATIENCE_S)
+    return Measured((1000 * slowest_s, float(rejected)))
 
 
 def leader_leaves(seed: int) -> Measured:
@@ -110,8 +110,8 @@ def _no_gap(new: tuple[str, ...], *, failing: bool) -> Part:
     return Part(partial(vote_when_caught_up, new, failing), (commit, Expected("vote is refused", 1, 0, "")))
 
 
-def _agreement(refused: int, *terms: int) -> Part:
-    return Part(partial(agree, terms), (Expected("refused Appends", refused, 0, ""),))
+def _agreement(rejections: int, *terms: int) -> Part:
+    return Part(partial(agree, terms), (Expected("refused Appends", rejections, 0, ""),))
 
 
 _TIMEOUT_MS: Final = 1000 * TIMEOUT_S

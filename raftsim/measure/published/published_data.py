@@ -14,7 +14,7 @@ from raftsim.measure.published.experiment_result import Curve
 def published(experiment: str) -> dict[str, Curve]:
     """Return an experiment's published curves, keyed by series name."""
     return {
-        name: Curve(data["mean_ms"], tuple((share, time) for share, time in data["points"]))
+        name: Curve(data["mean_ms"], tuple((fraction, time) for fraction, time in data["points"]))
         for name, data in published_data(experiment).items()
     }
 

@@ -39,24 +39,24 @@ def run(name: str, trials: int | None, seed: int, executor: Executor, progress: 
     experiment = EXPERIMENTS[name]
     count = trials or experiment.trials
     report = Report(name, count, chart=experiment.chart)
-    done = 0
+    finished = 0
     total = count * len(experiment.series)
     batches = [
-        (series, executor.map(partial(_batch, name, series), _seeds(seed + place * SEEDS, count)))
-        for place, series in enumerate(experiment.series)
+        (series, executor.map(partial(_batch, name, series), _seeds(seed + position * SEEDS, count)))
+        for position, series in enumerate(experiment.series)
     ]
     for series, results in batches:
         outcomes: list[Any] = []
         for result in results:
             outcomes += result
-            done += len(result)
-            progress(done, total)
+            finished += len(result)
+            progress(finished, total)
         experiment.judge(report, series, outcomes)
     return report
 
 
 def _seeds(first: int, count: int) -> Iterator[range]:
-    return (range(first + place, first + min(place + BATCH, count)) for place in range(0, count, BATCH))
+    return (range(first + offset, first + min(offset + BATCH, count)) for offset in range(0, count, BATCH))
 
 
 def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
@@ -66,41 +66,44 @@ def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
 
 
 def _judge_figure16(report: Report, series: str, outcomes: list[float]) -> None:
-    ours, theirs = _curves(report, series, outcomes)
+    simulated_curve, published_curve = _curves(report, series, outcomes)
     pairs = {
-        "p10": (ours.at(0.1), theirs.at(0.1)),
-        "median": (ours.at(0.5), theirs.at(0.5)),
-        "mean": (ours.mean_ms, theirs.mean_ms),
+        "p10": (simulated_curve.at(0.1), published_curve.at(0.1)),
+        "median": (simulated_curve.at(0.5), published_curve.at(0.5)),
+        "mean": (simulated_curve.mean_ms, published_curve.mean_ms),
     }
     for name, (simulated, expected) in pairs.items():
         report.figures.append(Figure(series, name, simulated, expected, within=0.1 * expected))
-    report.figures.append(Figure(series, "p90", ours.at(0.9), theirs.at(0.9), None))
+    report.figures.append(Figure(series, "p90", simulated_curve.at(0.9), published_curve.at(0.9), None))
 
 
 def _judge_availsim(report: Report, series: str, outcomes: list[float]) -> None:
-    ours, theirs = _curves(report, series, outcomes)
-    within = None if AVAILSIM[series].unequal else 0.03 * theirs.mean_ms
-    report.figures.append(Figure(series, "mean", ours.mean_ms, theirs.mean_ms, within))
-    shares = {"p10": 0.1, "median": 0.5, "p90": 0.9, "p99": 0.99}
-    report.figures += [Figure(series, name, ours.at(share), theirs.at(share), None) for name, share in shares.items()]
+    simulated_curve, published_curve = _curves(report, series, outcomes)
+    within = None if AVAILSIM[series].unequal else 0.03 * published_curve.mean_ms
+    report.figures.append(Figure(series, "mean", simulated_curve.mean_ms, published_curve.mean_ms, within))
+    quantiles = {"p10": 0.1, "median": 0.5, "p90": 0.9, "p99": 0.99}
+    report.figures += [
+        Figure(series, name, simulated_curve.at(quantile), published_curve.at(quantile), None)
+        for name, quantile in quantiles.items()
+    ]
 
 
 def _curves(report: Report, series: str, outcomes: list[float]) -> tuple[Curve, Curve]:
-    ours = experiment_result.curve(outcomes)
-    theirs = published_data.published(report.experiment)
-    report.published = theirs
-    report.simulated[series] = ours
-    return ours, theirs[series]
+    simulated_curve = experiment_result.curve(outcomes)
+    published_curve = published_data.published(report.experiment)
+    report.published = published_curve
+    report.simulated[series] = simulated_curve
+    return simulated_curve, published_curve[series]
 
 
 def _of_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experiment:
     def trial(series: str, seed: int) -> Measured:
         return table[series].trial(seed)
 
-    def judge(report: Report, series: str, outcomes: list[Measured]) -> None:
+    def evaluate(report: Report, series: str, outcomes: list[Measured]) -> None:
         experiment_result.judge(report, series, table[series], outcomes)
 
-    return Experiment(tuple(table), trials, trial, judge, chart)
+    return Experiment(tuple(table), trials, trial, evaluate, chart)
 
 
 EXPERIMENTS: Final = {

@@ -81,8 +81,8 @@ class _Clients:
         self.done = 0
         self._world = world
         self._leader = leader
-        for place in range(count):
-            world.after(CLIENT_S * place / count, self._ask)
+        for number in range(count):
+            world.after(CLIENT_S * number / count, self._ask)
 
     def _ask(self) -> None:
         self._world.after(CLIENT_S / 2, self._arrive)
@@ -126,8 +126,8 @@ def _of_clients(clients: int) -> Part:
         Expected(_counted(servers, "server"), rate, bound, "/s")
         for servers, rate, bound in zip(SERVERS, published, bounds, strict=True)
     ]
-    fall = published[0] / published[-1]
-    ratio = Expected("1 server / 5 servers", fall, WITHIN * fall, "")
+    slowdown = published[0] / published[-1]
+    ratio = Expected("1 server / 5 servers", slowdown, WITHIN * slowdown, "")
     return Part(partial(_rates, clients), (*rates, ratio), _line(published))
 
 
@@ -158,9 +158,9 @@ def latency_ms(prepare: Callable[[World, str], Any], seed: int) -> Measured:
     """Measure one write on an idle three-server cluster, from its arrival at the leader until the response."""
     world, leader = _cluster(3, seed, 0.0)
     prepare(world, leader)
-    began = world.now
+    start = world.now
     world.ask(leader, VALUE)
-    return Measured((1000 * (world.now - began),))
+    return Measured((1000 * (world.now - start),))
 
 
 def _one_write(prepare: Callable[[World, str], Any], expected_s: float) -> Part:
