@@ -15,10 +15,10 @@ from typing import Any, Final, Protocol, Self
 from raftsim.base import system
 
 CALL_S: Final = 5
-COMPUTING_S: Final = 1.0  # far more CPU time than any call needs, yet short enough to catch an infinite loop quickly
-_STEP_S: Final = 0.25
-_AGAIN_S: Final = 0.05
-_JUMPS: Final = 1_000  # number of jumps in the user's loops between clock checks
+CPU_LIMIT_S: Final = 1.0  # far more CPU time than any call needs, yet short enough to catch an infinite loop quickly
+_TICK_S: Final = 0.25
+_RETRY_S: Final = 0.05
+_JUMPS_PER_CHECK: Final = 1_000  # number of jumps in the user's loops between clock checks
 # raftsim's directory, as it appears in tracebacks.
 PACKAGE: Final = str(Path((lambda: None).__code__.co_filename).parents[1])
 
@@ -31,7 +31,7 @@ class CallLimit:
     """Raise CallTooLong inside any call that takes more than `limit_s` seconds. A limit of 0 disables the check.
 
     Wrap each call in `begin` and `end`. A call that's computing rather than waiting is interrupted sooner, after
-    COMPUTING_S of CPU time.
+    CPU_LIMIT_S of CPU time.
 
     Calls are timed with a periodic alarm, because setting a new alarm for each call would take longer than most calls
     do. Counting alarms also excludes any time that the process spent suspended by Ctrl-Z.
@@ -39,14 +39,14 @@ class CallLimit:
 
     def __init__(self, limit_s: int = CALL_S) -> None:
         self._limit_s = limit_s
-        self._passed_s = 0.0
-        self._computed_s = 0.0  # the process's CPU time at the first alarm during this call
-        self._calling = False
+        self._elapsed_s = 0.0
+        self._cpu_start_s = 0.0  # the process's CPU time at the first alarm during this call
+        self._in_call = False
         self._alarms = _platform_alarms()
 
     def __enter__(self) -> Self:
         if self._limit_s:
-            self._alarms.start(self._step)
+            self._alarms.start(self._tick)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -54,22 +54,22 @@ class CallLimit:
             self._alarms.stop()
 
     def begin(self) -> None:
-        self._passed_s = 0.0
-        self._calling = True
+        self._elapsed_s = 0.0
+        self._in_call = True
 
     def end(self) -> None:
-        self._calling = False
+        self._in_call = False
 
-    def _step(self) -> None:
-        if not self._calling:
+    def _tick(self) -> None:
+        if not self._in_call:
             return
-        if not self._passed_s:
-            self._computed_s = process_time()
-        self._passed_s += _STEP_S
-        exceeded_cpu_limit = process_time() - self._computed_s > COMPUTING_S
-        if exceeded_cpu_limit or self._passed_s > self._limit_s:
-            self._alarms.hurry()  # a bare `except` in the user's loop may swallow the exception
-            limit = f"{COMPUTING_S:g} s of CPU time" if exceeded_cpu_limit else f"{self._limit_s} s"
+        if not self._elapsed_s:
+            self._cpu_start_s = process_time()
+        self._elapsed_s += _TICK_S
+        exceeded_cpu_limit = process_time() - self._cpu_start_s > CPU_LIMIT_S
+        if exceeded_cpu_limit or self._elapsed_s > self._limit_s:
+            self._alarms.fire_soon()  # a bare `except` in the user's loop may swallow the exception
+            limit = f"{CPU_LIMIT_S:g} s of CPU time" if exceeded_cpu_limit else f"{self._limit_s} s"
             raise CallTooLong(f"the call didn't return within {limit}")
 
 
@@ -80,11 +80,11 @@ def _platform_alarms() -> _Alarms:
 
 
 class _Alarms(Protocol):
-    """A periodic alarm that interrupts the running code every _STEP_S to call a function."""
+    """A periodic alarm that interrupts the running code every _TICK_S to call a function."""
 
     def start(self, callback: Callable[[], None]) -> None: ...
     def stop(self) -> None: ...
-    def hurry(self) -> None:
+    def fire_soon(self) -> None:
         """Fire the alarm again soon.
 
         Implementations without a timer do nothing here, because their next tick or jump comes soon enough.
@@ -96,17 +96,17 @@ class _TimerAlarms:
     """An alarm based on the main thread's interval timer. `stop` restores the previous timer and signal handler."""
 
     def start(self, callback: Callable[[], None]) -> None:
-        self._former = system.setitimer(system.ITIMER_REAL, 0)
+        self._previous_timer = system.setitimer(system.ITIMER_REAL, 0)
         self._handler = signal.signal(system.SIGALRM, lambda _, __: callback())
-        system.setitimer(system.ITIMER_REAL, _STEP_S, _STEP_S)
+        system.setitimer(system.ITIMER_REAL, _TICK_S, _TICK_S)
 
     def stop(self) -> None:
         system.setitimer(system.ITIMER_REAL, 0)
         signal.signal(system.SIGALRM, self._handler)
-        system.setitimer(system.ITIMER_REAL, *self._former)
+        system.setitimer(system.ITIMER_REAL, *self._previous_timer)
 
-    def hurry(self) -> None:
-        system.setitimer(system.ITIMER_REAL, _AGAIN_S, _STEP_S)
+    def fire_soon(self) -> None:
+        system.setitimer(system.ITIMER_REAL, _RETRY_S, _TICK_S)
 
 
 class _ThreadAlarms(_Alarms):
@@ -127,7 +127,7 @@ class _ThreadAlarms(_Alarms):
         signal.signal(signal.SIGTERM, self._handler)
 
     def _interrupt(self) -> None:
-        while not self._stopped.wait(_STEP_S):
+        while not self._stopped.wait(_TICK_S):
             interrupt_main(signal.SIGTERM)
 
 
@@ -135,9 +135,9 @@ class _LoopAlarms(_Alarms):
     """An alarm for Python in a browser, which has no SIGALRM. It checks the clock from loops in non-raftsim code."""
 
     def start(self, callback: Callable[[], None]) -> None:
-        self._ring = callback
-        self._left = _JUMPS
-        self._due = process_time() + _STEP_S
+        self._callback = callback
+        self._jumps_left = _JUMPS_PER_CHECK
+        self._due = process_time() + _TICK_S
         self._monitoring: Any = sys.monitoring  # type: ignore[attr-defined,unused-ignore]  # from Python 3.12 on
         self._tool = self._monitoring.DEBUGGER_ID
         self._monitoring.use_tool_id(self._tool, __name__)
@@ -150,10 +150,10 @@ class _LoopAlarms(_Alarms):
     def _jump(self, code: CodeType, _: int, __: int) -> object:
         if code.co_filename.startswith(PACKAGE):
             return self._monitoring.DISABLE  # stop reporting this jump
-        self._left -= 1
-        if self._left <= 0:
+        self._jumps_left -= 1
+        if self._jumps_left <= 0:
             if process_time() >= self._due:
-                self._ring()
-                self._due = process_time() + _STEP_S
-            self._left = _JUMPS
+                self._callback()
+                self._due = process_time() + _TICK_S
+            self._jumps_left = _JUMPS_PER_CHECK
         return None

@@ -17,26 +17,26 @@ from raftsim.sim.network import Network
 from raftsim.sim.server_config import Observer
 from raftsim.sim.virtual_time import Timeline
 
-MOST_CALLS: Final = 5_000  # limit for all servers combined in a tenth of an election timeout; about ten is typical
+MAX_CALLS: Final = 5_000  # limit for all servers combined in a tenth of an election timeout; about ten is typical
 
 
-class Places:
+class SourceLocator:
     """Finds source locations in the user's code, such as `my_raft.py:57`.
 
     This base class doesn't track any locations, which makes runs faster.
     """
 
-    def calling(self) -> str:
+    def current_location(self) -> str:
         """Return the location that's currently executing."""
         return ""
 
-    def changed(self, node: Raft | None, fact: str) -> str:  # noqa: ARG002
+    def last_change(self, node: Raft | None, fact: str) -> str:  # noqa: ARG002
         """Return the location where `node` last changed `fact`."""
         return ""
 
 
 @dataclass
-class Cluster:
+class UserCluster:
     """The state shared by all hosts in one run.
 
     `payloads` maps the `id()` of each message to the message and its serialized content.
@@ -48,16 +48,16 @@ class Cluster:
     timeline: Timeline
     network: Network
     listeners: Mapping[str, list[Observer]]
-    places: Places = field(default_factory=Places)
+    places: SourceLocator = field(default_factory=SourceLocator)
     persists: bool = True  # if False, no server will crash, so in-memory state is treated as saved
     commands: ClientCommands = field(default_factory=ClientCommands)
     # The first entry that any server applied at each index, starting from index 1.
     applied: list[Entry] = field(default_factory=list)
     snapshot_entries: int = 0  # number of entries between snapshots, or 0 for no snapshots
-    texts: dict[int, tuple[Sent, bytes]] = field(default_factory=dict)
+    payloads: dict[int, tuple[Sent, bytes]] = field(default_factory=dict)
     tracebacks: list[str] = field(default_factory=list)
     calls: int = 0
-    calling: str = ""  # the server whose code is currently running
+    running_server: str = ""  # the server whose code is currently running
     timeout_s: float = 1.0  # the election timeout, once it has been measured
     stall_s: float = 0.0  # the longest that a program's thread may be stalled before acquiring a free lock
     _period: tuple[int, int] = -1, 0  # the current tenth of an election timeout, and the call count when it started
@@ -66,14 +66,14 @@ class Cluster:
         self.limit = CallLimit(self.user.limit_s)
 
     def count_call(self) -> None:
-        """Count a call into the user's code. Raises NeverRests if calls keep triggering more calls."""
+        """Count a call into the user's code. Raises Livelock if calls keep triggering more calls."""
         self.calls += 1
         period = int(self.timeline.now * 10 / self.timeout_s)
         if period != self._period[0]:
             self._period = period, self.calls
-        if self.calls - self._period[1] > MOST_CALLS:
-            raise NeverRests
+        if self.calls - self._period[1] > MAX_CALLS:
+            raise Livelock
 
 
-class NeverRests(Exception):
+class Livelock(Exception):
     """Raised when the servers keep triggering calls in an endless loop."""

@@ -68,7 +68,7 @@ class Node:
         self.peers = [*peers]
         self.now = 0.0
         self.random = random
-        self.stall_s = 0.0  # only used by external programs; see `Cluster.stall_s`
+        self.stall_s = 0.0  # only used by external programs; see `UserCluster.stall_s`
         self.place = ""  # the source location that an external program reported for the next call
         self._peers = frozenset(peers)
         self._shift = shift  # 1 if the implementation's first applied index is 0

@@ -17,7 +17,7 @@ from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, Run
 
-KEPT: Final = 60  # number of files to keep from recent runs, at three files per run
+MAX_FILES: Final = 60  # number of files to keep from recent runs, at three files per run
 
 
 class Shown(NamedTuple):
@@ -29,7 +29,7 @@ class Shown(NamedTuple):
 
 def record(result: Judgement, trace: str, output: TextIO | None) -> Shown:
     """Record the run for this result, and write a report if it failed. Raises Failure."""
-    directory = _pages()
+    directory = _reports_directory()
     name = re.sub(r"\W+", "-", Path(result.subject.source).stem)
     file = directory / f"{name}-{result.seed}.html"
     path = trace or str(directory / f"{name}-{result.seed}.jsonl.gz")
@@ -37,11 +37,11 @@ def record(result: Judgement, trace: str, output: TextIO | None) -> Shown:
         run = result.record(path, output)
     if result.failure is None:
         return Shown(run, "")
-    _write_page(file, result, run, path)
+    _write_report(file, result, run, path)
     return Shown(run, f"{file.as_uri()}#play=1&event={run.event}")
 
 
-def _pages() -> Path:
+def _reports_directory() -> Path:
     """Return the directory for recent reports and traces, after deleting the oldest files.
 
     Raises Failure if the directory isn't writable.
@@ -49,14 +49,14 @@ def _pages() -> Path:
     directory = state_folder() / "tests"
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        for old_file in sorted(directory.iterdir(), key=lambda file: file.stat().st_mtime)[:-KEPT]:
+        for old_file in sorted(directory.iterdir(), key=lambda file: file.stat().st_mtime)[:-MAX_FILES]:
             old_file.unlink()
     except OSError as error:
         raise Failure(unwritable(directory, error), code=BAD_INPUT) from None
     return directory
 
 
-def _write_page(file: Path, result: Judgement, run: Recorded, trace: str) -> None:
+def _write_report(file: Path, result: Judgement, run: Recorded, trace: str) -> None:
     subject = result.subject
     violation = run.ending.violation
     assert violation is not None

@@ -18,7 +18,7 @@ from typing import Any, Final
 from raftsim.grader import contract, implementation
 from raftsim.grader.call_limit import CallTooLong
 from raftsim.grader.client_commands import KeyValueStore
-from raftsim.grader.cluster import Cluster
+from raftsim.grader.cluster import UserCluster
 from raftsim.grader.contract import Node, Output, Raft
 from raftsim.grader.message_forms import MessageForms, Sent
 from raftsim.grader.state_events import StateEvents
@@ -33,13 +33,13 @@ from raftsim.trace import events
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import Event
 
-LONG_CALL: Final = 100_000  # a call that times out takes about as long as this many normal calls
+TIMED_OUT_CALL_COST: Final = 100_000  # a call that times out takes about as long as this many normal calls
 
 
 class UserHost:
     """The host for one of the user's servers. `node` is None while the server is down."""
 
-    def __init__(self, info: PeerInfo, name: str, cluster: Cluster) -> None:
+    def __init__(self, info: PeerInfo, name: str, cluster: UserCluster) -> None:
         self.info = info
         self.name = name
         self.id = info.id
@@ -54,7 +54,7 @@ class UserHost:
         self._network = cluster.network
         self._listeners = cluster.listeners
         self._rng = Random(f"{cluster.seed}/node/{name}")
-        self._calls: Node
+        self._api: Node
         self._state = StateEvents(self.id, cluster, self.emit)
         self._forms = MessageForms(cluster.commands.entry, cluster.user.numbering, cluster.user.facts)
         self._deadline = inf
@@ -86,10 +86,10 @@ class UserHost:
         self._store = KeyValueStore()
         self._state.start()
         peers = tuple(id for id in self._cluster.members.voters if id != self.id)
-        self._calls = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
-        self._calls.observe(self._note, self._cluster.places.calling)
+        self._api = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
+        self._api.observe(self._note, self._cluster.places.current_location)
         saved = None if self.saved is None else contract.unpacked(self.saved)
-        self._call(self._make, self._calls, saved)
+        self._call(self._make, self._api, saved)
         if self.life == 1 and self._deadline < inf:
             self.first_timer_s = self._deadline - self.clock.now()
 
@@ -123,7 +123,7 @@ class UserHost:
         """Make every save take `save_s` seconds from now on, even after a restart."""
         if save_s != self._save_s:
             self._save_s = save_s
-            self._tell_fault("slow disk", self.name, repr(save_s))
+            self._report_fault("slow disk", self.name, repr(save_s))
 
     def redraw(self, seed: str) -> None:
         self._rng.seed(f"{seed}/node/{self.name}")
@@ -136,15 +136,15 @@ class UserHost:
         """Resume the server and deliver all of its queued inputs."""
         self.paused = False
         self.emit(events.RESUME, None)
-        self._handle_waiting()
+        self._drain_queue()
 
-    def _handle_waiting(self) -> None:
+    def _drain_queue(self) -> None:
         queued, self._waiting = self._waiting, []
         for handler, args in queued:
             self._input(handler, *args)
 
     @property
-    def leads(self) -> int | None:
+    def leader_term(self) -> int | None:
         """The server's term if it considers itself the leader, or None otherwise."""
         return self._state.term if self.node is not None and self._state.role == LEADER else None
 
@@ -169,7 +169,7 @@ class UserHost:
         assert self.node is not None
         self.emit(events.DELIVER, message)
         self._network.delivered += 1
-        content = contract.unpacked(self._cluster.texts[id(message)][1])
+        content = contract.unpacked(self._cluster.payloads[id(message)][1])
         self._received = message
         self._call(self.node.receive, message.src, content)
         self._received = None
@@ -199,7 +199,7 @@ class UserHost:
         self._clients[command["id"]] = number, pending
         self.emit(events.REQUEST, (number, request))
         if self._call(self.node.request, command) is False and self._clients.pop(command["id"], None) is not None:
-            self._end(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
+            self._respond(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
 
     def client_disconnected(self, pending: PendingOutcome) -> None:
         """Do nothing. The response will simply be discarded."""
@@ -225,11 +225,11 @@ class UserHost:
     def _call(self, method: Callable[..., object], *args: Any) -> object:
         """Call the implementation and process its outputs. An exception crashes the server."""
         cluster = self._cluster
-        api = self._calls
+        api = self._api
         cluster.count_call()
         api.now = self.clock.now()
         api.stall_s = cluster.stall_s
-        cluster.calling = self.name
+        cluster.running_server = self.name
         try:
             cluster.limit.begin()
             result = method(*args)
@@ -237,33 +237,33 @@ class UserHost:
         except (Exception, SystemExit, CallTooLong) as error:  # noqa: BLE001 - it is a finding
             cluster.limit.end()
             if isinstance(error, CallTooLong):
-                cluster.calls += LONG_CALL
-            cluster.tracebacks.append(implementation.own_traceback(error, cluster.user.file))
+                cluster.calls += TIMED_OUT_CALL_COST
+            cluster.tracebacks.append(implementation.user_traceback(error, cluster.user.file))
             self.place = ""  # the traceback already shows the location
             name = "__init__" if method == self._make else method.__name__
-            self.emit(events.ERROR, implementation.in_words(error, name))
+            self.emit(events.ERROR, implementation.describe_error(error, name))
             self.crash()
             return None
-        self._go_on(self._carry_out(api.take_outputs()))
+        self._continue_call(self._process_outputs(api.take_outputs()))
         return result
 
-    def _go_on(self, call: Iterator[None]) -> None:
+    def _continue_call(self, call: Iterator[None]) -> None:
         """Process a call's remaining outputs, stopping if one has to wait for the disk."""
         for _ in call:
             self._saving = call
-            self._timeline.at(self._timeline.now + self._save_s, self._saved, call)
+            self._timeline.at(self._timeline.now + self._save_s, self._on_saved, call)
             return
         snapshot_interval = self._cluster.snapshot_entries
         if self.node is not None and 0 < snapshot_interval <= self._applied - self._snapshot:
             self._take_snapshot(self.node)
 
-    def _saved(self, call: Iterator[None]) -> None:
+    def _on_saved(self, call: Iterator[None]) -> None:
         """Continue a call after its save completes, unless the server has crashed in the meantime."""
         if self._saving is call:
             self._saving = None
-            self._go_on(call)
+            self._continue_call(call)
             if not self.paused:
-                self._handle_waiting()
+                self._drain_queue()
 
     def _take_snapshot(self, node: Raft) -> None:
         index = self._snapshot = self._applied
@@ -272,7 +272,7 @@ class UserHost:
         if self.node is not None:
             self._state.has_snapshot(index, _digest(state))
 
-    def _carry_out(self, outputs: list[Output]) -> Iterator[None]:
+    def _process_outputs(self, outputs: list[Output]) -> Iterator[None]:
         """Process a call's outputs in order. If the server crashes partway through, the rest are discarded.
 
         On a slow disk, this yields before each save.
@@ -281,7 +281,7 @@ class UserHost:
         state = self._state
         facts = cluster.user.reader.read(self.node)
         if facts.role != LEADER:
-            self._tell_role(facts)
+            self._report_role(facts)
         saves = [output for output in outputs if output.kind == contract.SAVE]
         if not cluster.persists:
             self.place = saves[-1].place if saves else ""
@@ -306,34 +306,34 @@ class UserHost:
                     progress_reported = True
                     if output.kind == contract.RESTORE:
                         state.received(output.target)
-                    self._tell_progress(facts)
+                    self._report_progress(facts)
                     if saves and facts.role == LEADER and cluster.persists:
                         state.written(saves[-1].facts or facts)
                 self.place = output.place
-                _ACTS[output.kind](self, output)
+                _OUTPUT_HANDLERS[output.kind](self, output)
         if end < len(outputs):
-            self._tell_fault("crash in call", self.name, str(end), str(len(outputs)))
+            self._report_fault("crash in call", self.name, str(end), str(len(outputs)))
             self.crash()
         elif not progress_reported:
-            self._tell_progress(facts)
+            self._report_progress(facts)
 
-    def _tell_fault(self, *fields: str) -> None:
+    def _report_fault(self, *fields: str) -> None:
         for listener in self._listeners[events.FAULT]:
             listener(Event(self._timeline.now, "", events.FAULT, fields))
 
-    def _tell_progress(self, facts: Facts) -> None:
+    def _report_progress(self, facts: Facts) -> None:
         """Report any change in role or commit index. Both can depend on state that the same call saved."""
-        self._tell_role(facts)
-        self.place = self._cluster.places.changed(self.node, COMMIT)
+        self._report_role(facts)
+        self.place = self._cluster.places.last_change(self.node, COMMIT)
         self._state.committed(facts)
 
-    def _tell_role(self, facts: Facts) -> None:
-        self.place = self._cluster.places.changed(self.node, ROLE)
+    def _report_role(self, facts: Facts) -> None:
+        self.place = self._cluster.places.last_change(self.node, ROLE)
         self._state.changed(facts)
 
     def _send(self, output: Output) -> None:
         message: Sent = output.facts
-        self._cluster.texts[id(message)] = message, output.value
+        self._cluster.payloads[id(message)] = message, output.value
         self.emit(events.SEND, message)
         self._network.send(self, message)  # type: ignore[arg-type]
 
@@ -355,9 +355,9 @@ class UserHost:
         self._store.apply(index, command)
         waiting = self._clients.pop(command.get("id", 0), None) if isinstance(command, dict) else None
         if waiting is not None:
-            self._end(*waiting, Outcome(OK, self._store.result(index, command)))
+            self._respond(*waiting, Outcome(OK, self._store.result(index, command)))
 
-    def _end(self, number: int, pending: PendingOutcome, outcome: Outcome) -> None:
+    def _respond(self, number: int, pending: PendingOutcome, outcome: Outcome) -> None:
         self.emit(events.OUTCOME, (number, outcome))
         pending.answer(outcome)
 
@@ -374,13 +374,13 @@ class UserHost:
         saved = user.reader.saved(state, None if self.node is None else memory)
         if saved is None or self.node is None:  # the server is starting and is saving the state it just loaded
             return saved and saved._replace(log=None)
-        if saved.log is not None and memory.log is not None and len(memory.log) == len(saved.log) + user.unused:
+        if saved.log is not None and memory.log is not None and len(memory.log) == len(saved.log) + user.dummy_entries:
             # The saved log omits the dummy first entry.
-            saved = saved._replace(log=[*memory.log[: user.unused], *saved.log])
+            saved = saved._replace(log=[*memory.log[: user.dummy_entries], *saved.log])
         return saved if saved.first_index else saved._replace(first_index=memory.first_index)
 
 
-_ACTS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
+_OUTPUT_HANDLERS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
     contract.SEND: UserHost._send,
     contract.APPLY: UserHost._apply,
     contract.RESTORE: UserHost._restore,

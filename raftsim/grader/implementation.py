@@ -49,7 +49,7 @@ class Implementation:
     make: Callable[[Node, Any], Raft]
     reader: FactReader
     facts: frozenset[str]
-    unused: int
+    dummy_entries: int
     numbering: Numbering
     first_index: int
     hides_first_index: bool
@@ -70,13 +70,15 @@ def load(source: str) -> Implementation:
     if not Path(path).is_file():
         raise BadImplementation(f"{path}: no such file")
     file = str(Path(path).resolve())  # the path as it appears in tracebacks
-    module = _module(file)
+    module = _import_module(file)
     raft_class = getattr(module, name, None)
     if not isinstance(raft_class, type):
-        classes = [key for key, value in vars(module).items() if isinstance(value, type) and not _missing(value)]
+        classes = [
+            key for key, value in vars(module).items() if isinstance(value, type) and not _missing_methods(value)
+        ]
         hint = f"Found {', '.join(classes)} instead. Try 'raftsim test {path}:{classes[0]}'." if classes else GUIDE
         raise BadImplementation(f"{path}: class {name} not found. {hint}")
-    if missing := _missing(raft_class):
+    if missing := _missing_methods(raft_class):
         raise BadImplementation(f"{path}: class {name} has no {' or '.join(missing)} method. {GUIDE}")
     return implementation(raft_class, vars(module), file)
 
@@ -105,7 +107,7 @@ def implementation(
             raft = make(Node("n1", ("n2", "n3"), Random(0)), None)
             limit.end()
     except (Exception, CallTooLong) as error:  # noqa: BLE001 - the user's code may raise anything
-        raise BadImplementation(own_traceback(error, file)) from None
+        raise BadImplementation(user_traceback(error, file)) from None
     reader = FactReader(constants or {})
     initial = reader.read(raft)
     values = {TERM: initial.term, ROLE: initial.role, COMMIT: initial.commit, LOG: initial.log}
@@ -117,7 +119,7 @@ def implementation(
         make,
         reader,
         frozenset(facts),
-        unused=dummy_entries,
+        dummy_entries=dummy_entries,
         numbering=Numbering(1, 1) if initial.commit == -1 else Numbering(),
         first_index=1 - dummy_entries if initial.first_index is None else initial.first_index,
         hides_first_index=initial.first_index is None,
@@ -126,7 +128,7 @@ def implementation(
     )
 
 
-def own_traceback(error: BaseException, file: str) -> str:
+def user_traceback(error: BaseException, file: str) -> str:
     """Format an exception's traceback, trimmed to the user's code.
 
     For an external program, return the reason for the failure followed by the program's stderr output.
@@ -144,18 +146,18 @@ def own_traceback(error: BaseException, file: str) -> str:
     return "".join([*lines, *leading_lines, last.removeprefix(f"{type(error).__module__}.")]).rstrip()
 
 
-def in_words(error: BaseException, call: str) -> str:
+def describe_error(error: BaseException, call: str) -> str:
     """Describe an error from a call into the implementation, in one line."""
     if isinstance(error, CallTooLong):
         return f"in {call}(): {error}"
     return str(error) if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {error}"
 
 
-def _missing(raft_class: type) -> list[str]:
+def _missing_methods(raft_class: type) -> list[str]:
     return [method for method in METHODS if not callable(getattr(raft_class, method, None))]
 
 
-def _module(path: str) -> ModuleType:
+def _import_module(path: str) -> ModuleType:
     """Import the module at `path`. Its directory is added to `sys.path`, just as if Python had run the file."""
     file = Path(path)
     spec = spec_from_file_location(f"{file.stem}_under_test", path)
@@ -174,5 +176,5 @@ def _module(path: str) -> ModuleType:
             spec.loader.exec_module(module)
             limit.end()
     except (Exception, SystemExit, CallTooLong) as error:  # noqa: BLE001 - as above
-        raise BadImplementation(own_traceback(error, path)) from None
+        raise BadImplementation(user_traceback(error, path)) from None
     return module

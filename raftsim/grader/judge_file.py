@@ -30,7 +30,7 @@ LACKS_FACTS: Final = "because the trace doesn't include the data they need"
 MAX_BYTES: Final = 64 << 20
 _HEAD_BYTES: Final = 4096
 _PORCUPINE: Final = re.compile(rb'\s*\{[^\n]*"ClientId"')
-_OF_A_USER: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # matches the `file` header in a `raftsim test` trace
+_GRADER_SOURCE: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # matches the `file` header in a `raftsim test` trace
 _EDN: Final = re.compile(rb"[\s,]*(?:[\[(;#]|\{\s*[:}])")
 
 
@@ -41,7 +41,7 @@ def judge_file(file: str) -> tuple[Clients | None, Rules | None]:
             with unpacked(file) as data:
                 head = data.read(_HEAD_BYTES).removeprefix(b"\xef\xbb\xbf")
                 if _PORCUPINE.match(head) or _EDN.match(head):
-                    return _judged_history(file, head + data.read(MAX_BYTES), edn=not _PORCUPINE.match(head)), None
+                    return _check_history(file, head + data.read(MAX_BYTES), edn=not _PORCUPINE.match(head)), None
                 if not head.strip():
                     raise Failure(f"{file}: the file is empty", code=BAD_INPUT)
                 if b'"schema"' not in head:
@@ -49,10 +49,10 @@ def judge_file(file: str) -> tuple[Clients | None, Rules | None]:
                     raise Failure(f"{file}:1: error: {reason}", code=BAD_INPUT)
     except (OSError, EOFError) as error:
         raise Failure(f"{file}: can't read the file: {error}", code=BAD_INPUT) from None
-    return _judged_trace(file)
+    return _check_trace(file)
 
 
-def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
+def _check_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
     if len(data) > MAX_BYTES:
         raise Failure(f"{file}: the file is larger than the {MAX_BYTES >> 20} MiB limit", code=BAD_INPUT)
     try:
@@ -68,7 +68,7 @@ def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
     return Clients(*judged(linearizable(history.operations, Map()), history.times), (), ())
 
 
-def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
+def _check_trace(file: str) -> tuple[Clients | None, Rules]:
     requests = Requests()
     end_s = 0.0
     with failing(BadTrace, code=BAD_INPUT), TraceReader(file) as trace:
@@ -79,7 +79,9 @@ def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
             node = NodeSettings()
             limits = Limits(max_uncommitted_bytes, node.max_command_bytes, node.max_pending_requests)
         merged = bool(header.version) and not header.file
-        is_grader_trace = limits is None and (header.rules or (header.version and _OF_A_USER.fullmatch(header.file)))
+        is_grader_trace = limits is None and (
+            header.rules or (header.version and _GRADER_SOURCE.fullmatch(header.file))
+        )
         known = [rule.invariant for rule in RULES] if is_grader_trace else []
         watched = [rule for rule in known if rule.name in header.rules] or known
         run = RecordedRun(file, header.servers, limits, merged=merged, rules=watched)

@@ -16,7 +16,7 @@ from raftsim.grader.rules import SAYS, Unchecked, unchecked
 from raftsim.grader.run import Run
 from raftsim.grader.shortest_run import Recorded, Search, record
 from raftsim.grader.sweep_subject import UserRaft
-from raftsim.grader.trial_runs import UNREPEATABLE
+from raftsim.grader.trial_runs import NONDETERMINISTIC
 from raftsim.scenario.record_replay import EXEC
 
 SCHEMA: Final = "raftsim.test/1"
@@ -61,7 +61,7 @@ class Judgement:
         source = f"{EXEC}{subject.source}" if subject.is_program else Path(user.file).name
         run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
-            reason = UNREPEATABLE[user.is_lab]
+            reason = NONDETERMINISTIC[user.is_lab]
             raise BadImplementation(
                 f"{subject.name}, seed {self.seed}: {self.failure.text}\nThe failure didn't recur, so {reason}"
             )
@@ -126,7 +126,7 @@ def judge(
     results = [subject.run(seeds[0])]  # most bugs appear in the first seed, and workers are slow to start
     if not results[0].judge and len(seeds) > 1:
         with suppress(KeyboardInterrupt) if passed else nullcontext():
-            _play(subject, seeds, results, report_count, workers)
+            _run_remaining_seeds(subject, seeds, results, report_count, workers)
         results.sort(key=lambda result: result.seed)
     failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
     seed = seeds[0] if failure is None else failure.seed
@@ -138,11 +138,11 @@ def judge(
     return Judgement(subject, results, failure, seed, plan)
 
 
-class _Decided(Exception):
+class _FirstFailureFound(Exception):
     """Raised to stop the sweep once a seed has failed and all earlier seeds have passed."""
 
 
-def _play(
+def _run_remaining_seeds(
     subject: UserRaft, seeds: Sequence[int], results: list[Result], passed: Callable[[int], None], workers: int
 ) -> None:
     """Run the seeds after the first until one fails, and append their results to `results`.
@@ -167,8 +167,8 @@ def _play(
         first_failed = min(failed_seeds)
         finished_before = sum(finished.seed < first_failed for finished in results)
         if finished_before == first_failed - seeds[0]:
-            raise _Decided
+            raise _FirstFailureFound
 
     workers = min(workers, len(seeds) - 1)
-    with Inline() if workers == 1 else processes(workers) as pool, suppress(_Decided):
+    with Inline() if workers == 1 else processes(workers) as pool, suppress(_FirstFailureFound):
         spread(subject, until_failure(), pool, workers, collect)

@@ -29,9 +29,9 @@ GO: Final = (1, 25)
 GET_GO: Final = (
     "Install Go 1.25 from go.dev/dl or with 'conda install -c conda-forge go=1.25', and put it first on your PATH."
 )
-MOST_FRAMES: Final = 12  # maximum number of stack frames to show for a crash
+MAX_FRAMES: Final = 12  # maximum number of stack frames to show for a crash
 
-_OWN: Final = Path(__file__).with_name("go")
+_GO_SOURCES: Final = Path(__file__).with_name("go")
 # `go/*.go` replaces this standard library package. That way, it doesn't need a module and can import
 # `internal/synctest`.
 _PACKAGE: Final = "testing/synctest"
@@ -95,7 +95,7 @@ def build(source: str, into: Path) -> tuple[str, str]:
     if build_result.returncode:
         errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", build_result.stderr, flags=re.MULTILINE).rstrip()
         if "# runtime" in build_result.stderr or f"# {_PACKAGE}" in build_result.stderr:
-            raise BadImplementation(f"{_unknown_go(version)}\n{errors}")
+            raise BadImplementation(f"{_unsupported_go(version)}\n{errors}")
         raise BadImplementation(f"can't build {source} with raftsim's versions of labrpc and the persister:\n{errors}")
     return str(program), str(directory)
 
@@ -127,7 +127,7 @@ def _find_go() -> tuple[Path, str]:
     return Path(goroot) / "src", version
 
 
-def _unknown_go(version: str) -> str:
+def _unsupported_go(version: str) -> str:
     return (
         f"raftsim doesn't support the {version} runtime, so it wouldn't be able to reproduce or shorten runs. {GET_GO}"
     )
@@ -139,10 +139,10 @@ def _runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
         file = goroot / name
         text = patched.get(file) or (file.read_bytes() if file.is_file() else b"")
         if old.encode() not in text:
-            raise BadImplementation(_unknown_go(version))
+            raise BadImplementation(_unsupported_go(version))
         patched[file] = text.replace(old.encode(), new.encode())
-    patched[goroot / "runtime" / "raftsim.go"] = (_OWN / "stand_ins" / "runtime.go").read_bytes()
-    raftsim_files = {goroot / _PACKAGE / file.name: file.read_bytes() for file in _OWN.glob("*.go")}
+    patched[goroot / "runtime" / "raftsim.go"] = (_GO_SOURCES / "stand_ins" / "runtime.go").read_bytes()
+    raftsim_files = {goroot / _PACKAGE / file.name: file.read_bytes() for file in _GO_SOURCES.glob("*.go")}
     return {**patched, **dict.fromkeys((goroot / _PACKAGE).glob("*.go")), **raftsim_files}
 
 
@@ -175,7 +175,7 @@ def _solution(
     lab_files = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go", "persister.go")
     files |= dict.fromkeys([*(directory / name for name in lab_files), *labrpc.glob("*.go"), *tester.glob("*.go")])
     files[labrpc / "labrpc.go"] = _stand_in("labrpc", "type ClientEnd = raftsim.ClientEnd")
-    files[tester / "persister.go"] = (_OWN / "stand_ins" / "tester.go").read_bytes()
+    files[tester / "persister.go"] = (_GO_SOURCES / "stand_ins" / "tester.go").read_bytes()
     persister = "" if has_tester else "type Persister = raftsim.Persister"
     hooks = f"var raftsimAt, raftsimBeforeLock = raftsim.At, raftsim.BeforeLock\n{persister}"
     return {**files, directory / "raftsim_hooks.go": _stand_in(package, hooks)}
@@ -230,7 +230,7 @@ class LabServer(Process):
         "GOMEMLIMIT": "1GiB",
         "GODEBUG": "asynctimerchan=0,randseednop=1,randautoseed=1",  # regardless of the Go version in go.mod
     }
-    starts_again = False
+    is_reusable = False
 
     def __init__(self, command: Sequence[str]) -> None:
         super().__init__(command, first_s=2 * CALL_S)
@@ -247,10 +247,12 @@ class LabServer(Process):
             cause = str(failure) if report[0] == "SIGABRT" else report[0].removeprefix("fatal error: ")
             raise ProgramFailed(cause, _stacks(failure.printed[report.start() :], self._folder)) from None
 
-    def _why_late(self) -> str:
+    def _describe_timeout(self) -> str:
         self._process.send_signal(signal.SIGABRT)  # makes Go print its goroutine stacks
-        self._why_ended()
-        return f"{super()._why_late()} (virtual time can't advance while a loop runs without sleeping or blocking)"
+        self._describe_exit()
+        return (
+            f"{super()._describe_timeout()} (virtual time can't advance while a loop runs without sleeping or blocking)"
+        )
 
 
 def _stacks(report: str, directory: str) -> str:
@@ -258,7 +260,7 @@ def _stacks(report: str, directory: str) -> str:
     stacks: dict[str, None] = {}
     for state, stack in re.findall(r"^goroutine \d+ [^\[]*\[([^\],(]+).*\n((?:.+\n)+)", report, re.MULTILINE):
         frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(directory)}/(\S+)", stack)
-        lines = ", called from ".join(f"{location} in {function}" for function, location in frames[:MOST_FRAMES])
+        lines = ", called from ".join(f"{location} in {function}" for function, location in frames[:MAX_FRAMES])
         if lines:
             stacks[f"goroutine [{state.strip()}]: {lines}"] = None
-    return "\n".join([*stacks][:MOST_FRAMES])
+    return "\n".join([*stacks][:MAX_FRAMES])

@@ -79,23 +79,23 @@ class MessageForms:
                     return Vote(_int(message, _TERM), src, dst, *last, pre=_is_pre(message))
                 case "VoteReply":
                     pre = received.pre if isinstance(received, Vote) else _is_pre(message)
-                    ok = bool(_part(message, _GRANTED))
+                    ok = bool(_field(message, _GRANTED))
                     return VoteReply(_reply_term(message, received, dst, ok=ok), src, dst, ok, pre)
                 case "Append":
                     previous = self._position(message, _PREV_INDEX, _PREV_TERM)
-                    entries = [self._entry(*term_and_command(item)) for item in _part(message, _ENTRIES) or ()]
+                    entries = [self._entry(*term_and_command(item)) for item in _field(message, _ENTRIES) or ()]
                     self._check_index(len(entries))
                     commit = max(self._index(message, _COMMIT, self._numbering.commit), 0)
                     return Append(_int(message, _TERM), src, dst, *previous, entries, commit)
                 case "AppendReply":
-                    ok = bool(_part(message, _SUCCESS))
-                    index = self._answered(message, received, dst, ok=ok)
+                    ok = bool(_field(message, _SUCCESS))
+                    index = self._match_index(message, received, dst, ok=ok)
                     return AppendReply(_reply_term(message, received, dst, ok=ok), src, dst, ok, index)
         except (KeyError, ValueError, TypeError):
             pass
         return CustomMessage(src, dst, _text(message))
 
-    def _answered(self, message: Mapping[str, Any], received: Sent | None, leader: str, *, ok: bool) -> int:
+    def _match_index(self, message: Mapping[str, Any], received: Sent | None, leader: str, *, ok: bool) -> int:
         """Return the index up to which the logs match or, for a rejection, the index at which they differ."""
         if isinstance(received, Append) and received.src == leader:
             return received.prev_index + len(received.entries) if ok else received.prev_index
@@ -109,11 +109,11 @@ class MessageForms:
         Any other negative index is passed through so that the checkers can report it.
         """
         index = self._index(message, indexes, self._numbering.message)
-        is_none = index in (0, self._numbering.nothing) and _part(message, terms) in (None, 0, -1)
+        is_none = index in (0, self._numbering.nothing) and _field(message, terms) in (None, 0, -1)
         return (0, 0) if is_none else (index, _int(message, terms))
 
     def _index(self, message: Mapping[str, Any], names: tuple[str, ...], shift: int) -> int:
-        return 0 if _part(message, names) is None else self._check_index(_int(message, names) + shift)
+        return 0 if _field(message, names) is None else self._check_index(_int(message, names) + shift)
 
     def _check_index(self, index: int) -> int:
         """Return `index`. Raises ValueError if it refers to an entry but the implementation doesn't expose its log."""
@@ -158,7 +158,7 @@ def _is_pre(message: Mapping[str, Any]) -> bool:
     return any(message.get(name) for name in _PRE)
 
 
-def _part(message: Mapping[str, Any], names: tuple[str, ...]) -> Any:
+def _field(message: Mapping[str, Any], names: tuple[str, ...]) -> Any:
     """Return the value for the first of `names` that's in the message. Raises KeyError if there is none."""
     for name in names:
         if name in message:
@@ -168,7 +168,7 @@ def _part(message: Mapping[str, Any], names: tuple[str, ...]) -> Any:
 
 def _int(message: Mapping[str, Any], names: tuple[str, ...]) -> int:
     """Return an integer field. Raises KeyError if it's missing, and ValueError if it isn't an integer."""
-    value = _part(message, names)
+    value = _field(message, names)
     if type(value) is not int:
         raise ValueError(names[0])
     return value

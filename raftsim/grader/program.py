@@ -21,7 +21,7 @@ from raftsim.grader.program_process import Process, ProgramFailed
 # The number of arguments that each action takes.
 ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1}
 # Maps each key in a response's `state` to the attribute that exposes it.
-_SHOWN: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}
+_STATE_ATTRIBUTES: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}
 _PARTS: Final = None  # the key for incrementally saved state, which can't collide with a key in a JSON object
 
 
@@ -45,7 +45,7 @@ class Programs:
             self._processes = {}
             Finalize(None, self.close, exitpriority=0)  # runs when this process exits, even in a worker
         process = self._processes.get(node.id)
-        if process is not None and not process.starts_again:
+        if process is not None and not process.is_reusable:
             process.kill()
         if process is None or process.ended:
             process = self._processes[node.id] = self._make(self._command)
@@ -134,19 +134,19 @@ class ProgramRaft:
             response, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
             if printed:
                 sys.stdout.write(printed)  # treat it like output from Python code
-            self._show(response.get("state") or {})
+            self._update_state(response.get("state") or {})
             actions = response.get("do", 0)
             if not isinstance(actions, list | None):
                 raise ProgramFailed('the response must include "do", a list of actions')
             for action in actions or []:
-                self._act(action)
+                self._perform(action)
             if name == "request" and type(response.get("accepted")) is not bool:
                 raise ProgramFailed('the response must include "accepted", either true or false')
         except (ProgramFailed, TypeError, ValueError) as error:
             raise ProgramFailed(f'during the "{name}" call: {error}', getattr(error, "printed", "")) from None
         return response
 
-    def _act(self, action: Any) -> None:
+    def _perform(self, action: Any) -> None:
         arguments: list[Any]
         name, *arguments = action if isinstance(action, list) and action else [""]
         count = ACTIONS.get(str(name), -2)
@@ -178,11 +178,11 @@ class ProgramRaft:
         parts = self._saved, (log.first_index, log.entries)
         self._node.save({**visible_state, "log": log.entries, "first_index": log.first_index, _PARTS: parts})
 
-    def _show(self, state: Any) -> None:
+    def _update_state(self, state: Any) -> None:
         """Update the attributes that the checkers read."""
         if not isinstance(state, dict):
             raise ProgramFailed('"state" must be an object')
-        for name, attribute in _SHOWN.items():
+        for name, attribute in _STATE_ATTRIBUTES.items():
             if name in state:
                 setattr(self, attribute, state[name])
                 self.places[name] = str(state.get(f"{name}_at", ""))

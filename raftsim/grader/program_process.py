@@ -15,13 +15,13 @@ from typing import Any, ClassVar, Final
 from raftsim.base import system
 from raftsim.grader.call_limit import CALL_S
 
-FIRST_S: Final = 60.0  # time limit for a process's first response, since `go run` has to compile first
-END_S: Final = 1.0  # how long a program has to exit after its stdin is closed
-MAX_ANSWER: Final = 64 << 20  # bytes
+FIRST_RESPONSE_S: Final = 60.0  # time limit for a process's first response, since `go run` has to compile first
+EXIT_S: Final = 1.0  # how long a program has to exit after its stdin is closed
+MAX_RESPONSE_BYTES: Final = 64 << 20  # bytes
 MAX_PRINTED: Final = 64 << 10  # keep only this many bytes from the end of each call's stderr output
 _POLL_S: Final = 0.5
 _CHUNK: Final = 64 << 10  # bytes
-_QUOTED: Final = 100  # number of characters of an invalid response to quote in the error
+_MAX_QUOTED: Final = 100  # number of characters of an invalid response to quote in the error
 _DECODE: Final = json.JSONDecoder(parse_constant=int).decode  # `int` raises ValueError for NaN and Infinity
 _ENCODE: Final = json.JSONEncoder(separators=(",", ":")).encode
 
@@ -44,9 +44,9 @@ class Process:
     """
 
     environment: ClassVar[Mapping[str, str] | None] = None  # None inherits raftsim's environment
-    starts_again: ClassVar[bool] = True  # if False, each incarnation of a server needs a new process
+    is_reusable: ClassVar[bool] = True  # if False, each incarnation of a server needs a new process
 
-    def __init__(self, command: Sequence[str], *, call_s: float = CALL_S, first_s: float = FIRST_S) -> None:
+    def __init__(self, command: Sequence[str], *, call_s: float = CALL_S, first_s: float = FIRST_RESPONSE_S) -> None:
         """Start the program. Raises ProgramFailed if it can't be started."""
         pipe = subprocess.PIPE
         try:
@@ -83,7 +83,7 @@ class Process:
         """Close the program's stdin, then kill the program if it doesn't exit on its own."""
         self._pipes[0].close()
         with suppress(subprocess.TimeoutExpired):
-            self._process.wait(END_S)
+            self._process.wait(EXIT_S)
         self.kill()
 
     def kill(self) -> None:
@@ -106,7 +106,7 @@ class Process:
             self._poll.register(self._stdin, system.POLLOUT)
         while not response.endswith(b"\n"):
             if remaining_s <= 0:
-                raise ProgramFailed(self._why_late())
+                raise ProgramFailed(self._describe_timeout())
             poll_start = monotonic()
             ready = self._poll.poll(_POLL_S * 1000)
             remaining_s -= min(monotonic() - poll_start, _POLL_S)  # don't count time spent suspended by Ctrl-Z
@@ -120,9 +120,9 @@ class Process:
                 elif chunk := os.read(self._stdout, _CHUNK):
                     response += chunk
                 else:
-                    raise ProgramFailed(self._why_ended())
-            if len(response) > MAX_ANSWER:
-                raise ProgramFailed(f"the response is larger than {MAX_ANSWER >> 20} MiB")
+                    raise ProgramFailed(self._describe_exit())
+            if len(response) > MAX_RESPONSE_BYTES:
+                raise ProgramFailed(f"the response is larger than {MAX_RESPONSE_BYTES >> 20} MiB")
         return bytes(response)
 
     def _write(self, data: bytes) -> bytes:
@@ -142,13 +142,13 @@ class Process:
         self._printed = (self._printed + chunk)[-MAX_PRINTED:]
         return bool(chunk)
 
-    def _why_late(self) -> str:
+    def _describe_timeout(self) -> str:
         return f"no response within {self._limit_s:g} s"
 
-    def _why_ended(self) -> str:
+    def _describe_exit(self) -> str:
         """Explain why the program's stdout was closed."""
         try:
-            code = self._process.wait(END_S)
+            code = self._process.wait(EXIT_S)
         except subprocess.TimeoutExpired:
             return "the program closed its standard output"
         system.set_blocking(self._stderr, False)
@@ -166,6 +166,6 @@ def _parse(line: bytes) -> dict[str, Any]:
         response = None
     if not isinstance(response, dict):
         text = line.decode(errors="replace").strip()
-        excerpt = text if len(text) <= _QUOTED else text[:_QUOTED] + "…"
+        excerpt = text if len(text) <= _MAX_QUOTED else text[:_MAX_QUOTED] + "…"
         raise ProgramFailed(f"the response must be a JSON object on a single line, got: {excerpt}")
     return response

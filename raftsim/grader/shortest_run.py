@@ -19,7 +19,7 @@ from typing import Any, Final, TextIO
 
 from raftsim import __version__
 from raftsim.check.ddmin import ddmin
-from raftsim.grader.cluster import Places
+from raftsim.grader.cluster import SourceLocator
 from raftsim.grader.contract import Raft
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import Implementation
@@ -34,11 +34,11 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
-MOST_CALLS: Final = 200_000  # limit on calls into the user's code per search; a typical run makes fewer than 1,000
-MOST_CALLS_OF_LAB: Final = 50_000  # calls into a lab solution are slower
+MAX_CALLS: Final = 200_000  # limit on calls into the user's code per search; a typical run makes fewer than 1,000
+MAX_LAB_CALLS: Final = 50_000  # calls into a lab solution are slower
 TRIES: Final = 4  # number of variants to try for each smaller plan
 LAST_PRINTED: Final = 10  # number of output lines to keep
-MOST_LINES: Final = 3  # maximum number of stack frames in a source location
+MAX_FRAMES: Final = 3  # maximum number of stack frames in a source location
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,19 +70,19 @@ class Search:
         self._progress = progress
         self.runs = 0
         self._calls = 0
-        self._found: Plan
+        self._best: Plan
 
     def shortest(self, plan: Plan, rule: str) -> Plan:
         """Return the smallest subset of `plan` found that still violates `rule`."""
-        self._found = plan
+        self._best = plan
         self._fails(plan, rule)  # drops the faults that come after the failure
-        if not self._fails(Plan(self._found.faults), rule):
+        if not self._fails(Plan(self._best.faults), rule):
             for setting in ("loss", "duplicate", "late", "echo", "stall"):
-                simpler = replace(self._found, **{setting: getattr(Plan(()), setting)})
-                if simpler != self._found:
+                simpler = replace(self._best, **{setting: getattr(Plan(()), setting)})
+                if simpler != self._best:
                     self._fails(simpler, rule)
-        ddmin(self._found.faults, lambda faults: self._fails(replace(self._found, faults=tuple(faults)), rule))
-        return self._found
+        ddmin(self._best.faults, lambda faults: self._fails(replace(self._best, faults=tuple(faults)), rule))
+        return self._best
 
     def _fails(self, plan: Plan, rule: str) -> bool:
         """Return whether `plan` violates `rule`, and if so, keep it as the best plan so far.
@@ -90,16 +90,16 @@ class Search:
         Removing a fault shifts all later random draws, so it may take a different variant to reproduce the same
         failure.
         """
-        for variant in range(plan.luck, plan.luck + TRIES):
-            if self._calls >= (MOST_CALLS_OF_LAB if self._user.is_lab else MOST_CALLS):
+        for variant in range(plan.variant, plan.variant + TRIES):
+            if self._calls >= (MAX_LAB_CALLS if self._user.is_lab else MAX_CALLS):
                 return False
             self.runs += 1
             self._progress(self.runs)
-            candidate = replace(plan, luck=variant)
+            candidate = replace(plan, variant=variant)
             ending = Run(self._user, self._seed, self._options, candidate).play()
             self._calls += ending.calls
             if ending.violation is not None and ending.violation.invariant == rule:
-                self._found = ending.plan
+                self._best = ending.plan
                 return True
         return False
 
@@ -119,13 +119,13 @@ def record(
     recorded in the trace header instead of a scenario file. Raises OSError if the trace can't be written.
     """
     names = options.names(seed)
-    observer = _Witness()
-    places = _KnownPlaces(user)
+    observer = _FailureObserver()
+    places = _StackLocator(user)
     ids = {name: name for name in names}
     rules = [rule.name for rule in invariants(user.facts)]
     with TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)) as writer:
         run = observer.run = Run(places.user, seed, options, plan, observers=[writer, observer.observe], places=places)
-        printed = _Prefixed(output, run)
+        printed = _PrefixedOutput(output, run)
         ending = run.play(printed)
         if ending.violation:
             verdict = "violated"
@@ -147,7 +147,7 @@ def record(
     )
 
 
-class _Witness:
+class _FailureObserver:
     """Observes a run to collect its faults, and the event and source location at which an invariant was violated."""
 
     def __init__(self) -> None:
@@ -171,7 +171,7 @@ class _Witness:
                 self.place = self.run.world.hosts[event.node].place
 
 
-class _KnownPlaces(Places):
+class _StackLocator(SourceLocator):
     """Finds source locations by inspecting the stack.
 
     `user` is a copy of the implementation whose class is instrumented to record where each fact changes.
@@ -179,9 +179,9 @@ class _KnownPlaces(Places):
 
     def __init__(self, user: Implementation) -> None:
         self._changed: dict[tuple[int, str], str] = {}
-        self.user = replace(user, make=self._watched(user.make)) if isinstance(user.make, type) else user
+        self.user = replace(user, make=self._instrumented(user.make)) if isinstance(user.make, type) else user
 
-    def calling(self) -> str:
+    def current_location(self) -> str:
         frame: Any = sys._getframe(1)
         lines = []
         last = ""
@@ -192,38 +192,38 @@ class _KnownPlaces(Places):
                 lines.append(f"{file}{frame.f_lineno} in {frame.f_code.co_name}")
                 last = path
             frame = frame.f_back
-        return ", called from ".join(lines[:MOST_LINES])
+        return ", called from ".join(lines[:MAX_FRAMES])
 
-    def changed(self, node: Raft | None, fact: str) -> str:
+    def last_change(self, node: Raft | None, fact: str) -> str:
         return node.places.get(fact, "") if isinstance(node, ProgramRaft) else self._changed.get((id(node), fact), "")
 
-    def _watched(self, raft_class: Any) -> Any:
+    def _instrumented(self, raft_class: Any) -> Any:
         fact_by_attribute = {name: fact for fact, names in NAMES.items() for name in names}
 
         def record_change(raft: object, name: str, value: object) -> None:
             if name in fact_by_attribute:
-                self._changed[id(raft), fact_by_attribute[name]] = self.calling()
+                self._changed[id(raft), fact_by_attribute[name]] = self.current_location()
             raft_class.__setattr__(raft, name, value)
 
         names = {name: getattr(raft_class, name) for name in ("__module__", "__qualname__", "__doc__")}
         return type(raft_class.__name__, (raft_class,), {**names, "__setattr__": record_change})
 
 
-class _Prefixed(StringIO):
+class _PrefixedOutput(StringIO):
     """A stream that prefixes each line with the time and the server name. `last` holds the most recent lines."""
 
     def __init__(self, output: TextIO | None, run: Run) -> None:
         super().__init__()
         self._output = output
         self._run = run
-        self._begins = True
+        self._at_line_start = True
         self.last: deque[str] = deque(maxlen=LAST_PRINTED)
 
     def write(self, text: str) -> int:
         for line in text.splitlines(keepends=True):
-            prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.calling}  " if self._begins else ""
+            prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.running_server}  " if self._at_line_start else ""
             self.last.append((prefix or self.last.pop()) + line.rstrip("\n").expandtabs(4))
             if self._output is not None:
                 self._output.write(prefix + line)
-            self._begins = line.endswith("\n")
+            self._at_line_start = line.endswith("\n")
         return len(text)

@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from raftsim.grader.cluster import Cluster
+from raftsim.grader.cluster import UserCluster
 from raftsim.grader.state_facts import COMMIT, LOG, TERM, Facts, term_and_command
 from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Committed, ConfigChanged, RoleChanged, Write
@@ -32,7 +32,7 @@ class UnreadableLog(Exception):
 class StateEvents:
     """Emits the events for server `id`, and tracks the state that those events have reported so far."""
 
-    def __init__(self, id: str, cluster: Cluster, emit: Callable[[str, object], None]) -> None:
+    def __init__(self, id: str, cluster: UserCluster, emit: Callable[[str, object], None]) -> None:
         self.durable_seq = 0  # sequence number of the last durable write
         self.role = FOLLOWER
         self.term = 0
@@ -133,7 +133,7 @@ class StateEvents:
         """Return the first log index that changed and the entries from there on. The index is 0 if nothing changed."""
         if facts.log is None or LOG not in self._user.facts:
             return 0, []
-        dummies = self._user.unused
+        dummies = self._user.dummy_entries
         items = facts.log[dummies:] if dummies else facts.log
         base = 0 if facts.first_index is None else facts.first_index - self._user.first_index
         if base != self._base:

@@ -57,7 +57,7 @@ class Numbering(NamedTuple):
 
 
 _ALL_NAMES: Final = tuple(NAMES.values())
-_NOTHING: Final = Facts(None, None, None, None, None, None)
+_NO_FACTS: Final = Facts(None, None, None, None, None, None)
 _SAVED: Final = frozenset({TERM, VOTE, LOG})
 _KNOWN: Final = frozenset(name for names in NAMES.values() for name in names)
 
@@ -126,7 +126,7 @@ class FactReader:
             known = _KNOWN if facts.role else _KNOWN - {"state"}  # "state" may also be the application's state
             rest = [value for name, value in state.items() if name not in known]
         elif isinstance(state, list | tuple):
-            facts = _NOTHING
+            facts = _NO_FACTS
             rest = [*state]
         else:
             return memory

@@ -27,7 +27,7 @@ from raftsim.trace.events import SEND, Event
 
 _CLOCKS: Final = {time.time, time.monotonic, time.perf_counter, time.sleep, datetime.now}
 _NUMBERINGS: Final = (Numbering(), *(Numbering(1, commit, apply) for apply in (0, 1) for commit in (1, 0)))
-UNREPEATABLE: Final = {  # keyed by `is_lab`
+NONDETERMINISTIC: Final = {  # keyed by `is_lab`
     False: (
         "this implementation isn't deterministic. Use node.now and node.random instead of any other clock or random "
         "numbers, don't use threads, and keep all state inside your Raft object."
@@ -54,15 +54,15 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
     with _no_real_clock(user):
         first = _Trial(trial)
     if first.events != _Trial(trial).events:
-        raise BadImplementation(f"{source}: {UNREPEATABLE[user.is_lab]}")
+        raise BadImplementation(f"{source}: {NONDETERMINISTIC[user.is_lab]}")
     while trial.facts & first.unreadable:
         trial = replace(trial, facts=trial.facts - first.unreadable)
         first = _Trial(trial)
-    if first.breaks_rule:
+    if first.violates_invariant:
         for numbering in (*_NUMBERINGS, Numbering(nothing=-1)):
             renumbered = replace(trial, numbering=numbering)
             other = _Trial(renumbered)
-            if not other.breaks_rule:
+            if not other.violates_invariant:
                 trial = renumbered
                 first = other
                 break
@@ -72,7 +72,12 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
 def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:
     """Return the facts that the checkers can rely on, given the fault-free run `first`."""
     facts = user.facts - {MESSAGES}
-    if SNAPSHOT in facts and user.hides_first_index and not first.breaks_rule and _Trial(user, SNAPSHOTS).breaks_rule:
+    if (
+        SNAPSHOT in facts
+        and user.hides_first_index
+        and not first.violates_invariant
+        and _Trial(user, SNAPSHOTS).violates_invariant
+    ):
         facts -= {LOG}  # the log is compacted, but there's no way to tell where it starts
     if user.is_lab and SNAPSHOT in facts:
         with_snapshots = _Trial(user, SNAPSHOTS)
@@ -104,10 +109,10 @@ class _Trial:
         self.hosts = run.world.hosts.values()
         if any(user.reader.votes_by_number(host.node) for host in self.hosts):
             self.unreadable.add(VOTE)
-        self.breaks_rule = violation is not None and violation.invariant not in (SERVICE, NoException.name)
+        self.violates_invariant = violation is not None and violation.invariant not in (SERVICE, NoException.name)
 
 
-class _RealClock(BaseException):
+class _RealClockUsed(BaseException):
     """Raised to abort a run as soon as the user's code uses a real clock, since the call could block for a long time."""
 
 
@@ -120,7 +125,7 @@ def _no_real_clock(user: Implementation) -> Iterator[None]:
         """Inspect every call in the run. Profiling also catches functions that the user's code imported by name."""
         if event == "c_call" and not calls and function in _CLOCKS and user.has_code_in(frame.f_code.co_filename):
             calls.append(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno} calls {function.__qualname__}()")
-            raise _RealClock
+            raise _RealClockUsed
 
     previous_profiler = sys.getprofile()
     sys.setprofile(watch)

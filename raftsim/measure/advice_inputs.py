@@ -12,10 +12,10 @@ from typing import Any, Final
 from raftsim.agent.config_values import parse_duration
 from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
 
-MOST_S: Final = 1.0  # a message or write that's slower than this is a fault, not something to plan for
-LONGEST_PAUSE_S: Final = 60.0
+MAX_LATENCY_S: Final = 1.0  # a message or write that's slower than this is a fault, not something to plan for
+MAX_PAUSE_S: Final = 60.0
 SERVERS: Final = range(2, 26)
-ENOUGH: Final = 20  # minimum number of round trips needed to measure a network
+MIN_SAMPLES: Final = 20  # minimum number of round trips needed to measure a network
 
 
 class NoAdvice(ValueError):
@@ -54,8 +54,8 @@ class Wanted:
             raise NoAdvice(f"at least one server must fail to trigger an election, got {self.failed}")
         if 2 * (self.servers - self.failed) <= self.servers:
             raise NoAdvice(f"no leader can be elected with {self.failed} of {self.servers} servers down")
-        if not 0 <= self.pause_s <= LONGEST_PAUSE_S:
-            raise NoAdvice(f"the pause must be between 0 and {LONGEST_PAUSE_S:g} s, got {self.pause_s:g} s")
+        if not 0 <= self.pause_s <= MAX_PAUSE_S:
+            raise NoAdvice(f"the pause must be between 0 and {MAX_PAUSE_S:g} s, got {self.pause_s:g} s")
 
 
 def parse_latency(text: str) -> Latency:
@@ -94,8 +94,8 @@ def parse_pause(text: str) -> float:
 
 def long_tail(median_s: float, p99_s: float) -> Latency:
     """Create a long-tailed latency from its median and 99th percentile. Raises NoAdvice if they're out of range."""
-    if not 0 < median_s <= p99_s <= MOST_S:
-        raise NoAdvice(f"the latency must satisfy 0 < p50 <= p99 <= {MOST_S:g} s")
+    if not 0 < median_s <= p99_s <= MAX_LATENCY_S:
+        raise NoAdvice(f"the latency must satisfy 0 < p50 <= p99 <= {MAX_LATENCY_S:g} s")
     deviation = log(p99_s / median_s) / Z99
     return Latency(LongTail(median_s, p99_s), median_s * exp(deviation**2 / 2), median_s**2 / p99_s, p99_s)
 
@@ -105,8 +105,8 @@ def _duration(option: str, text: str) -> float:
         seconds = parse_duration(text)
     except ValueError as error:
         raise NoAdvice(f"the -{option} value is {error}") from None
-    if seconds > MOST_S:
-        raise NoAdvice(f"the -{option} value can't be more than {MOST_S:g} s, got {text!r}")
+    if seconds > MAX_LATENCY_S:
+        raise NoAdvice(f"the -{option} value can't be more than {MAX_LATENCY_S:g} s, got {text!r}")
     return seconds
 
 
@@ -133,7 +133,7 @@ def measured(status: dict[str, Any]) -> Measured:
     `status` is malformed, and NoAdvice if the measurements are unusable.
     """
     trips = [_seconds(times) for times in status["measured"]["round_trips"] if times["count"]]
-    well_sampled = [times for times in trips if times["count"] >= ENOUGH]
+    well_sampled = [times for times in trips if times["count"] >= MIN_SAMPLES]
     latency = None
     if well_sampled:
         slowest = max(well_sampled, key=lambda times: times["p99"])

@@ -8,13 +8,13 @@ from typing import Final
 
 from raftsim.api_client.client import ApiError, Client, record, reported
 from raftsim.measure.advice_inputs import (
-    ENOUGH,
+    MIN_SAMPLES,
     Measured,
     measured,
 )
 
 PATIENCE_S: Final = 15.0
-LOOK_AGAIN_S: Final = 0.2
+POLL_INTERVAL_S: Final = 0.2
 
 
 def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
@@ -32,8 +32,8 @@ def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
                 return leader
             if time.monotonic() > end:
                 raise ApiError(
-                    f"not enough samples: the leader, {leader.server}, has measured {leader.samples} of the {ENOUGH} "
+                    f"not enough samples: the leader, {leader.server}, has measured {leader.samples} of the {MIN_SAMPLES} "
                     "round trips needed to a single follower"
                 )
-            show(f"{leader.server} has measured {leader.samples} of {ENOUGH} round trips")
-            time.sleep(LOOK_AGAIN_S)
+            show(f"{leader.server} has measured {leader.samples} of {MIN_SAMPLES} round trips")
+            time.sleep(POLL_INTERVAL_S)

@@ -33,7 +33,7 @@ GROUP: Final = "fidelity"  # name of the client group
 # The default for scenarios that don't configure a network.
 NETWORK: Final = Network(NetworkModel(Uniform(0.004, 0.006)), given=("delay",))
 DISKS: Final = Disks(given=("sync",))
-MOMENT_S: Final = 1.0
+SETTLE_S: Final = 1.0
 CLIENTS: Final = ClientGroup(GROUP, count=8, mix=Mix("fidelity/", gets=0, cas=0, deletes=0), rate=100.0)
 
 
@@ -113,7 +113,7 @@ def _without_converging(action: Action) -> Action:
         return action
     others = tuple(clause for clause in action.condition.clauses if not isinstance(clause, Converged))
     if not others:
-        return Run(MOMENT_S, ())
+        return Run(SETTLE_S, ())
     return replace(action, condition=replace(action.condition, clauses=others))
 
 

@@ -41,7 +41,7 @@ class Course:
 
 
 @dataclass(frozen=True, slots=True)
-class _Whole:
+class _AllCaughtUp:
     """A substitute for `converged`, because the logs are almost never identical while clients are writing."""
 
     def holds(self, view: View) -> bool:
@@ -49,7 +49,7 @@ class _Whole:
         return OneLeader(()).holds(view) and view.is_whole() and {*view.members(leader)} <= {leader, *view.followers()}
 
 
-def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course]:
+def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course]:
     """Run a scenario in the simulator and on its product, with clients writing continuously. Return both summaries."""
     scenario = replace(drawn(scenario, seed), varies={}, on=scenario.on)
     checks = [check for condition in scenario.expect for check in condition.final_checks]
@@ -65,7 +65,7 @@ def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course
         scenario,
         steps=(
             wait_for_responses,
-            *(replace(step, action=_whole_for_converged(step.action)) for step in scenario.steps),
+            *(replace(step, action=_replace_converged(step.action)) for step in scenario.steps),
             wait_for_responses,
         ),
         clients=(*scenario.clients, FEW_CLIENTS),
@@ -74,17 +74,17 @@ def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course
     model = as_simulated(comparable)
     target = SimTarget(model, seed, digested=False)
     target.slack = slack * slack_of(scenario.on)
-    return _course(partial(run, model, target, seed)), _course(partial(play_live, comparable, seed, slack))
+    return _summarize(partial(run, model, target, seed)), _summarize(partial(play_live, comparable, seed, slack))
 
 
-def _whole_for_converged(action: Action) -> Action:
+def _replace_converged(action: Action) -> Action:
     if not isinstance(action, Until):
         return action
-    clauses = tuple(_Whole() if isinstance(clause, Converged) else clause for clause in action.condition.clauses)
+    clauses = tuple(_AllCaughtUp() if isinstance(clause, Converged) else clause for clause in action.condition.clauses)
     return replace(action, condition=replace(action.condition, clauses=clauses))
 
 
-def _course(play: Callable[[Tell, Look], Report]) -> Course:
+def _summarize(play: Callable[[Tell, Look], Report]) -> Course:
     leaders: list[str] = []
 
     def observe(_now_s: float, _line: int, view: View) -> None:
@@ -120,7 +120,7 @@ def compare_with_product(
     comparison = ProductComparison({"simulated": [], "real": []}, [])
     for number, seed in enumerate(seeds, 1):
         show_progress(f"{scenario.name} on {scenario.cluster.product.name}: run {number} of {len(seeds)}")
-        for mode, summary in zip(comparison.courses, courses(scenario, seed, slack), strict=True):
+        for mode, summary in zip(comparison.courses, run_both(scenario, seed, slack), strict=True):
             comparison.courses[mode].append(summary)
             if summary.reason:
                 comparison.failures.append((mode, seed, summary))

@@ -22,15 +22,15 @@ from raftsim.measure.published.election_formula import Timing
 from raftsim.measure.published.election_trial import Election, elect
 from raftsim.measure.published.experiment_result import curve
 
-SPLIT: Final = 0.2  # the highest acceptable split vote rate
-TIMES_LATENCY: Final = 10
+MAX_SPLIT_RATE: Final = 0.2  # the highest acceptable split vote rate
+LATENCY_FACTOR: Final = 10
 HEARTBEATS: Final = 5  # number of heartbeats per minimum election timeout
 # The shortest timeout to simulate, as a multiple of the time it takes to hear from a candidate. With anything shorter,
 # elections may split indefinitely.
-SHORTEST: Final = 3
-BEFORE: Final = 4  # number of rows to show before the recommended one
-AFTER: Final = 2  # number of rows to show after it
-AGREES: Final = 0.1  # allowed relative difference from the closed form, on top of sampling error
+MIN_WINDOWS: Final = 3
+ROWS_BEFORE: Final = 4  # number of rows to show before the recommended one
+ROWS_AFTER: Final = 2  # number of rows to show after it
+TOLERANCE: Final = 0.1  # allowed relative difference from the closed form, on top of sampling error
 SIGMAS: Final = 3.5
 STEPS_S: Final = tuple(step * 10.0**power for power in range(-3, 4) for step in (1, 1.5, 2, 3, 5, 7))
 BATCH: Final = 50
@@ -51,7 +51,7 @@ class Row:
     simulated_s: float
     p99_s: float
     pause_s: float  # the longest that a leader can pause without losing leadership
-    chance: float  # allowed sampling error, as a fraction of the simulated mean
+    sampling_error: float  # allowed sampling error, as a fraction of the simulated mean
 
     @property
     def heartbeat_s(self) -> float:
@@ -60,7 +60,7 @@ class Row:
     @property
     def agrees(self) -> bool:
         """Whether the simulated failover time agrees with the closed form."""
-        return abs(self.simulated_s / self.failover_s - 1) <= AGREES + self.chance
+        return abs(self.simulated_s / self.failover_s - 1) <= TOLERANCE + self.sampling_error
 
 
 def timing(requirements: Wanted, timeout_s: float) -> Timing:
@@ -88,9 +88,9 @@ def pause_s(requirements: Wanted, timeout_s: float) -> float:
 def objection(requirements: Wanted, timeout_s: float, split: float) -> str:
     """Explain why these timeouts are too short, or return "" if they're long enough."""
     tolerated_s = pause_s(requirements, timeout_s)
-    if timeout_s < TIMES_LATENCY * requirements.latency.mean_s:
-        return f"the range is less than {TIMES_LATENCY} times the latency"
-    if split > SPLIT:
+    if timeout_s < LATENCY_FACTOR * requirements.latency.mean_s:
+        return f"the range is less than {LATENCY_FACTOR} times the latency"
+    if split > MAX_SPLIT_RATE:
         return f"{split:.0%} of elections end in a split vote"
     if tolerated_s < requirements.pause_s:
         return f"a leader can only pause for {1000 * tolerated_s:.3g} ms"
@@ -108,7 +108,7 @@ def elections_s(requirements: Wanted, timeout_s: float, seeds: Sequence[int]) ->
         delay=requirements.latency.delay,
         write_min_s=requirements.write_s[0],
         write_max_s=requirements.write_s[1],
-        synchronised=True,
+        synchronized=True,
         heard=True,
         pre_vote=True,
     )
@@ -136,7 +136,7 @@ def row(requirements: Wanted, timeout_s: float, trials: int, seed: int, executor
         simulated_s=mean_s,
         p99_s=curve(times_s).at(0.99),
         pause_s=pause_s(requirements, timeout_s),
-        chance=SIGMAS * pstdev(times_s) / sqrt(trials) / mean_s,
+        sampling_error=SIGMAS * pstdev(times_s) / sqrt(trials) / mean_s,
     )
 
 
@@ -152,8 +152,8 @@ class Advice:
     @property
     def reason(self) -> str:
         """An explanation of why `best` is recommended."""
-        text = f"these are the shortest timeouts that span at least {TIMES_LATENCY} times the latency"
-        text += f" and keep the split vote rate at or below {SPLIT:.0%}"
+        text = f"these are the shortest timeouts that span at least {LATENCY_FACTOR} times the latency"
+        text += f" and keep the split vote rate at or below {MAX_SPLIT_RATE:.0%}"
         if self.wanted.pause_s:
             text += f", while letting a leader pause for {1000 * self.wanted.pause_s:.3g} ms"
         position = self.rows.index(self.best)
@@ -177,7 +177,7 @@ def advise(
         progress(step_s)
         return row(requirements, step_s, trials, seed, executor)
 
-    min_timeout_s = SHORTEST * timing(requirements, inf).window_s
+    min_timeout_s = MIN_WINDOWS * timing(requirements, inf).window_s
     first = next(
         (
             position
@@ -186,13 +186,15 @@ def advise(
         ),
         len(STEPS_S),
     )
-    rows = [simulated(step_s) for step_s in STEPS_S[max(bisect_left(STEPS_S, min_timeout_s), first - BEFORE) : first]]
+    rows = [
+        simulated(step_s) for step_s in STEPS_S[max(bisect_left(STEPS_S, min_timeout_s), first - ROWS_BEFORE) : first]
+    ]
     best: Row | None = None
     for step_s in STEPS_S[first:]:
         rows.append(simulated(step_s))
         if best is None and not objection(requirements, step_s, max(rows[-1].split, rows[-1].simulated_split)):
             best = rows[-1]
-        if best is not None and len(rows) > rows.index(best) + AFTER:
+        if best is not None and len(rows) > rows.index(best) + ROWS_AFTER:
             break
     if best is None:
         raise NoAdvice("no election timeouts are long enough to meet these requirements")

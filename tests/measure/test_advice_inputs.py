@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from raftsim.measure.advice_inputs import (
-    ENOUGH,
+    MIN_SAMPLES,
     NoAdvice,
     Wanted,
     long_tail,
@@ -95,7 +95,7 @@ def status(syncs: dict[str, Any], *trips: dict[str, Any]) -> dict[str, Any]:
 
 
 def test_a_way_is_half_of_a_round_trip_to_the_slowest_follower() -> None:
-    fast, slow = times(ENOUGH, 1, 2, 3, 4, 5), times(ENOUGH, 2, 4, 8, 16, 30)
+    fast, slow = times(MIN_SAMPLES, 1, 2, 3, 4, 5), times(MIN_SAMPLES, 2, 4, 8, 16, 30)
     found = measured(status(times(9, 1, 3, 5, 6, 40), fast, slow, NEVER))
     assert found.latency is not None
     assert found.latency.delay == long_tail(0.002, 0.008).delay
@@ -105,6 +105,6 @@ def test_a_way_is_half_of_a_round_trip_to_the_slowest_follower() -> None:
 
 
 def test_too_few_round_trips_give_no_latency() -> None:
-    found = measured(status(NEVER, times(ENOUGH - 1, 1, 2, 3, 4, 5), NEVER))
-    assert (found.latency, found.samples, found.write_s) == (None, ENOUGH - 1, (0, 0))
+    found = measured(status(NEVER, times(MIN_SAMPLES - 1, 1, 2, 3, 4, 5), NEVER))
+    assert (found.latency, found.samples, found.write_s) == (None, MIN_SAMPLES - 1, (0, 0))
     assert measured(status(NEVER)).samples == 0

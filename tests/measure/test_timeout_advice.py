@@ -8,10 +8,10 @@ import pytest
 
 from raftsim.measure.advice_inputs import NoAdvice, Wanted, parse_latency
 from raftsim.measure.timeout_advice import (
+    LATENCY_FACTOR,
+    MAX_SPLIT_RATE,
     SIGMAS,
-    SPLIT,
     STEPS_S,
-    TIMES_LATENCY,
     advise,
     objection,
     pause_s,
@@ -69,8 +69,8 @@ def test_the_recommended_row_is_the_shortest_without_objection(executor: Executo
         split = max(found.split, found.simulated_split)
         assert bool(objection(of, found.timeout_s, split)) == (found.timeout_s < advice.best.timeout_s)
     assert len(advice.rows) - advice.rows.index(advice.best) == 3
-    assert advice.best.timeout_s >= TIMES_LATENCY * 0.01
-    assert max(advice.best.split, advice.best.simulated_split) <= SPLIT
+    assert advice.best.timeout_s >= LATENCY_FACTOR * 0.01
+    assert max(advice.best.split, advice.best.simulated_split) <= MAX_SPLIT_RATE
 
 
 @pytest.mark.slow

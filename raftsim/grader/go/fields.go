@@ -53,8 +53,8 @@ func entryFields(log reflect.Type) (term, command path) {
 }
 
 // pathTo returns the path to the shallowest matching field. It only descends into types that the solution defines.
-func pathTo(root reflect.Type, wanted filter) path {
-	key := [2]any{root, wanted.key}
+func pathTo(root reflect.Type, match filter) path {
+	key := [2]any{root, match.key}
 	if found, isKnown := paths[key]; isKnown {
 		return found
 	}
@@ -66,7 +66,7 @@ func pathTo(root reflect.Type, wanted filter) path {
 		}
 		for i := range kind.NumField() {
 			field, inner := kind.Field(i), append(outer[:len(outer):len(outer)], i)
-			if wanted.fits(field) {
+			if match.fits(field) {
 				paths[key] = inner
 				return inner
 			}
@@ -85,8 +85,8 @@ func (p path) in(value any) reflect.Value {
 	return field
 }
 
-func find(value any, wanted filter) reflect.Value {
-	if found := pathTo(reflect.TypeOf(value), wanted); found != nil {
+func find(value any, match filter) reflect.Value {
+	if found := pathTo(reflect.TypeOf(value), match); found != nil {
 		return found.in(value)
 	}
 	return reflect.Value{}

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	mostLines  = 3  // maximum number of stack frames in a source location
-	stallsIn   = 12 // in a run with stalls, 1 in N lock attempts is stalled
-	heldStalls = 4  // how long a reply can be held, as a multiple of the longest stall
+	maxFrames       = 3  // maximum number of stack frames in a source location
+	stallOdds       = 12 // in a run with stalls, 1 in N lock attempts is stalled
+	replyHoldFactor = 4  // how long a reply can be held, as a multiple of the longest stall
 )
 
 type stall struct {
@@ -31,10 +31,10 @@ type lock interface {
 }
 
 var (
-	folder  = os.Args[1]          // the solution's directory
-	places  = map[string]string{} // where the role, commit index, reply, and applyCh were last written
-	locks   []lock
-	stalled []*stall
+	solutionDir = os.Args[1]          // the solution's directory
+	places      = map[string]string{} // where the role, commit index, reply, and applyCh were last written
+	locks       []lock
+	stalled     []*stall
 )
 
 // At records the source location that's about to perform the given action.
@@ -45,9 +45,9 @@ func place() string {
 	var counters [16]uintptr
 	frames := runtime.CallersFrames(counters[:runtime.Callers(2, counters[:])])
 	lines, last := []string{}, ""
-	for more := true; more && len(lines) < mostLines; {
+	for more := true; more && len(lines) < maxFrames; {
 		var frame runtime.Frame
-		if frame, more = frames.Next(); filepath.Dir(frame.File) != folder {
+		if frame, more = frames.Next(); filepath.Dir(frame.File) != solutionDir {
 			continue
 		}
 		file, function := filepath.Base(frame.File)+":", frame.Function[strings.LastIndex(frame.Function, "/")+1:]
@@ -72,33 +72,33 @@ func findLocks() {
 // BeforeLock occasionally stalls a goroutine, as a busy machine would, so that the state can change between two
 // critical sections. It never stalls while one of Raft's locks is held, because the state may be only partly updated.
 func BeforeLock() {
-	if present.Stall == 0 || !askingSince.IsZero() || len(locks) == 0 || !chance(stallsIn) || slices.ContainsFunc(locks, isHeld) {
+	if current.Stall == 0 || !blockedSince.IsZero() || len(locks) == 0 || !chance(stallOdds) || slices.ContainsFunc(locks, isHeld) {
 		return
 	}
-	wait(rand.Float64()*present.Stall, "the lock", func(changed bool) bool { return changed && chance(2) })
+	wait(rand.Float64()*current.Stall, "the lock", func(changed bool) bool { return changed && chance(2) })
 }
 
 // holdReply delays a few AppendEntries replies until their recipient is the leader of a later term.
 func holdReply(request map[string]any) {
-	if present.Stall == 0 || request["type"] != "AppendEntries" || !chance(stallsIn) || slices.ContainsFunc(locks, isHeld) {
+	if current.Stall == 0 || request["type"] != "AppendEntries" || !chance(stallOdds) || slices.ContainsFunc(locks, isHeld) {
 		return
 	}
-	wait(heldStalls*present.Stall, "a reply", func(bool) bool { return leads && ledTerm > request["term"].(int) })
+	wait(replyHoldFactor*current.Stall, "a reply", func(bool) bool { return leads && ledTerm > request["term"].(int) })
 }
 
 // wait blocks until isWorst reports that this is the worst time to continue, or for at most longest seconds.
 func wait(longest float64, what string, isWorst func(stateChanged bool) bool) {
-	waiter, began := &stall{time.NewTimer(seconds(longest)), isWorst}, time.Now()
+	waiter, start := &stall{time.NewTimer(seconds(longest)), isWorst}, time.Now()
 	stalled = append(stalled, waiter)
 	<-waiter.timer.C
 	stalled = slices.DeleteFunc(stalled, func(other *stall) bool { return other == waiter })
-	fmt.Printf("(raftsim: waited %.3f s for %s at %s)\n", time.Since(began).Seconds(), what, place())
+	fmt.Printf("(raftsim: waited %.3f s for %s at %s)\n", time.Since(start).Seconds(), what, place())
 }
 
 // releaseStalled wakes stalled goroutines. It uses a timer so that each one continues in a separate call.
 func releaseStalled(stateChanged bool) {
 	for _, waiter := range stalled {
-		if present.Stall == 0 || waiter.isWorst(stateChanged) {
+		if current.Stall == 0 || waiter.isWorst(stateChanged) {
 			waiter.timer.Reset(time.Microsecond + rand.N(time.Millisecond))
 		}
 	}

@@ -46,16 +46,16 @@ func (end *ClientEnd) Call(method string, args, reply any) bool {
 	readLog()
 	message["_"] = envelope{method, id, content, indexesIn(content)}
 	act("send", end.peer, message, place())
-	patience := 2 * time.Second
+	timeout := 2 * time.Second
 	if chance(4) {
-		patience /= 8
+		timeout /= 8
 	}
 	select {
 	case content := <-replies:
 		holdReply(message)
 		decode(content, reply)
 		return true
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		return false
 	}
 }
@@ -65,24 +65,24 @@ func receive(sender string, text json.RawMessage) {
 		Envelope envelope `json:"_"`
 	}
 	json.Unmarshal(text, &message)
-	got := message.Envelope
-	if got.Method == "" {
+	incoming := message.Envelope
+	if incoming.Method == "" {
 		select {
-		case waiting[got.Call] <- got.Gob:
+		case waiting[incoming.Call] <- incoming.Gob:
 		default: // the call has already returned, or this reply is a duplicate
 		}
 		return
 	}
-	for id, index := range got.Indexes {
+	for id, index := range incoming.Indexes {
 		indexes[id] = index
 	}
 	go func() {
-		args, reply := handle(got.Method, got.Gob, sender)
-		form := replyForm(got.Method, args, reply)
+		args, reply := handle(incoming.Method, incoming.Gob, sender)
+		form := replyForm(incoming.Method, args, reply)
 		if form["voteGranted"] == true {
 			noteVote(args["term"].(int), sender, places["reply"])
 		}
-		form["_"] = envelope{Call: got.Call, Gob: encode(reply)}
+		form["_"] = envelope{Call: incoming.Call, Gob: encode(reply)}
 		act("send", sender, form, places["reply"])
 	}()
 }
@@ -146,12 +146,12 @@ func requestForm(method string, args any) map[string]any {
 	if entries := find(args, isLog); entries.IsValid() {
 		kind, form["entries"] = "AppendEntries", readEntries(entries)
 	} else if pre := find(args, named(preName)); !strings.Contains(name, "vote") || preName.MatchString(name) || isTrue(pre) {
-		return ownForm(method, args)
+		return customForm(method, args)
 	}
 	for key, name := range figure2[kind] {
 		field := find(args, named(name))
 		if !field.IsValid() {
-			return ownForm(method, args)
+			return customForm(method, args)
 		}
 		form[key] = number(field)
 	}
@@ -165,7 +165,7 @@ func replyForm(method string, request map[string]any, reply any) map[string]any 
 	term, grant := find(reply, named(termName)), find(reply, named(grantName))
 	kind, isKnown := request["type"].(string)
 	if !isKnown || !term.IsValid() || grant.Kind() != reflect.Bool {
-		return ownForm(method+"Reply", reply)
+		return customForm(method+"Reply", reply)
 	}
 	form := map[string]any{"type": kind + "Reply", "term": number(term)}
 	if grant.Bool() {
@@ -179,7 +179,7 @@ func replyForm(method string, request map[string]any, reply any) map[string]any 
 	return form
 }
 
-func ownForm(name string, value any) map[string]any {
+func customForm(name string, value any) map[string]any {
 	text, _ := json.Marshal(value) // null if the value isn't JSON-serializable
 	return map[string]any{name: json.RawMessage(text)}
 }

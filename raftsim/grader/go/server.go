@@ -19,7 +19,7 @@ import (
 const deadlockAfter = 10 * time.Second
 
 // The CPU time limit for one incarnation, in seconds. It stops an infinite loop even if raftsim itself has been killed.
-const longestLife = 120
+const cpuLimit = 120
 
 type call struct {
 	Call, ID, Sender        string
@@ -51,21 +51,21 @@ type conditionalInstaller interface{ CondInstallSnapshot(int, int, []byte) bool 
 // These variables don't need a lock, because only one goroutine runs at a time and it runs until it blocks.
 var (
 	rf       raft
-	present  call     // the call being handled
+	current  call     // the call being handled
 	names    []string // server names, indexed by the lab's peer number
 	me       int
 	actions  [][]any
 	promised = map[string]int{} // the index that Start returned for each command
 	offered  *snapshot          // the applier passes this to Snapshot after the next command
 	input    = json.NewDecoder(os.Stdin)
-	answers  = json.NewEncoder(os.Stdout)
+	output   = json.NewEncoder(os.Stdout)
 )
 
 // init runs before the solution's own init functions, which may use the time to seed their random numbers.
 func init() {
 	readCall()
-	runtime.Seed(present.Seed)
-	syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: longestLife, Max: longestLife})
+	runtime.Seed(current.Seed)
+	syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: cpuLimit, Max: cpuLimit})
 	os.Stdout = os.Stderr
 	log.SetFlags(0)                    // raftsim adds its own timestamp to each line
 	os.Chdir(filepath.Dir(os.Args[0])) // keep log files out of the solution's directory
@@ -73,31 +73,31 @@ func init() {
 
 // Serve handles calls until stdin is closed. makeRaft is the lab's Make function.
 func Serve(makeRaft any) {
-	began := time.Now()
+	startTime := time.Now()
 	synctest.Run(func() {
-		time.Sleep(time.Until(began))
+		time.Sleep(time.Until(startTime))
 		start(reflect.ValueOf(makeRaft))
 		for accepted := new(bool); ; {
 			synctest.Wait()
-			answer(*accepted)
-			before := present.Now
+			respond(*accepted)
+			before := current.Now
 			readCall()
-			passTime(seconds(present.Now - before))
-			switch present.Call {
+			passTime(seconds(current.Now - before))
+			switch current.Call {
 			case "receive":
-				receive(present.Sender, present.Message)
+				receive(current.Sender, current.Message)
 			case "request":
 				accepted = new(bool)
-				go request(string(present.Command), accepted)
+				go request(string(current.Command), accepted)
 			case "snapshot":
-				offer(&snapshot{present.Index, present.State})
+				offer(&snapshot{current.Index, current.State})
 			}
 		}
 	})
 }
 
 func readCall() {
-	if present = (call{}); input.Decode(&present) != nil {
+	if current = (call{}); input.Decode(&current) != nil {
 		os.Exit(0)
 	}
 }
@@ -105,7 +105,7 @@ func readCall() {
 // passTime advances the clock, but never past a timer. Each timer fires in a separate call so that the checkers see
 // every state change. As a result, a paused server's clock stands still.
 func passTime(passed time.Duration) {
-	if next, isSet := nextTimer(); isSet && present.Call == "timeout" {
+	if next, isSet := nextTimer(); isSet && current.Call == "timeout" {
 		passed = next
 	} else if isSet {
 		passed = min(passed, next-1)
@@ -119,15 +119,15 @@ func nextTimer() (time.Duration, bool) {
 }
 
 func start(makeRaft reflect.Value) {
-	calls = int(present.Seed) << 20 // so that replies to an earlier incarnation don't match a new call
-	names = slices.Sorted(slices.Values(append(present.Peers, present.ID)))
-	me = slices.Index(names, present.ID)
+	calls = int(current.Seed) << 20 // so that replies to an earlier incarnation don't match a new call
+	names = slices.Sorted(slices.Values(append(current.Peers, current.ID)))
+	me = slices.Index(names, current.ID)
 	peers := []*ClientEnd{}
 	for _, name := range names {
 		peers = append(peers, &ClientEnd{name})
 	}
-	if present.Saved != nil {
-		persister = present.Saved.Persister
+	if current.Saved != nil {
+		persister = current.Saved.Persister
 		indexes, seen = persister.Indexes, persister.Seen
 		if len(persister.Snapshot) > 0 { // the lab's tester also restores the snapshot on startup
 			restore(persister.Snapshot, "")
@@ -156,17 +156,17 @@ func request(command string, accepted *bool) {
 
 // offer either calls Snapshot immediately or leaves it to the applier. The lab's tester does the latter, which means
 // that nothing reads from applyCh during the call.
-func offer(taken *snapshot) {
-	if offered = taken; chance(2) {
+func offer(snap *snapshot) {
+	if offered = snap; chance(2) {
 		go takeSnapshot()
 	}
 }
 
 func takeSnapshot() {
-	if taken := offered; taken != nil {
+	if snap := offered; snap != nil {
 		offered = nil
-		data, _ := json.Marshal(taken)
-		rf.(snapshotter).Snapshot(taken.Index, data)
+		data, _ := json.Marshal(snap)
+		rf.(snapshotter).Snapshot(snap.Index, data)
 	}
 }
 
@@ -180,20 +180,20 @@ func applier(applyCh reflect.Value) {
 			CommandIndex, SnapshotTerm, SnapshotIndex int
 		}
 		copyFields(reflect.ValueOf(&message).Elem(), value)
-		installer, asks := rf.(conditionalInstaller)
+		installer, isConditional := rf.(conditionalInstaller)
 		index := message.CommandIndex
 		switch {
 		case message.SnapshotValid:
-			if !asks || installer.CondInstallSnapshot(message.SnapshotTerm, message.SnapshotIndex, message.Snapshot) {
+			if !isConditional || installer.CondInstallSnapshot(message.SnapshotTerm, message.SnapshotIndex, message.Snapshot) {
 				restored = restore(message.Snapshot, places["apply"])
 			}
-		case message.CommandValid && !(asks && index <= restored): // those labs' testers skip commands covered by a snapshot
+		case message.CommandValid && !(isConditional && index <= restored): // those labs' testers skip commands covered by a snapshot
 			command, _ := message.Command.(string)
 			if command != "" && index < 1 {
 				fail("a command was applied at index %d, but the lab's log indexes start at 1", index)
 			}
-			if given, ok := promised[command]; ok && given != index {
-				fail("Start returned index %d for a command, but it was applied at index %d", given, index)
+			if promisedIndex, ok := promised[command]; ok && promisedIndex != index {
+				fail("Start returned index %d for a command, but it was applied at index %d", promisedIndex, index)
 			}
 			act("apply", index, commandJSON(command), places["apply"])
 			takeSnapshot()
@@ -219,14 +219,14 @@ func restore(data []byte, place string) (index int) {
 	return restored.Index
 }
 
-func answer(accepted bool) {
+func respond(accepted bool) {
 	state := changedState()
 	if next, isSet := nextTimer(); isSet {
 		actions = slices.Insert(actions, 0, []any{"set_timer", next.Seconds()})
 	}
 	_, snapshots := rf.(snapshotter)
-	answer := map[string]any{"do": actions, "accepted": accepted, "state": state, "snapshots": snapshots}
-	if err := answers.Encode(answer); err != nil {
+	response := map[string]any{"do": actions, "accepted": accepted, "state": state, "snapshots": snapshots}
+	if err := output.Encode(response); err != nil {
 		fail("the log or a message contains a command that was never passed to Start: %v", err)
 	}
 	actions = nil

@@ -42,19 +42,19 @@ var (
 	// indexes maps each command's ID to its log index. The index is sent along with the command because it can't be
 	// read reliably from the log. Solutions store their first index under arbitrary names, and may or may not use a
 	// dummy entry.
-	indexes   = map[string]int{}
-	idPattern = regexp.MustCompile(`id\\?":(\d+)`)
-	askedTerm int // the term of this server's last RequestVote
-	ledTerm   int // the term of the last AppendEntries
-	ledBy     string
+	indexes      = map[string]int{}
+	idPattern    = regexp.MustCompile(`id\\?":(\d+)`)
+	campaignTerm int // the term of this server's last RequestVote
+	ledTerm      int // the term of the last AppendEntries
+	ledBy        string
 
 	termField, voteField, commitField, baseField, logField path
 
-	leads       bool
-	askingSince time.Time // zero unless GetState is blocked
-	shown       map[string]any
-	shownLog    []entry
-	shownFirst  int
+	leads         bool
+	blockedSince  time.Time // zero unless GetState is blocked
+	reported      map[string]any
+	reportedLog   []entry
+	reportedFirst int
 )
 
 func findFields() {
@@ -75,7 +75,7 @@ func changedState() map[string]any {
 	state := map[string]any{"term": term, "role": "follower", "role_at": places["role"], "commit_at": places["commit"]}
 	if leads {
 		state["role"] = "leader"
-	} else if askedTerm == term && ledTerm < term {
+	} else if campaignTerm == term && ledTerm < term {
 		state["role"] = "candidate"
 	}
 	if voteField != nil {
@@ -85,9 +85,9 @@ func changedState() map[string]any {
 		state["commit"] = number(commitField.in(rf))
 	}
 	first, entries := readLog()
-	logChanged := logField != nil && (hasOwnEntries || first != shownFirst || !slices.Equal(entries, shownLog))
-	releaseStalled(logChanged || !maps.Equal(state, shown))
-	shown, shownFirst, shownLog = maps.Clone(state), first, entries
+	logChanged := logField != nil && (hasOwnEntries || first != reportedFirst || !slices.Equal(entries, reportedLog))
+	releaseStalled(logChanged || !maps.Equal(state, reported))
+	reported, reportedFirst, reportedLog = maps.Clone(state), first, entries
 	if logChanged {
 		state["log"] = map[string]any{"from": first, "entries": logJSON(entries)}
 	}
@@ -97,22 +97,22 @@ func changedState() map[string]any {
 // getState returns the current term and updates leads. GetState blocks if another goroutine is waiting while it holds
 // the lock.
 func getState() (term int) {
-	if askingSince.IsZero() {
-		askingSince = time.Now()
+	if blockedSince.IsZero() {
+		blockedSince = time.Now()
 		go func() {
 			term, leads = rf.GetState()
-			askingSince = time.Time{}
+			blockedSince = time.Time{}
 		}()
 		synctest.Wait()
-		if askingSince.IsZero() {
+		if blockedSince.IsZero() {
 			return term
 		}
 	}
-	if time.Since(askingSince) > deadlockAfter {
+	if time.Since(blockedSince) > deadlockAfter {
 		stacks := make([]byte, 1<<15)
 		fail("deadlock: GetState has been blocked for %v\n\n%s", deadlockAfter, stacks[:runtime.Stack(stacks, true)])
 	}
-	before, _ := shown["term"].(int)
+	before, _ := reported["term"].(int)
 	now := before
 	if termField != nil {
 		now = number(termField.in(rf))
@@ -126,7 +126,7 @@ func noteRequest(sender string, request map[string]any) {
 	if request["type"] == "AppendEntries" && term > ledTerm {
 		ledBy, ledTerm = sender, term
 	} else if request["type"] == "RequestVote" && sender == names[me] {
-		askedTerm = max(askedTerm, term)
+		campaignTerm = max(campaignTerm, term)
 		noteVote(term, sender, place())
 	}
 }

@@ -131,7 +131,7 @@ type snapshots interface {
 
 func main() {
 	lines := json.NewDecoder(bufio.NewReader(os.Stdin))
-	answers := json.NewEncoder(os.Stdout)
+	responses := json.NewEncoder(os.Stdout)
 	var node *Node
 	var raft *Raft
 	for {
@@ -148,7 +148,7 @@ func main() {
 			raft = NewRaft(node, call.Saved)
 		}
 		node.Now = call.Now
-		snapshotting, offered := any(raft).(snapshots)
+		snapshotting, hasSnapshots := any(raft).(snapshots)
 		switch call.Call {
 		case "receive":
 			raft.Receive(call.Sender, call.Message)
@@ -159,8 +159,8 @@ func main() {
 		case "snapshot":
 			snapshotting.Snapshot(call.Index, call.State)
 		}
-		answer := map[string]any{"do": node.actions, "accepted": accepted, "state": raft.Show(), "snapshots": offered}
-		if err := answers.Encode(answer); err != nil {
+		response := map[string]any{"do": node.actions, "accepted": accepted, "state": raft.Show(), "snapshots": hasSnapshots}
+		if err := responses.Encode(response); err != nil {
 			return
 		}
 		node.actions = nil

@@ -20,7 +20,7 @@ from raftsim.measure.published.long_log_cluster import (
     ENTRIES,
     ENTRIES_PER_S,
     TIMEOUT_S,
-    Cluster,
+    LongLogCluster,
 )
 from raftsim.measure.published.membership_changes import CHANGES
 from raftsim.raft.change_ops import LEARNER, VOTER
@@ -30,7 +30,7 @@ RATIOS: Final = (0.25, 0.5, 0.75, 0.9, 1.1)
 ROUNDS: Final = 10  # per attempt
 FIRST_S: Final = ENTRIES / ENTRIES_PER_S
 TRIALS: Final = 5
-CHART: Final = Chart("duration of each round", Axis("rounds", one="round"), Axis("ms", log=True), "geometric")
+CHART: Final = Chart("duration of each round", Axis("rounds", singular="round"), Axis("ms", log=True), "geometric")
 
 
 def rounds_needed(ratio: float, first_s: float = FIRST_S, timeout_s: float = TIMEOUT_S) -> float:
@@ -47,7 +47,7 @@ def catch_up(ratio: float, seed: int) -> Measured:
     that attempt promoted the server, and the number of rounds in the second attempt (0 if there wasn't one). The line
     holds the duration of each round in ms.
     """
-    cluster = Cluster(3, seed)
+    cluster = LongLogCluster(3, seed)
     cluster.add("n4")
     assert cluster.change(LEARNER, "n4").kind == OK
     cluster.load(ratio * ENTRIES_PER_S)
@@ -67,30 +67,30 @@ def catch_up(ratio: float, seed: int) -> Measured:
 class _Rounds:
     """Tracks one server's catch-up rounds, as seen by the leader."""
 
-    def __init__(self, cluster: Cluster, name: str) -> None:
+    def __init__(self, cluster: LongLogCluster, name: str) -> None:
         self.durations: list[float] = []
         self._cluster = cluster
         self._leader = cluster.raft(cluster.leader())
         self._id = cluster.world.ids[name]
-        self._began = self._leader.progress[self._id].catch_up.began
+        self._round_start = self._leader.progress[self._id].catch_up.began
 
     def attempt(self) -> int:
         """Run until a round is shorter than an election timeout or ten rounds have passed. Return the round count."""
         before = len(self.durations)
 
         def is_finished() -> bool:
-            self._look()
+            self._poll()
             count = len(self.durations) - before
             return count >= ROUNDS or (count > 0 and self.durations[-1] < TIMEOUT_S)
 
         self._cluster.until(is_finished)
         return len(self.durations) - before
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         began = self._leader.progress[self._id].catch_up.began
-        if began != self._began:
-            self.durations.append(began - self._began)
-            self._began = began
+        if began != self._round_start:
+            self.durations.append(began - self._round_start)
+            self._round_start = began
 
 
 def _part(ratio: float) -> Part:

@@ -16,7 +16,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 
-PATIENCE_S: Final = 3600.0  # in virtual time; if it takes longer, assume that no leader can be elected
+MAX_WAIT_S: Final = 3600.0  # in virtual time; if it takes longer, assume that no leader can be elected
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +29,7 @@ class Election:
     - `servers` is the size of the configuration, and `failed` of those servers are permanently down.
     - `unequal` gives each surviving server a longer log than the previous one. The server with the shortest log can't
       win, and no server gets a vote from one with a longer log.
-    - `synchronised` starts each timer when the last heartbeat, sent at time 0, arrives. Otherwise, all timers start at
+    - `synchronized` starts each timer when the last heartbeat, sent at time 0, arrives. Otherwise, all timers start at
       time 0.
     - `heard` ends the trial when all the other servers have heard from the new leader. Otherwise, it ends as soon as a
       candidate wins.
@@ -43,7 +43,7 @@ class Election:
     delay: Delay  # one-way latency
     write_min_s: float = 0.0
     write_max_s: float = 0.0
-    synchronised: bool = False
+    synchronized: bool = False
     heard: bool = False
     pre_vote: bool = False
 
@@ -101,10 +101,10 @@ def elect(election: Election, seed: int) -> Elected:
             return winner is not None
         return all(raft.leader == winner.id and raft.term == winner.term for raft in _rafts(world, up))
 
-    world.run_until(is_finished, PATIENCE_S)
+    world.run_until(is_finished, MAX_WAIT_S)
     winner = leader()
     if winner is None:
-        raise ValueError(f"no leader was elected within {PATIENCE_S:.0f} s")
+        raise ValueError(f"no leader was elected within {MAX_WAIT_S:.0f} s")
     return Elected(world.now, winner.term - 1)
 
 
@@ -119,6 +119,6 @@ def _log(config: Config, entries: int) -> Restored:
 
 def _arrivals(election: Election, up: list[str], rng: Random) -> list[tuple[float, str]]:
     """Return the time at which each server's election timer starts."""
-    if not election.synchronised:
+    if not election.synchronized:
         return [(0.0, name) for name in up]
     return sorted((election.delay.draw(rng), name) for name in up)

@@ -42,7 +42,7 @@ class Line:
 
     points: tuple[Point, ...]
 
-    def drawn(self, steps: int) -> list[Point]:
+    def sample(self, steps: int) -> list[Point]:
         """Return the first `steps` points."""
         return list(self.points[:steps])
 
@@ -53,12 +53,12 @@ class Axis:
 
     unit: str
     log: bool = False
-    one: str = ""
+    singular: str = ""
 
     def label(self, value: float) -> str:
         if self.unit == "%":
             return f"{value:.0%}".replace("%", " %")
-        return f"{value:,.0f} {self.one if self.one and value == 1 else self.unit}"
+        return f"{value:,.0f} {self.singular if self.singular and value == 1 else self.unit}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,7 +128,7 @@ class Part:
     line: tuple[Point, ...] = ()
 
 
-def judge(report: Report, series: str, part: Part, outcomes: Sequence[Measured]) -> None:
+def add_series(report: Report, series: str, part: Part, outcomes: Sequence[Measured]) -> None:
     """Add a series to the report, averaging its figures and its line over all trials."""
     columns = zip(*(outcome.values for outcome in outcomes), strict=True)
     for expected, column in zip(part.figures, columns, strict=True):
@@ -161,7 +161,7 @@ class Curve:
             previous = point
         return previous[1]
 
-    def drawn(self, steps: int) -> list[Point]:
+    def sample(self, steps: int) -> list[Point]:
         """Sample the distribution as a line of `steps` (time, fraction) points."""
         return [(self.at(step / (steps - 1)), step / (steps - 1)) for step in range(steps)]
 

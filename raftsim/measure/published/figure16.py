@@ -28,7 +28,7 @@ FIGURE_16: Final = {
         delay=Uniform(0.0014, 0.0032),
         write_min_s=0.0004,
         write_max_s=0.0009,
-        synchronised=True,
+        synchronized=True,
         heard=True,
     )
     for min_ms, max_ms in (

@@ -26,26 +26,26 @@ ONE_WAY_S: Final = 0.001
 WRITE_S: Final = 0.0005
 TIMEOUT_S: Final = 0.3
 PUT: Final = Command(put_command("default", "key", {"value": "x" * 10_000}, None, 0))
-FILLING: Final = bytes(len(PUT.data))  # payload of the initial log entries
+PADDING: Final = bytes(len(PUT.data))  # payload of the initial log entries
 NETWORK: Final = NetworkModel(Uniform(0.9 * ONE_WAY_S, 1.1 * ONE_WAY_S), fifo=True)
-THIN: Final = replace(NETWORK, bytes_per_s=ENTRIES_PER_S * (HEADER_BYTES + len(PUT.data)), queue_bytes=1 << 40)
-PATIENCE_S: Final = 60.0
+SLOW_LINK: Final = replace(NETWORK, bytes_per_s=ENTRIES_PER_S * (HEADER_BYTES + len(PUT.data)), queue_bytes=1 << 40)
+MAX_WAIT_S: Final = 60.0
 
-Held = Callable[[str, Config], Restored]
+InitialDisk = Callable[[str, Config], Restored]
 
 
 def log_of(config: Config, *terms: int) -> Restored:
     """Return a log that holds the configuration, followed by one entry for each of `terms`."""
-    entries = [Entry(0, CONFIG, config), *(Entry(term, NOOP, FILLING) for term in terms)]
+    entries = [Entry(0, CONFIG, config), *(Entry(term, NOOP, PADDING) for term in terms)]
     return Restored(HardState(max(terms, default=0)), entries)
 
 
-def full_but(*empty: str) -> Held:
+def full_logs_except(*empty: str) -> InitialDisk:
     """Give every server a full log, except for those in `empty`, which get only the configuration."""
     return lambda name, config: log_of(config) if name in empty else log_of(config, *[1] * ENTRIES)
 
 
-class Cluster:
+class LongLogCluster:
     """A simulated cluster with a long log.
 
     `thin` lists the servers that the others reach over a low-bandwidth link. `held` supplies each server's initial disk
@@ -59,9 +59,9 @@ class Cluster:
         *,
         thin: Collection[str] = (),
         down: Collection[str] = (),
-        held: Held | None = None,
+        held: InitialDisk | None = None,
     ) -> None:
-        self.refused = 0
+        self.rejected_appends = 0
         self._rng = Random(f"{seed}/load")
         # Send one entry per Append, so that a round ends with its own last entry rather than with later entries in the
         # same batch.
@@ -79,11 +79,11 @@ class Cluster:
             disk=DiskModel(WRITE_S, WRITE_S),
             judges=False,
             down=down,
-            held=held or full_but(),
+            held=held or full_logs_except(),
             observers=[self._observe],
         )
         for name in thin:
-            self._thin(name)
+            self._throttle(name)
 
     def raft(self, name: str) -> Raft:
         node = self.world.hosts[name].node
@@ -100,14 +100,14 @@ class Cluster:
     def until(self, condition: Callable[[], bool]) -> float:
         """Run until `condition()` is true, and return the elapsed time in seconds."""
         start = self.world.now
-        if not self.world.run_until(condition, PATIENCE_S):
-            raise ValueError(f"the condition wasn't met within {PATIENCE_S:.0f} s")
+        if not self.world.run_until(condition, MAX_WAIT_S):
+            raise ValueError(f"the condition wasn't met within {MAX_WAIT_S:.0f} s")
         return self.world.now - start
 
     def add(self, name: str) -> None:
         """Start a new server behind a low-bandwidth link, without adding it to the configuration."""
         self.world.add(name)
-        self._thin(name)
+        self._throttle(name)
         self.world.run(10 * ONE_WAY_S)  # wait for the connections to be established
 
     def change(self, op: str, *names: str) -> Outcome:
@@ -131,9 +131,9 @@ class Cluster:
 
     def _observe(self, event: Event) -> None:
         if event.kind == SEND and isinstance(event.subject, AppendReply) and not event.subject.ok:
-            self.refused += 1
+            self.rejected_appends += 1
 
-    def _thin(self, new: str) -> None:
+    def _throttle(self, new: str) -> None:
         for name in self.world.names:
             if name != new:
-                self.world.link(name, new, THIN)
+                self.world.link(name, new, SLOW_LINK)

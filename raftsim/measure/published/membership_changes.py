@@ -19,13 +19,13 @@ from raftsim.measure.published.experiment_result import Expected, Measured, Part
 from raftsim.measure.published.long_log_cluster import (
     ENTRIES,
     ENTRIES_PER_S,
+    MAX_WAIT_S,
     ONE_WAY_S,
-    PATIENCE_S,
     PUT,
     TIMEOUT_S,
     WRITE_S,
-    Cluster,
-    full_but,
+    LongLogCluster,
+    full_logs_except,
     log_of,
 )
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
@@ -40,20 +40,20 @@ WITHIN: Final = 0.03
 WRITES: Final = 50  # number of commands to write while the new servers catch up
 
 
-def vote_at_once(servers: int, new: tuple[str, ...], down: tuple[str, ...], seed: int) -> Measured:
+def promote_immediately(servers: int, new: tuple[str, ...], down: tuple[str, ...], seed: int) -> Measured:
     """Measure the time without commits, in ms, when quorum depends on a new voter with an empty log."""
-    cluster = Cluster(servers, seed, thin=new, down=down, held=full_but(*new))
+    cluster = LongLogCluster(servers, seed, thin=new, down=down, held=full_logs_except(*new))
     cluster.until(lambda: cluster.world.leader() is not None)
     return Measured((1000 * cluster.until(lambda: cluster.raft(cluster.leader()).ready),))
 
 
-def vote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Measured:
+def promote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Measured:
     """Add servers to a three-server cluster, optionally while one member is down.
 
     This measures the slowest commit in ms, and whether an early promotion is rejected. A write that doesn't commit is
     counted as taking the maximum wait time.
     """
-    cluster = Cluster(3, seed)
+    cluster = LongLogCluster(3, seed)
     leader = cluster.leader()
     for name in new:
         cluster.add(name)
@@ -66,7 +66,7 @@ def vote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Measu
     for _ in range(WRITES):
         start = world.now
         committed = world.ask(leader, PUT).kind == OK
-        slowest_s = max(slowest_s, world.now - start if committed else PATIENCE_S)
+        slowest_s = max(slowest_s, world.now - start if committed else MAX_WAIT_S)
     return Measured((1000 * slowest_s, float(rejected)))
 
 
@@ -76,7 +76,7 @@ def leader_leaves(seed: int) -> Measured:
     This measures the time in ms until the other server becomes leader, and whether the old leader still holds that
     role.
     """
-    cluster = Cluster(2, seed)
+    cluster = LongLogCluster(2, seed)
     leader = cluster.leader()
     other = next(name for name in cluster.world.names if name != leader)
     assert cluster.change(REMOVE, leader).kind == OK
@@ -84,7 +84,7 @@ def leader_leaves(seed: int) -> Measured:
     return Measured((1000 * after_s, float(cluster.raft(leader).role == LEADER)))
 
 
-def agree(terms: tuple[int, ...], seed: int) -> Measured:
+def count_rejections(terms: tuple[int, ...], seed: int) -> Measured:
     """Count the rejected Appends when one of three servers has a log with the given terms.
 
     The other two servers have entries from terms 1 and 3.
@@ -94,28 +94,28 @@ def agree(terms: tuple[int, ...], seed: int) -> Measured:
     def held(name: str, config: Config) -> Restored:
         return log_of(config, *(terms if name == "n3" else [1] * half + [3] * half))
 
-    cluster = Cluster(3, seed, held=held)
+    cluster = LongLogCluster(3, seed, held=held)
     cluster.leader()
     cluster.until(lambda: cluster.raft("n3").log.last_index > ENTRIES + 1)
-    return Measured((float(cluster.refused),))
+    return Measured((float(cluster.rejected_appends),))
 
 
 def _gap(servers: int, new: tuple[str, ...], down: tuple[str, ...]) -> Part:
     expected = Expected("without commits", 1000 * TRANSFER_S, 1000 * WITHIN * TRANSFER_S)
-    return Part(partial(vote_at_once, servers, new, down), (expected,))
+    return Part(partial(promote_immediately, servers, new, down), (expected,))
 
 
 def _no_gap(new: tuple[str, ...], *, failing: bool) -> Part:
     commit = Expected("slowest commit", 1000 * COMMIT_S, 1000 * 0.2 * COMMIT_S)
-    return Part(partial(vote_when_caught_up, new, failing), (commit, Expected("vote is refused", 1, 0, "")))
+    return Part(partial(promote_when_caught_up, new, failing), (commit, Expected("vote is refused", 1, 0, "")))
 
 
-def _agreement(rejections: int, *terms: int) -> Part:
-    return Part(partial(agree, terms), (Expected("refused Appends", rejections, 0, ""),))
+def _log_repair(rejections: int, *terms: int) -> Part:
+    return Part(partial(count_rejections, terms), (Expected("refused Appends", rejections, 0, ""),))
 
 
 _TIMEOUT_MS: Final = 1000 * TIMEOUT_S
-_OTHER_LEADS: Final = Expected("until the other leads", 1.5 * _TIMEOUT_MS, 5, deviation=_TIMEOUT_MS / sqrt(12))
+_HANDOVER_TIME: Final = Expected("until the other leads", 1.5 * _TIMEOUT_MS, 5, deviation=_TIMEOUT_MS / sqrt(12))
 _HALF: Final = ENTRIES // 2
 
 CHANGES: Final = {
@@ -123,9 +123,9 @@ CHANGES: Final = {
     "S4 listens, S3 fails": _no_gap(("n4",), failing=True),
     "S4-S6 vote": _gap(6, ("n4", "n5", "n6"), ()),
     "S4-S6 listen": _no_gap(("n4", "n5", "n6"), failing=False),
-    "leader of two leaves": Part(leader_leaves, (_OTHER_LEADS, Expected("the first still leads", 0, 0, ""))),
-    "log is empty": _agreement(1),
-    "log is half": _agreement(1, *[1] * _HALF),
-    "log is the same": _agreement(0, *[1] * _HALF, *[3] * _HALF),
-    "log has gone astray": _agreement(1, *[1] * _HALF, *[2] * (_HALF // 2)),
+    "leader of two leaves": Part(leader_leaves, (_HANDOVER_TIME, Expected("the first still leads", 0, 0, ""))),
+    "log is empty": _log_repair(1),
+    "log is half": _log_repair(1, *[1] * _HALF),
+    "log is the same": _log_repair(0, *[1] * _HALF, *[3] * _HALF),
+    "log has gone astray": _log_repair(1, *[1] * _HALF, *[2] * (_HALF // 2)),
 }

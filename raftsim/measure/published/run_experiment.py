@@ -30,7 +30,7 @@ class Experiment:
     series: tuple[str, ...]
     trials: int
     trial: Callable[[str, int], Any]
-    judge: Callable[[Report, str, list[Any]], None]
+    evaluate: Callable[[Report, str, list[Any]], None]
     chart: Chart = experiment_result.DISTRIBUTION
 
 
@@ -51,7 +51,7 @@ def run(name: str, trials: int | None, seed: int, executor: Executor, progress: 
             outcomes += result
             finished += len(result)
             progress(finished, total)
-        experiment.judge(report, series, outcomes)
+        experiment.evaluate(report, series, outcomes)
     return report
 
 
@@ -65,7 +65,7 @@ def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
     return [trial(series, seed) for seed in seeds]
 
 
-def _judge_figure16(report: Report, series: str, outcomes: list[float]) -> None:
+def _evaluate_figure16(report: Report, series: str, outcomes: list[float]) -> None:
     simulated_curve, published_curve = _curves(report, series, outcomes)
     pairs = {
         "p10": (simulated_curve.at(0.1), published_curve.at(0.1)),
@@ -77,7 +77,7 @@ def _judge_figure16(report: Report, series: str, outcomes: list[float]) -> None:
     report.figures.append(Figure(series, "p90", simulated_curve.at(0.9), published_curve.at(0.9), None))
 
 
-def _judge_availsim(report: Report, series: str, outcomes: list[float]) -> None:
+def _evaluate_availsim(report: Report, series: str, outcomes: list[float]) -> None:
     simulated_curve, published_curve = _curves(report, series, outcomes)
     within = None if AVAILSIM[series].unequal else 0.03 * published_curve.mean_ms
     report.figures.append(Figure(series, "mean", simulated_curve.mean_ms, published_curve.mean_ms, within))
@@ -96,25 +96,25 @@ def _curves(report: Report, series: str, outcomes: list[float]) -> tuple[Curve, 
     return simulated_curve, published_curve[series]
 
 
-def _of_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experiment:
+def _from_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experiment:
     def trial(series: str, seed: int) -> Measured:
         return table[series].trial(seed)
 
     def evaluate(report: Report, series: str, outcomes: list[Measured]) -> None:
-        experiment_result.judge(report, series, table[series], outcomes)
+        experiment_result.add_series(report, series, table[series], outcomes)
 
     return Experiment(tuple(table), trials, trial, evaluate, chart)
 
 
 EXPERIMENTS: Final = {
     # Time without a leader for various timeout ranges (Figure 16 of the paper)
-    "figure16": Experiment(tuple(FIGURE_16), 1000, leaderless_ms, _judge_figure16),
+    "figure16": Experiment(tuple(FIGURE_16), 1000, leaderless_ms, _evaluate_figure16),
     # Elections on a wide area network (AvailSim, dissertation chapter 9)
-    "availsim": Experiment(tuple(AVAILSIM), 10_000, majority_ms, _judge_availsim),
+    "availsim": Experiment(tuple(AVAILSIM), 10_000, majority_ms, _evaluate_availsim),
     # Split vote rates, compared with the closed form (dissertation 9.1)
-    "split-votes": _of_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
+    "split-votes": _from_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
     # A new server catching up in rounds (dissertation chapter 4)
-    "catch-up": _of_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART),
+    "catch-up": _from_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART),
     # Leader latency and throughput (LogCabin, dissertation chapter 10)
-    "throughput": _of_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
+    "throughput": _from_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
 }

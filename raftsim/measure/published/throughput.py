@@ -45,7 +45,9 @@ WARM_UP_S: Final = 0.02
 RUN_S: Final = 0.2
 WITHIN: Final = 0.15
 EXACT: Final = 0.01
-CHART: Final = Chart("operations per second by number of servers", Axis("servers", one="server"), Axis("/s", log=True))
+CHART: Final = Chart(
+    "operations per second by number of servers", Axis("servers", singular="server"), Axis("/s", log=True)
+)
 
 PUBLISHED: Final[dict[str, list[float]]] = published_data("throughput")["operations_per_s"]
 VALUE: Final = Command(put_command("default", "key", {"value": "x" * 1024}, None, 0))
@@ -78,25 +80,25 @@ class _Clients:
     """
 
     def __init__(self, world: World, leader: str, count: int) -> None:
-        self.done = 0
+        self.completed = 0
         self._world = world
         self._leader = leader
         for number in range(count):
-            world.after(CLIENT_S * number / count, self._ask)
+            world.after(CLIENT_S * number / count, self._send)
 
-    def _ask(self) -> None:
+    def _send(self) -> None:
         self._world.after(CLIENT_S / 2, self._arrive)
 
     def _arrive(self) -> None:
-        self._world.submit(self._leader, VALUE, self._answered)
+        self._world.submit(self._leader, VALUE, self._on_response)
 
-    def _answered(self, outcome: Outcome) -> None:
+    def _on_response(self, outcome: Outcome) -> None:
         assert outcome.kind == OK, outcome
         self._world.after(CLIENT_S / 2, self._count)
 
     def _count(self) -> None:
-        self.done += 1
-        self._ask()
+        self.completed += 1
+        self._send()
 
 
 def operations_per_s(servers: int, clients: int, seed: int) -> float:
@@ -105,9 +107,9 @@ def operations_per_s(servers: int, clients: int, seed: int) -> float:
     world.slow_apply(leader, ENTRY_S + SEND_S * (servers - 1))
     load = _Clients(world, leader, clients)
     world.run(WARM_UP_S)
-    before = load.done
+    before = load.completed
     world.run(RUN_S)
-    return (load.done - before) / RUN_S
+    return (load.completed - before) / RUN_S
 
 
 def _rates(clients: int, seed: int) -> Measured:
@@ -119,7 +121,7 @@ def _line(rates: list[float]) -> tuple[Point, ...]:
     return tuple((float(servers), rate) for servers, rate in zip(SERVERS, rates, strict=True))
 
 
-def _of_clients(clients: int) -> Part:
+def _client_series(clients: int) -> Part:
     published = PUBLISHED[_counted(clients, "client")]
     bounds = [None if clients == 10 else WITHIN * rate for rate in published]
     rates = [
@@ -138,7 +140,7 @@ def _counted(count: int, noun: str) -> str:
 # Latency of a single write, excluding client latency and jitter
 
 
-def as_it_is(world: World, leader: str) -> None:
+def unchanged(world: World, leader: str) -> None:
     """Leave the cluster unchanged, so that the leader sends Appends in parallel with its own disk write."""
 
 
@@ -169,8 +171,8 @@ def _one_write(prepare: Callable[[World, str], Any], expected_s: float) -> Part:
 
 
 SERIES: Final = {
-    "one write": _one_write(as_it_is, 2 * ONE_WAY_S + WRITE_S),
+    "one write": _one_write(unchanged, 2 * ONE_WAY_S + WRITE_S),
     "leader writes first": _one_write(write_first, 2 * ONE_WAY_S + 2 * WRITE_S),
     "leader 4 times as slow": _one_write(slow_leader, max(4 * WRITE_S, 2 * ONE_WAY_S + WRITE_S)),
-    **{_counted(clients, "client"): _of_clients(clients) for clients in CLIENTS},
+    **{_counted(clients, "client"): _client_series(clients) for clients in CLIENTS},
 }

@@ -5,7 +5,7 @@ from math import inf
 import pytest
 
 from raftsim.measure.published.catch_up import ROUNDS, SERIES, rounds_needed
-from raftsim.measure.published.experiment_result import Report, judge
+from raftsim.measure.published.experiment_result import Report, add_series
 from raftsim.raft import membership
 from raftsim.raft.log import Log
 
@@ -13,7 +13,7 @@ from raftsim.raft.log import Log
 def outside(series: str) -> set[str]:
     """The names of the figures that do not hold after one trial."""
     report = Report("catch-up", 1)
-    judge(report, series, SERIES[series], [SERIES[series].trial(0)])
+    add_series(report, series, SERIES[series], [SERIES[series].trial(0)])
     return {figure.name for figure in report.figures if not figure.holds}
 
 

@@ -5,7 +5,7 @@ from concurrent.futures import Executor
 
 from raftsim.measure.published import catch_up
 from raftsim.measure.published.charts import svg, text
-from raftsim.measure.published.experiment_result import Report, judge
+from raftsim.measure.published.experiment_result import Report, add_series
 from raftsim.measure.published.run_experiment import run
 from tests.measure.published.test_run_experiment import _nobody
 
@@ -33,7 +33,7 @@ def test_the_drawing_rises_from_left_to_right(executor: Executor) -> None:
 def test_charts_with_other_axes_than_distributions() -> None:
     report = Report("catch-up", 1, chart=catch_up.CHART)
     part = catch_up.SERIES["arrivals 0.5"]
-    judge(report, "arrivals 0.5", part, [part.trial(0)])
+    add_series(report, "arrivals 0.5", part, [part.trial(0)])
     rows = text(report, "arrivals 0.5")
     assert "o geometric" in rows[0]
     assert rows[-1].split() == ["1", "round", "3", "rounds"]

@@ -24,7 +24,7 @@ def test_timeouts_that_are_drawn_once_do_not_pass(monkeypatch: pytest.MonkeyPatc
     election_of_two = Election(
         servers=3, failed=1, unequal=False, timeout_min_s=0.15, timeout_max_s=0.15, delay=Uniform(0.002, 0.002)
     )
-    monkeypatch.setattr("raftsim.measure.published.election_trial.PATIENCE_S", 10.0)
+    monkeypatch.setattr("raftsim.measure.published.election_trial.MAX_WAIT_S", 10.0)
     with pytest.raises(ValueError, match="nobody was elected"):
         elect(election_of_two, 1)
 

@@ -9,9 +9,9 @@ from raftsim.measure.published.throughput import (
     PUBLISHED,
     SEND_S,
     SERIES,
-    as_it_is,
     latency_ms,
     operations_per_s,
+    unchanged,
 )
 from raftsim.raft import replication
 from raftsim.raft.log import Entry
@@ -27,9 +27,9 @@ def send_when_written(raft: Raft, follower: str, prev: int, entries: list[Entry]
 
 def test_a_leader_that_writes_before_it_sends_takes_one_write_longer(monkeypatch: pytest.MonkeyPatch) -> None:
     """The result equals that of the series `leader writes first`, which imitates such a leader with a longer way."""
-    (parallel,) = latency_ms(as_it_is, 0).values
+    (parallel,) = latency_ms(unchanged, 0).values
     monkeypatch.setattr(replication, "_send_append", send_when_written)
-    (serial,) = latency_ms(as_it_is, 0).values
+    (serial,) = latency_ms(unchanged, 0).values
     parallel_figure, serial_figure = SERIES["one write"].figures[0], SERIES["leader writes first"].figures[0]
     assert parallel == pytest.approx(parallel_figure.value, abs=parallel_figure.within)
     assert serial == pytest.approx(serial_figure.value, abs=serial_figure.within)
