@@ -56,8 +56,7 @@ class Output(NamedTuple):
 
 
 class Node:
-    """The implementation's interface to its server: `id`, `peers`, `now` (in seconds), `random`, and the output
-    methods.
+    """An implementation's interface to its server: `id`, `peers`, `now` (in seconds), `random`, and output methods.
 
     Messages, states, and commands can be any JSON-serializable value, including tuples. They're copied when you pass
     them in.

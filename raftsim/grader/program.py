@@ -125,8 +125,9 @@ class ProgramRaft:
         return bool(self._call("request", command=command)["accepted"])
 
     def _call(self, name: str, **arguments: Any) -> Mapping[str, Any]:
-        """Send a call to the program and process its response. Raises ProgramFailed, with the call's name in the
-        message.
+        """Send a call to the program and process its response.
+
+        Raises ProgramFailed, with the call's name in the message.
         """
         if self._node.stall_s:
             arguments["stall"] = self._node.stall_s

@@ -98,7 +98,7 @@ class Process:
             pipe.close()
 
     def _exchange(self, line: bytes) -> bytes:
-        """Write one line and read one line. This also drains stderr, because the program could otherwise block on it."""
+        """Write one line and read one line, while draining stderr so that the program can't block on it."""
         remaining_s = self._limit_s
         unsent = self._write(line)
         response = bytearray()

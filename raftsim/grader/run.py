@@ -50,7 +50,7 @@ FIRST_ELECTION: Final = 1000.0
 LAB_TIMEOUT_S: Final = 0.3  # minimum election timeout for the MIT lab, where a server may campaign as soon as it starts
 # The following durations are in election timeouts.
 RECOVERY_DEADLINE: Final = 60.0  # deadline for serving a request after all faults have ended
-STABLE_LEADER_TIME: Final = 5.0  # how long a server must remain leader to count as stable
+STABLE_LEADER_TIME: Final = 5.0  # how long a server must remain leader to be considered stable
 CLIENT_DEADLINE: Final = 16.0  # how long a client waits before giving up
 ATTEMPT_TIMEOUT: Final = 4.0  # how long a client waits before trying another server
 

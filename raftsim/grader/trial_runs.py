@@ -113,7 +113,7 @@ class _Trial:
 
 
 class _RealClockUsed(BaseException):
-    """Raised to abort a run as soon as the user's code uses a real clock, since the call could block for a long time."""
+    """Raised to abort a run when the user's code uses a real clock, since the call could block for a long time."""
 
 
 @contextmanager
@@ -122,7 +122,7 @@ def _no_real_clock(user: Implementation) -> Iterator[None]:
     calls: list[str] = []
 
     def watch(frame: FrameType, event: str, function: Any) -> None:
-        """Inspect every call in the run. Profiling also catches functions that the user's code imported by name."""
+        """Inspect every call in the run, including calls to functions that were imported by name."""
         if event == "c_call" and not calls and function in _CLOCKS and user.has_code_in(frame.f_code.co_filename):
             calls.append(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno} calls {function.__qualname__}()")
             raise _RealClockUsed

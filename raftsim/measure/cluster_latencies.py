@@ -32,8 +32,8 @@ def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
                 return leader
             if time.monotonic() > end:
                 raise ApiError(
-                    f"not enough samples: the leader, {leader.server}, has measured {leader.samples} of the {MIN_SAMPLES} "
-                    "round trips needed to a single follower"
+                    f"not enough samples: the leader, {leader.server}, has measured {leader.samples} of the "
+                    f"{MIN_SAMPLES} round trips needed to a single follower"
                 )
             show(f"{leader.server} has measured {leader.samples} of {MIN_SAMPLES} round trips")
             time.sleep(POLL_INTERVAL_S)

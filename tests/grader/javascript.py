@@ -1,4 +1,4 @@
-"""Writes the implementation in JavaScript as a program that `raftsim test` can start."""
+"""Assemble the JavaScript implementation into a program that `raftsim test` can run."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from pathlib import Path
 from raftsim import grader
 
 TEMPLATE = Path(grader.__file__).parent / "templates" / "raft.js"
-CLASS_ENDS = "// What follows speaks with raftsim"
+CLASS_ENDS = "// The code below communicates with raftsim"
 
 
 def javascript_program(folder: Path) -> str:
-    """Write the loop of the template with the class of my_raft.js. Returns the command that starts it."""
+    """Combine the template's main loop with the class in my_raft.js, and return the command that runs it."""
     template = TEMPLATE.read_text()
     before, after = template[: template.index("class Raft")], template[template.index(CLASS_ENDS) :]
     program = folder / "raft.js"

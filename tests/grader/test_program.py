@@ -1,4 +1,4 @@
-"""Programs that answer lines of JSON are judged as Python implementations are. Each failure names the call."""
+"""Programs that exchange JSON lines are tested like Python implementations, and each failure identifies the call."""
 
 import shlex
 import shutil
@@ -34,7 +34,7 @@ def javascript(tmp_path):
     return javascript_program(tmp_path)
 
 
-def test_a_right_program_passes_with_all_rules_checked(javascript) -> None:
+def test_correct_program_passes_with_all_invariants_checked(javascript) -> None:
     user = load_program(javascript)
     endings = [Run(user, seed).play() for seed in range(3)]
     assert [ending.violation for ending in endings] == [None] * 3
@@ -52,31 +52,31 @@ def failure(tmp_path, at_timeout):
 @pytest.mark.parametrize(
     ("at_timeout", "reason"),
     [
-        ("raise SystemExit(3)", "the program ended with exit code 3"),
-        ("import os; os.abort()", "the program ended with SIGABRT"),
-        ("print('leader!')", "the answer must be one JSON object in one line, but is: leader!"),
-        ("answer = {}", 'its answer must have "do", a list'),
-        ("answer['do'] = [['send', 'n2']]", '"do" has an action ["send", "n2"], which raftsim does not know'),
-        ("answer['do'] = [['send', 'n9', 1]]", "node.send: there is no peer 'n9'; the peers of"),
-        ("answer['do'] = [['set_timer', -1]]", "node.set_timer: the seconds must be a number from 0 on, not -1"),
+        ("raise SystemExit(3)", "the program exited with code 3"),
+        ("import os; os.abort()", "the program was killed by SIGABRT"),
+        ("print('leader!')", "the response must be a JSON object on a single line, got: leader!"),
+        ("answer = {}", 'the response must include "do", a list'),
+        ("answer['do'] = [['send', 'n2']]", '"do" contains an invalid action: ["send", "n2"]'),
+        ("answer['do'] = [['send', 'n9', 1]]", "node.send: unknown peer 'n9' (the peers of"),
+        ("answer['do'] = [['set_timer', -1]]", "node.set_timer: seconds must be a finite, non-negative number, got -1"),
     ],
 )
-def test_a_failure_names_the_call(tmp_path, at_timeout, reason) -> None:
+def test_failure_identifies_the_call(tmp_path, at_timeout, reason) -> None:
     sentence = failure(tmp_path, at_timeout)
-    assert 'the call "timeout"' in sentence
+    assert 'during the "timeout" call' in sentence
     assert reason in sentence
 
 
-def test_a_program_without_an_answer_is_ended() -> None:
+def test_unresponsive_program_is_killed() -> None:
     process = Process([sys.executable, "-c", "while True: pass"], first_s=0.2)
-    with pytest.raises(ProgramFailed, match=r"no answer within 0\.2 s"):
+    with pytest.raises(ProgramFailed, match=r"no response within 0\.2 s"):
         process.ask({"call": "start"})
     assert process.ended
 
 
-def test_endless_printing_is_no_answer() -> None:
+def test_endless_stderr_output_still_times_out() -> None:
     process = Process([sys.executable, "-c", "import sys\nwhile True: print('x' * 999, file=sys.stderr)"], first_s=0.5)
-    with pytest.raises(ProgramFailed, match="no answer") as failed:
+    with pytest.raises(ProgramFailed, match="no response") as failed:
         process.ask({"call": "start"})
     assert "xxx" in failed.value.printed
 
@@ -95,23 +95,23 @@ def test_a_long_call_is_written_while_the_program_prints() -> None:
 @pytest.mark.parametrize(
     ("command", "reason"),
     [
-        ("/no/such/program", "/no/such/program cannot be started: No such file or directory"),
+        ("/no/such/program", "can't start '/no/such/program': No such file or directory"),
         ("node 'raft.js", "No closing quotation"),
-        ("", "cannot be started"),
+        ("", "can't start"),
     ],
 )
-def test_a_command_that_cannot_be_started(command, reason) -> None:
+def test_command_that_fails_to_start(command, reason) -> None:
     with pytest.raises(BadImplementation, match=reason):
         load_program(command)
 
 
-def test_a_log_in_parts() -> None:
+def test_incremental_log_updates() -> None:
     log = Log()
     log.replace(1, ["a", "b", "c"])
     log.replace(3, ["d"])
-    log.replace(9, [])  # nothing to cut off
+    log.replace(9, [])  # nothing to truncate
     assert (log.first_index, log.entries) == (1, ["a", "b", "d"])
-    log.replace(6, ["f"])  # a snapshot has the entries before
+    log.replace(6, ["f"])  # a snapshot covers the earlier entries
     assert (log.first_index, log.entries) == (6, ["f"])
     assert log.padded() == [None] * 5 + ["f"]
     log.replace(7, ["g"])
@@ -120,13 +120,13 @@ def test_a_log_in_parts() -> None:
 
 
 class Scripted:
-    """Stands for a process: it gives these answers."""
+    """A fake process that returns the given responses."""
 
-    def __init__(self, *answers):
-        self.answers = iter(answers)
+    def __init__(self, *responses):
+        self.responses = iter(responses)
 
     def ask(self, _call):
-        return {"do": [], **next(self.answers)}, ""
+        return {"do": [], **next(self.responses)}, ""
 
 
 @pytest.mark.parametrize(("held", "actions"), [(6, []), (6, [["restore", 8, []]]), (8, [["restore", 8, []]])])
@@ -138,7 +138,7 @@ def test_the_log_is_empty_after_a_snapshot(held, actions) -> None:
     assert (raft.first_index, raft.log) == (9, [])
 
 
-def test_a_state_that_is_a_text_beside_a_log_in_parts() -> None:
+def test_string_state_with_an_incrementally_saved_log() -> None:
     node, reader = Node("n1", (), Random(0)), FactReader({})
     ProgramRaft(Scripted({"do": [["save", "gASV"], ["save_log", 1, [[3, None]]]]}), node, None)
     saved = reader.saved(unpacked(node.take_outputs()[-1].value), reader.read({"term": 3, "vote": "n2"}))

@@ -1,4 +1,4 @@
-"""One run judges an implementation that knows nothing of raftsim."""
+"""A single run can check an implementation that wasn't written with raftsim in mind."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ class Partial(Boss):
         return False
 
 
-def broken(kind, seeds):
+def violations(kind, seeds):
     endings = [Run(implementation(kind), seed).play() for seed in seeds]
     return {ending.violation and ending.violation.invariant for ending in endings}
 
 
-def test_what_servers_apply_is_checked_without_any_fact() -> None:
-    assert broken(Boss, range(5)) & {"state machine safety", "apply order"}
+def test_applied_entries_are_checked_without_any_exposed_state() -> None:
+    assert violations(Boss, range(5)) & {"state machine safety", "apply order"}
 
 
-def test_requests_must_be_answered_in_the_end() -> None:
-    assert broken(Partial, range(2)) == {"service"}
+def test_requests_must_eventually_be_served() -> None:
+    assert violations(Partial, range(2)) == {"service"}
 
 
 class Endless(Boss):
@@ -37,17 +37,17 @@ class Endless(Boss):
             pass
 
 
-def test_an_endless_loop_is_ended_and_named() -> None:
+def test_infinite_loop_is_interrupted_and_reported() -> None:
     ending = Run(implementation(Endless), 0).play()
     assert ending.violation is not None
-    assert "timeout: the call did not return within " in ending.violation.sentence
-    assert ending.plan.faults == ()  # none had begun
+    assert "in timeout(): the call didn't return within " in ending.violation.sentence
+    assert ending.plan.faults == ()  # no faults had started
 
 
 @pytest.mark.skipif(not hasattr(sys, "monitoring"), reason="needs Python 3.12")
-def test_an_endless_loop_is_ended_without_an_alarm_too(monkeypatch) -> None:
+def test_infinite_loop_is_interrupted_without_setitimer(monkeypatch) -> None:
     monkeypatch.delattr("signal.setitimer")  # as in a browser
-    test_an_endless_loop_is_ended_and_named()
+    test_infinite_loop_is_interrupted_and_reported()
 
 
 class Busy(Boss):
@@ -70,19 +70,19 @@ class Circular(Boss):
 @pytest.mark.parametrize(
     ("kind", "rule", "sentence"),
     [
-        (Busy, "service", "n1 is called again and again"),
+        (Busy, "service", "n1 is being called nonstop"),
         (Quitting, "no exception", "n1 failed: SystemExit: bye"),
         (Circular, "no exception", "n1 failed: ValueError: Circular reference"),
     ],
 )
-def test_code_that_cannot_go_on_is_a_failure(kind, rule, sentence) -> None:
+def test_code_that_cannot_make_progress_fails(kind, rule, sentence) -> None:
     violation = Run(implementation(kind), 0).play().violation
     assert violation.invariant == rule
     assert sentence.partition(" ")[2] in violation.sentence
 
 
-class Often:
-    """Offers a Raft one timer, as `node` does, and looks every 10 ms whether it has run out. Its seconds last ten."""
+class PollingNode:
+    """A `node` wrapper that polls its timer every 10 ms and makes each timeout ten times longer."""
 
     def __init__(self, node):
         self.node = node
@@ -98,7 +98,7 @@ class Often:
 
 class Polling(MyRaft):
     def __init__(self, node, saved):
-        super().__init__(Often(node), saved)
+        super().__init__(PollingNode(node), saved)
 
     def timeout(self):
         self.node.node.set_timer(0.01)
@@ -107,10 +107,10 @@ class Polling(MyRaft):
 
 
 def test_a_timer_can_be_much_shorter_than_the_election_timeout() -> None:
-    assert broken(Polling, range(3)) == {None}
+    assert violations(Polling, range(3)) == {None}
 
 
-def test_a_saved_vote_is_read_although_the_log_may_hide_elsewhere() -> None:
+def test_saved_vote_is_read_even_if_the_log_is_not_found() -> None:
     reader = FactReader({})
     memory = reader.read({"term": 10, "vote": "n1", "log": [[9, {}]]})
     saved = reader.saved({"term": 10, "vote": None, "rest": {"index": 0}}, memory)

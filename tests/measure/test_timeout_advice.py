@@ -35,10 +35,10 @@ def quiet(timeout_s: float) -> None:
 def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
     servers: int, failed: int, executor: Executor
 ) -> None:
-    """Split votes agree within chance; the failover within a tenth in addition."""
-    found = row(wanted("10ms", servers, failed), 0.1, 300, 0, executor)
-    assert abs(found.simulated_split - found.split) <= SIGMAS * sqrt(found.split * (1 - found.split) / 300)
-    assert found.agrees
+    """Split vote rates agree within sampling error. Failover times get an extra 10% tolerance."""
+    result = row(wanted("10ms", servers, failed), 0.1, 300, 0, executor)
+    assert abs(result.simulated_split - result.split) <= SIGMAS * sqrt(result.split * (1 - result.split) / 300)
+    assert result.agrees
 
 
 @pytest.mark.slow
@@ -55,34 +55,34 @@ def test_the_closed_form_is_close_for_random_latencies(of: Wanted, executor: Exe
     assert row(of, 0.15, 200, 0, executor).agrees
 
 
-def test_a_disagreement_of_the_closed_form_is_reported(executor: Executor) -> None:
-    found = row(wanted("10ms", 3, 1), 0.1, 100, 0, executor)
-    assert found.agrees
-    assert not replace(found, failover_s=2 * found.failover_s).agrees
+def test_disagreement_with_the_closed_form_is_reported(executor: Executor) -> None:
+    result = row(wanted("10ms", 3, 1), 0.1, 100, 0, executor)
+    assert result.agrees
+    assert not replace(result, failover_s=2 * result.failover_s).agrees
 
 
-def test_the_recommended_row_is_the_shortest_without_objection(executor: Executor) -> None:
+def test_shortest_acceptable_row_is_recommended(executor: Executor) -> None:
     of = wanted("10ms", 3, 1)
     advice = advise(of, 50, 0, executor, quiet)
-    assert [found.timeout_s for found in advice.rows] == sorted(found.timeout_s for found in advice.rows)
-    for found in advice.rows:
-        split = max(found.split, found.simulated_split)
-        assert bool(objection(of, found.timeout_s, split)) == (found.timeout_s < advice.best.timeout_s)
+    assert [result.timeout_s for result in advice.rows] == sorted(result.timeout_s for result in advice.rows)
+    for result in advice.rows:
+        split = max(result.split, result.simulated_split)
+        assert bool(objection(of, result.timeout_s, split)) == (result.timeout_s < advice.best.timeout_s)
     assert len(advice.rows) - advice.rows.index(advice.best) == 3
     assert advice.best.timeout_s >= LATENCY_FACTOR * 0.01
     assert max(advice.best.split, advice.best.simulated_split) <= MAX_SPLIT_RATE
 
 
 @pytest.mark.slow
-def test_a_pause_makes_timeouts_longer_and_is_the_reason(executor: Executor) -> None:
+def test_required_pause_lengthens_timeouts_and_appears_in_the_reason(executor: Executor) -> None:
     short, long = (advise(wanted("1ms", 3, pause_ms=pause), 50, 0, executor, quiet) for pause in (0, 100))
     assert short.best.timeout_s < 0.1 < long.best.timeout_s
     assert long.best.pause_s >= 0.1
-    assert "fall silent for 100 ms; with the next shorter ones a leader may fall silent for 80 ms only" in long.reason
-    assert "fall silent" not in short.reason.partition(";")[0]
+    assert "pause for 100 ms. With the next shorter timeouts, a leader can only pause for 80 ms" in long.reason
+    assert "pause" not in short.reason.partition(". ")[0]
 
 
-def test_a_pause_begins_after_a_heartbeat_and_ends_with_a_slow_one() -> None:
+def test_tolerated_pause_allows_for_the_heartbeat_interval_and_jitter() -> None:
     assert pause_s(wanted("10ms..30ms"), 0.5) == pytest.approx(0.5 - 0.1 - 0.02)
     assert pause_s(wanted("10ms..900ms"), 0.5) == 0
 
@@ -90,7 +90,7 @@ def test_a_pause_begins_after_a_heartbeat_and_ends_with_a_slow_one() -> None:
 @pytest.mark.parametrize(("share", "stays"), [(0.98, True), (2.5, False)])
 @pytest.mark.parametrize("seed", range(3))
 def test_a_leader_survives_exactly_the_tolerated_pause(seed: int, share: float, stays: bool) -> None:
-    """At the worst moment: the next heartbeat was due."""
+    """Pause the leader at the worst possible time, just before its next heartbeat."""
     of = wanted("10ms", 3)
     settings = Settings(election_timeout_min_s=0.3, election_timeout_max_s=0.6, heartbeat_interval_s=0.06)
     world = World(3, seed=seed, settings=settings, network=NetworkModel(of.latency.delay))
@@ -111,10 +111,10 @@ def test_a_leader_survives_exactly_the_tolerated_pause(seed: int, share: float, 
 @pytest.mark.slow
 def test_longer_timeouts_split_less_and_take_longer(executor: Executor) -> None:
     advice = advise(wanted("10ms"), 50, 0, executor, quiet)
-    assert [found.split for found in advice.rows] == sorted((found.split for found in advice.rows), reverse=True)
+    assert [result.split for result in advice.rows] == sorted((result.split for result in advice.rows), reverse=True)
     assert advice.rows[0].failover_s < advice.rows[-1].failover_s
-    assert all(found.p99_s > found.simulated_s for found in advice.rows)
-    assert all(found.heartbeat_s == found.timeout_s / 5 for found in advice.rows)
+    assert all(result.p99_s > result.simulated_s for result in advice.rows)
+    assert all(result.heartbeat_s == result.timeout_s / 5 for result in advice.rows)
 
 
 def test_the_same_seed_gives_the_same_advice(executor: Executor) -> None:
@@ -125,7 +125,7 @@ def test_the_same_seed_gives_the_same_advice(executor: Executor) -> None:
 
 
 def test_some_timeouts_are_always_long_enough() -> None:
-    """With the worst allowed inputs: half of many servers failed, and the longest latency."""
+    """Use the worst valid inputs: the largest cluster, the most failed servers, and the highest latency."""
     worst = wanted("1s", 25, 12, write_ms=1000, pause_ms=60_000)
     assert any(not objection(worst, step_s, timing(worst, step_s).split) for step_s in STEPS_S)
     with pytest.raises(NoAdvice):

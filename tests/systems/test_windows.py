@@ -89,7 +89,7 @@ def test_a_raft_is_judged_and_its_endless_loop_is_ended() -> None:
     raftsim("test -new raft.go")
     raftsim(f"test {MY_RAFT} -only=elections -seeds=2")
     Path("loop.py").write_text(f"{Path(MY_RAFT).read_text()}\nRaft.timeout = lambda *_: any(0 for _ in iter(int, 1))\n")
-    assert "did not return within" in raftsim("test loop.py -only=elections -seed=1", code=1)
+    assert "didn't return within" in raftsim("test loop.py -only=elections -seed=1", code=1)
 
 
 @pytest.mark.slow

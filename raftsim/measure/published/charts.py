@@ -80,7 +80,7 @@ def text(report: Report, series: str) -> list[str]:
 
 
 def svg(report: Report) -> str:
-    """Plot all series as SVG, with solid lines for simulated results and dashed lines for published or expected ones."""
+    """Plot all series as SVG. Simulated lines are solid, and published or expected lines are dashed."""
     pairs = {
         name: (simulated.sample(STEPS), report.published[name].sample(STEPS))
         for name, simulated in report.simulated.items()

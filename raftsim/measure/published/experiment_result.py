@@ -49,7 +49,10 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Axis:
-    """A chart axis. `unit` is the label suffix, `singular` replaces it for the value 1, and `log` selects a log scale."""
+    """A chart axis.
+
+    `unit` is the label suffix, and `singular` replaces it for the value 1. `log` selects a logarithmic scale.
+    """
 
     unit: str
     log: bool = False

@@ -60,7 +60,7 @@ def _seeds(first: int, count: int) -> Iterator[range]:
 
 
 def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
-    """Run a batch of trials. The experiment and series are passed by name so that they can be sent to another process."""
+    """Run a batch of trials. The arguments are names so that they can be sent to another process."""
     trial = EXPERIMENTS[name].trial
     return [trial(series, seed) for seed in seeds]
 

@@ -29,7 +29,8 @@ def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(capsys: py
     found = [check_value("test", f"raftsim.{key}", value) for key, value in keys.items()]
     assert found == pytest.approx([float(number) / 1000 for number in best])
     assert (
-        f"election timeout {best[0]} ms to {best[1]} ms, heartbeat every {best[2]} ms.\nReason: the shortest" in printed
+        f"election timeout {best[0]} ms to {best[1]} ms, heartbeat every {best[2]} ms.\nReason: these are the shortest"
+        in printed
     )
     assert "3 servers, 1 failed, one-way latency 10 ms to 20 ms (mean 15 ms), write latency 0 ms" in printed
 
@@ -76,9 +77,9 @@ def test_no_server_is_queried_when_latency_is_given(stub: Stub) -> None:
 @pytest.mark.parametrize(
     ("answer", "told"),
     [
-        (measured(configuration={"servers": [{"voter": True}]}), "the only server with a vote"),
-        (status(NEVER, times(3, 1, 2, 3, 4, 5), NEVER), "has measured 3 round trips; 20 to one follower are needed"),
-        ({}, "not the status of a raftsim server"),
+        (measured(configuration={"servers": [{"voter": True}]}), "is the only voter"),
+        (status(NEVER, times(3, 1, 2, 3, 4, 5), NEVER), "has measured 3 of the 20 round trips needed"),
+        ({}, "isn't a raftsim server status"),
         ([], "not what Nomad's API says"),
     ],
 )
@@ -97,12 +98,12 @@ def test_measurement_errors(
 @pytest.mark.parametrize(
     ("words", "told"),
     [
-        (["-latency=0ms"], "a latency must be more than nothing"),
-        (["-latency=fast"], "the latency is not a valid duration: 'fast' (examples: 500ms, 1m30s)"),
-        (["-latency=1ms", "-write=2s"], "a write of more than 1 s is no write to plan for"),
-        (["-latency=1ms", "-pause=soon"], "the pause is not a valid duration: 'soon' (examples: 500ms, 1m30s)"),
-        (["-latency=1ms", "-servers=1"], "advice is for 2 to 25 servers, not for 1"),
-        (["-latency=1ms", "-failed=2"], "with 2 of 3 servers failed, nobody can be elected"),
+        (["-latency=0ms"], "the latency must be greater than zero, got '0ms'"),
+        (["-latency=fast"], "the -latency value is not a valid duration: 'fast' (examples: 500ms, 1m30s)"),
+        (["-latency=1ms", "-write=2s"], "the -write value can't be more than 1 s, got '2s'"),
+        (["-latency=1ms", "-pause=soon"], "the -pause value is not a valid duration: 'soon' (examples: 500ms, 1m30s)"),
+        (["-latency=1ms", "-servers=1"], "the cluster must have 2 to 25 servers, got 1"),
+        (["-latency=1ms", "-failed=2"], "no leader can be elected with 2 of 3 servers down"),
     ],
 )
 def test_invalid_values_get_a_one_line_error(words: list[str], told: str, capsys: pytest.CaptureFixture[str]) -> None:

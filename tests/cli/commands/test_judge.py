@@ -49,8 +49,8 @@ def test_judge_reads_the_histories_that_export_writes(
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("process,type,f,value\n0,invoke,write,1\n", ":1: error: neither a trace of raftsim, nor a history in EDN"),
-        ('{"process": 0, "type": "invoke"}\n', ":1: error: neither a trace of raftsim, nor a history in EDN"),
+        ("process,type,f,value\n0,invoke,write,1\n", ":1: error: not a raftsim trace, an EDN history"),
+        ('{"process": 0, "type": "invoke"}\n', ":1: error: not a raftsim trace, an EDN history"),
         ("\n", ": the file is empty"),
     ],
 )

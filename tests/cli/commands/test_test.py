@@ -35,7 +35,7 @@ def test_template_can_be_tested(name, program, arguments, tmp_path, monkeypatch,
     assert main(["test", "-new", name]) == 0
     assert f"Wrote {name}\nTest it: " in capsys.readouterr().out
     assert main(["test", *arguments, "-only=elections", "-seed=0"]) == 1
-    assert "no server has set a timer at its start" in capsys.readouterr().out
+    assert "no server set a timer on startup" in capsys.readouterr().out
 
 
 def test_template_does_not_overwrite_a_file(tmp_path, capsys) -> None:
@@ -91,4 +91,4 @@ def test_source_string_is_tested_the_same_way_as_a_file(tmp_path, monkeypatch) -
     assert answer.pop("trace") == Path("command.jsonl").read_text()
     assert answer.pop("printed") == ""
     assert answer == result
-    assert "seed 0 breaks the rule 'state machine safety'; looking for the shortest run: 1" in progress
+    assert "seed 0 violates 'state machine safety'; searching for the shortest run (attempt 1)" in progress

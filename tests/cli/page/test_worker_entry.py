@@ -75,7 +75,7 @@ def test_a_raft_of_the_user_is_tested(tmp_path: Path) -> None:
     ).stdout
     progress, answer = lines.splitlines()
     assert progress == "0 of 200 seeds"
-    assert "the class Raft has no method receive" in json.loads(answer)["error"]
+    assert "class Raft has no receive or timeout or request method" in json.loads(answer)["error"]
 
 
 def test_a_search_needs_no_module_that_pyodide_lacks() -> None:

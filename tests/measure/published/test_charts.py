@@ -14,7 +14,7 @@ def _drawn(executor: Executor) -> Report:
     return run("figure16", 3, 0, executor, _nobody)
 
 
-def test_the_picture_is_well_formed_and_names_every_series(executor: Executor) -> None:
+def test_svg_is_well_formed_and_labels_every_series(executor: Executor) -> None:
     report = _drawn(executor)
     root = ET.fromstring(svg(report))
     words = "".join(root.itertext())
@@ -23,14 +23,14 @@ def test_the_picture_is_well_formed_and_names_every_series(executor: Executor) -
     assert len(lines) == 2 * len(report.simulated)
 
 
-def test_the_drawing_rises_from_left_to_right(executor: Executor) -> None:
+def test_text_plot_rises_from_left_to_right(executor: Executor) -> None:
     rows = [line.split("|")[1] for line in text(_drawn(executor), "150-300") if "|" in line]
     places = [max(row.find("*"), row.find("@")) for row in rows]
     assert places == sorted(places, reverse=True)
     assert places[0] > places[-1]
 
 
-def test_charts_with_other_axes_than_distributions() -> None:
+def test_chart_with_custom_axes() -> None:
     report = Report("catch-up", 1, chart=catch_up.CHART)
     part = catch_up.SERIES["arrivals 0.5"]
     add_series(report, "arrivals 0.5", part, [part.trial(0)])

@@ -13,23 +13,23 @@ from raftsim.server.faults.delays import Uniform
 
 
 def test_timeouts_that_are_drawn_once_do_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    """B08: with 5 ms to choose from, servers that tied once tie again."""
+    """B08: if timeouts are drawn only once from a narrow range, servers that tie keep tying."""
 
-    def rest(raft: Raft, now: float) -> None:
+    def reset_timer(raft: Raft, now: float) -> None:
         settings = raft.settings
         drawn = Random(raft.id).uniform(settings.election_timeout_min_s, settings.election_timeout_max_s)
         raft.election_deadline = now + drawn
 
-    monkeypatch.setattr(election, "reset_election_timer", rest)
+    monkeypatch.setattr(election, "reset_election_timer", reset_timer)
     election_of_two = Election(
         servers=3, failed=1, unequal=False, timeout_min_s=0.15, timeout_max_s=0.15, delay=Uniform(0.002, 0.002)
     )
     monkeypatch.setattr("raftsim.measure.published.election_trial.MAX_WAIT_S", 10.0)
-    with pytest.raises(ValueError, match="nobody was elected"):
+    with pytest.raises(ValueError, match="no leader was elected"):
         elect(election_of_two, 1)
 
 
-def test_the_same_seed_is_the_same_trial() -> None:
+def test_same_seed_gives_the_same_trial() -> None:
     for setup in (FIGURE_16["150-155"], AVAILSIM["logs differ, 2 failed"]):
         assert elect(setup, 7) == elect(setup, 7)
         assert elect(setup, 7) != elect(setup, 8)
