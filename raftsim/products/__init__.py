@@ -1,18 +1,19 @@
-"""The real products that raftsim runs, queries, and emulates. No code outside this package tests a product's name.
+"""Support the real products that raftsim runs, queries, and emulates. No code outside this package checks a product's
+name.
 
 `registry.py` lists the products. Each one has a directory with these files:
 
 - `facts.py` defines `FACTS`: names, behavior, and operator commands. It's the only file that's always loaded.
-- `endpoints.py` has the API paths that the other files use.
+- `endpoints.py` lists the API paths that the other files use.
 - `node.py` defines `NODE`, the class that runs a server in a local cluster (see `registered_node.py`).
-- `find.py` defines `FINDER`, which recognizes a server and reads the CLI's variables (see `finder.py`).
+- `find.py` defines `FINDER`, which recognizes a server and reads its CLI's environment variables (see `finder.py`).
 - `query.py` defines `ask_cluster`, which reads the members and their states from a running cluster.
 - `output.py` defines `READER`, which parses saved output (see `output_reader.py`).
-- `logs.toml` has the log messages and their advice (see `log_tables.py`).
+- `logs.toml` contains log message patterns and the advice that goes with them (see `log_tables.py`).
 
-`hashicorp/` has the parts that several products share. `raftsim/` describes raftsim's own servers, which need only
+`hashicorp/` contains code that several products share. `raftsim/` describes raftsim's own servers, which only need
 facts, a query, and a reader.
 
-Other packages start at `registry.py`, `programs.py`, `find_cluster.py`, `query.py`, `read_output.py`, or
-`log_tables.py`. Queries and readers return the types in `observed_cluster.py`.
+The entry points for other packages are `registry.py`, `programs.py`, `find_cluster.py`, `query.py`, `read_output.py`,
+and `log_tables.py`. Queries and readers return the types defined in `observed_cluster.py`.
 """

@@ -1,7 +1,7 @@
-"""Defines `Product`: how a product's servers elect, stop, and join, and which commands its operators use.
+"""Define `Product`, which describes how a product's servers elect leaders, stop, and join, and how to operate them.
 
-Each product's directory has a `facts.py` with the values for its newest release. `Product.at` returns those for an
-older release. tests/acceptance/products compares the facts with real servers.
+Each product's directory has a `facts.py` with the values for its latest release. `Product.at` adjusts them for an older
+release. tests/acceptance/products checks the facts against real servers.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ from typing import Any, Final, Protocol
 
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
-RAFTSIM: Final = "raftsim"  # the key and the title of raftsim's own servers
-ON_SERVER: Final = "on {name}: "  # starts an instruction that must be carried out on that server
+RAFTSIM: Final = "raftsim"  # both the key and the title for raftsim's own servers
+ON_SERVER: Final = "on {name}: "  # the prefix for instructions that must be run on a specific server
 
-Change = tuple[str, str]  # an op of raft/config.py, and the name of a server
+Change = tuple[str, str]  # an operation from raft/config.py, and a server name
 
 
 def accepts_any_change(_change: Change, _members: Membership) -> str:
@@ -28,61 +28,64 @@ class Product:
     """The facts about one release of a product. The defaults describe raftsim."""
 
     # Names
-    title: str  # the name as its makers write it
+    title: str  # the official spelling of the name
     article: str = "a"  # the indefinite article for the title
     version: str = ""  # empty if unknown
-    program: str  # the name of the server's executable
+    program: str  # the name of the server executable
     address_variable: str  # the environment variable that points its CLI at a server
 
     # Elections
     heartbeat: str = "100ms"
     election: tuple[str, str] = ("500ms", "1s")
-    times_of: str = "raftsim"  # the configuration that has these default times
+    times_of: str = "raftsim"  # the configuration that these default timeouts come from
     pre_vote: bool = True
     has_pre_vote_setting: bool = False
-    has_fast_failover: bool = False  # it replaces a dead leader before the election timeout
-    # A follower refuses to vote until its own election timeout expires, so the slowest follower of a majority decides.
-    # Heartbeats don't restart that timeout.
+    has_fast_failover: bool = False  # whether a dead leader is replaced before the election timeout
+    # If true, a follower refuses to vote until its own election timeout expires, so failover waits for the slowest
+    # follower in a majority. Heartbeats don't reset that timeout.
     own_timeout: bool = False
-    takeover_s: float = 0.5  # the longest time from a new leader's election until clients can write again
-    transfer_s: float = 1.0  # the longest downtime during a leadership transfer
-    hands_over: bool = False  # a leader that gets SIGTERM transfers leadership before it stops
-    hands_over_on_removal: bool = False  # a leader that loses its vote transfers leadership
+    takeover_s: float = 0.5  # the maximum time from an election until clients can write again
+    transfer_s: float = 1.0  # the maximum downtime during a leadership transfer
+    hands_over: bool = False  # whether a leader transfers leadership on SIGTERM
+    hands_over_on_removal: bool = False  # whether a leader transfers leadership when it loses its vote
 
     # Membership
-    has_autopilot: bool = False  # a new server automatically gets its vote after 10 s; in raftsim that's a setting
-    removes_dead_s: float | None = None  # how soon the autopilot removes a dead server; None for never
-    adds_before_start: bool = False  # a new voter counts as soon as it's requested, before its process runs
-    unnamed_until_started: bool = False  # a member is listed without a name until its first start
-    adds_again: bool = False  # the leader adds a removed server back if it's still up, so only `leave` removes it
-    follows_moves: bool = False  # servers that move simultaneously find each other at their new addresses
-    refuse_change: Callable[[Change, Membership], str] = accepts_any_change  # returns the reason, or ""
+    # Whether new servers are automatically promoted after 10 s. In raftsim, this is configurable.
+    has_autopilot: bool = False
+    removes_dead_s: float | None = None  # how soon autopilot removes a dead server, or None if it never does
+    adds_before_start: bool = False  # whether a new voter counts toward quorum before its process starts
+    unnamed_until_started: bool = False  # whether a member is listed without a name until it first starts
+    # Whether the leader re-adds a removed server that's still up, in which case only `leave` removes it for good.
+    adds_again: bool = False
+    follows_moves: bool = False  # whether servers that move simultaneously can find each other again
+    refuse_change: Callable[[Change, Membership], str] = accepts_any_change  # returns the reason for rejection, or ""
 
     # Operator commands
     members: str  # lists the Raft peers
     look: str  # shows which servers are up
-    health: str  # shows the health of the servers
+    health: str  # shows server health
     remove_by_id: str  # removes the server `{id}`
-    remove_by_address: str = ""  # the same for a server whose ID is its address, if that needs another command
-    promote_by_id: str = ""  # gives the non-voter `{id}` a vote; empty if the autopilot does that
+    remove_by_address: str = ""  # used instead for a server whose ID is its address, if the command differs
+    promote_by_id: str = ""  # promotes the non-voter `{id}`; empty if autopilot handles promotion
     commands: Mapping[str, tuple[str, ...]]  # the instructions for each operator step, with commands in backticks
-    when: Mapping[str, str] = field(default_factory=dict)  # for steps that can fail: how to see that they'll work
-    # The sign that a server has started. Gossip can't show it, because it reports a dead server as alive for a while.
+    when: Mapping[str, str] = field(default_factory=dict)  # For steps that can fail, how to check that they'll succeed.
+    # How to confirm that a server has started. Gossip is unreliable for this, because it reports a dead server as alive
+    # for a while.
     started: str = "on {name}, `{members} -stale` lists a leader"
     restore: str = "see: raftsim guide lost-quorum"  # how to recover from quorum loss
-    look_up_id: IdLookup | None = None  # for products that choose their servers' IDs
+    look_up_id: IdLookup | None = None  # for products that assign their own server IDs
     check_member_counts: MemberCountCheck | None = None  # for products where only operators change the membership
 
     # Logs
-    logs_listen_address: bool = False  # it logs its own listen address, such as [::], instead of the advertised one
-    logs_stale_probe_failures: bool = False  # it logs a peer as unreachable for seconds after the peer has recovered
-    logs_late_heartbeats: bool = False  # a leader that resumes after a pause logs that its heartbeats were late
+    logs_listen_address: bool = False  # whether it logs its listen address, such as [::], instead of the advertised one
+    logs_stale_probe_failures: bool = False  # whether it logs a peer as unreachable for seconds after the peer recovers
+    logs_late_heartbeats: bool = False  # whether a leader logs late heartbeats when it resumes after a pause
 
     older: tuple[Before, ...] = field(default=(), repr=False)
 
     @property
     def key(self) -> str:
-        """The name in the registry, and the value of `product` in scenario files."""
+        """The product's key in the registry, which is also the value of `product` in scenario files."""
         return self.title.lower()
 
     @property
@@ -91,7 +94,7 @@ class Product:
         return f"{self.title} {self.version}".rstrip()
 
     def at(self, version: str) -> Product:
-        """Return the facts for a release such as "1.7.3", or for the newest release if `version` is empty."""
+        """Return the facts for a release such as "1.7.3", or for the latest release if `version` is empty."""
         numbers = release(version)
         if not numbers:
             return self
@@ -102,18 +105,18 @@ class Product:
         return product
 
     def election_pause_s(self, least_s: float, most_s: float) -> tuple[float, float]:
-        """Return the shortest and longest downtime after a leader crashes, given these election timeouts.
+        """Return the minimum and maximum downtime after a leader crash, given the election timeout range.
 
-        The timer of a follower with `own_timeout` may expire just too early to notice the silence, and then runs once
-        more. Without pre-vote, a second candidate splits the vote, which costs another timeout. Each further split
-        vote would cost one more, so the longest downtime isn't a hard limit.
+        With `own_timeout`, a follower's timer may expire just too early to notice the silence, so it has to run a
+        second time. Without pre-vote, a second candidate can split the vote, which costs another timeout. Each further
+        split vote costs one more, so the maximum isn't a hard limit.
         """
         longest_s = most_s
         if self.own_timeout:
             longest_s += least_s
         if not self.pre_vote:
             longest_s += most_s
-        shortest_s = 0.8 * least_s  # two heartbeats less than the timeout
+        shortest_s = 0.8 * least_s  # the timeout minus two heartbeats
         return shortest_s, longest_s + self.takeover_s
 
     def remove(self, id: str, address: str = "") -> str:
@@ -123,9 +126,10 @@ class Product:
         return self.remove_by_id.format(id=id)
 
     def refuses(self, changes: Iterable[Change], members: Membership, *, stops: bool = False) -> str:
-        """The reason why one of these changes, made one after another, is not possible; "" if all are.
+        """Return the reason that the product would reject one of these sequential changes, or "" if it accepts them
+        all.
 
-        `stops`: a server that is removed stops, too.
+        If `stops` is true, a removed server is also stopped.
         """
         for change in changes:
             op, name = change
@@ -140,7 +144,7 @@ class Product:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Before:
-    """The fields and commands of a `Product` that were different before `release`."""
+    """The `Product` fields and commands that were different before `release`."""
 
     release: tuple[int, int]
     facts: Mapping[str, Any] = field(default_factory=dict)
@@ -154,7 +158,7 @@ class IdLookup(Protocol):
 
 class MemberCountCheck(Protocol):
     def __call__(self, *, started: int, learners: int, unstarted: int) -> str:
-        """Return the runbook's check that the cluster has this many members."""
+        """Return a runbook step that verifies the cluster's member counts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,7 +170,7 @@ class Membership:
     down: frozenset[str]
 
     def after(self, change: Change, *, starts: bool) -> Membership:
-        """Return the membership after a change. With `starts`, a new voter is up immediately."""
+        """Return the membership after a change. If `starts` is true, a new voter is up immediately."""
         op, name = change
         voters = self.voters - {name}
         non_voters = self.non_voters - {name}
@@ -177,5 +181,5 @@ class Membership:
 
 
 def release(version: str) -> tuple[int, ...]:
-    """The first two numbers of a version such as "1.7.3", by which releases are compared; () if it has none."""
+    """Return the major and minor numbers of a version such as "1.7.3" for comparing releases, or () if it has none."""
     return tuple(int(number) for number in re.findall(r"\d+", version)[:2])

@@ -1,7 +1,7 @@
-"""Finds the cluster that a command reads, from -address or from the products' environment variables.
+"""Find the cluster that a command should query, using -address or the products' environment variables.
 
-A token is sent only to a server of the product it belongs to, in that product's header. So a server of an unknown
-product is first probed without a token.
+A token is only sent to a server of the product it belongs to, using that product's header. If the product is unknown,
+the server is first probed without a token.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
 from raftsim.products.servers import Servers
 
 _PROBE_TIMEOUT_S: Final = 5.0  # servers respond to probes even without a leader
-_GENERAL_ADDRESS: Final = PRODUCTS[RAFTSIM].address_variable  # the general options read it
+_GENERAL_ADDRESS: Final = PRODUCTS[RAFTSIM].address_variable  # read by the general options
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,9 +34,9 @@ class GivenOptions:
 
 
 def find_cluster(clients: Sequence[Client], given: GivenOptions, notify: Callable[[str], None]) -> Servers:
-    """Choose between `clients`, which come from the general options, and the clusters in other products' variables.
+    """Choose between `clients`, which come from the general options, and clusters set in other products' variables.
 
-    A raftsim server at the default address takes precedence over those variables, so that a drill works where they are
+    A raftsim server at the default address takes precedence over those variables, so that drills work even when they're
     set. Calls `notify` with a message if a variable is ignored. Raises Failure.
     """
     if given.address_flag:
@@ -58,7 +58,10 @@ def find_cluster(clients: Sequence[Client], given: GivenOptions, notify: Callabl
 
 
 def identified(servers: Servers, given: GivenOptions) -> Servers:
-    """Add the product and its token, and put a reachable server first. If none is reachable, remove all tokens."""
+    """Identify the product, attach its token, and move a reachable server to the front.
+
+    If no server is reachable, all tokens are removed.
+    """
     for owner, clients in _with_certificates(servers.clients, given):
         for client in clients:
             try:
@@ -73,7 +76,7 @@ def identified(servers: Servers, given: GivenOptions) -> Servers:
 
 @cache
 def _finders() -> dict[str, Finder]:
-    """Load the finders of the products that have their own variables, in registry order."""
+    """Load the finders for products that have their own environment variables, in registry order."""
     finders = {key: load(key, "find").FINDER for key in REAL_PRODUCTS}
     return {key: finder for key, finder in finders.items() if finder is not None}
 
@@ -84,7 +87,7 @@ def _has_own_address(product: str) -> bool:
 
 
 def _with_certificates(clients: Sequence[Client], given: GivenOptions) -> Iterator[tuple[str, Sequence[Client]]]:
-    """Yield the clients as they are, then with each product's certificates, unless flags specify certificates."""
+    """Yield the clients unchanged, and then with each product's certificates unless TLS flags were given."""
     yield "", clients
     if given.tls_flags or not clients[0].address.startswith("https:"):
         return
@@ -95,7 +98,7 @@ def _with_certificates(clients: Sequence[Client], given: GivenOptions) -> Iterat
 
 
 def _probe(client: Client) -> str:
-    """Identify a server's product with requests that need no token. Raises ApiError."""
+    """Identify a server's product using unauthenticated requests. Raises ApiError."""
     finders = _finders()
     for product in sorted(finders, key=lambda key: finders[key].probe_order):
         for path in finders[product].probe_paths:
@@ -108,9 +111,9 @@ def _probe(client: Client) -> str:
 
 
 def _with_token(servers: Servers, given: GivenOptions) -> Servers:
-    """Make the clients send the token from -token, or else from the product's own variable."""
+    """Configure the clients to send the token from -token, or else from the product's own variable."""
     finder = _finders().get(servers.product)
-    if finder is None:  # the general options have already read its variables
+    if finder is None:  # The general options have already read this product's variables.
         return servers
     token = servers.clients[0].headers.get(TOKEN, "") if given.token_flag else variable(finder.token_variable)
     if not is_header_value(token):

@@ -1,4 +1,4 @@
-"""Defines what a product's `find.py` provides: how to recognize its servers, and which variables its CLI reads."""
+"""Define the interface for a product's `find.py`, which recognizes its servers and lists its CLI's variables."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ class Finder:
 
     probe_order: int  # products with lower numbers are probed first
     probe_paths: tuple[str, ...]
-    recognizes: Callable[[Any], bool]  # given the JSON response to one of the probes
+    recognizes: Callable[[Any], bool]  # called with the JSON response to a probe
 
     token_variable: str
-    headers: Callable[[str], dict[str, str]]  # given the token, which may be empty
-    tls_variables: Mapping[str, str]  # by field of TlsOptions
+    headers: Callable[[str], dict[str, str]]  # called with the token, which may be empty
+    tls_variables: Mapping[str, str]  # keyed by TlsOptions field
     skip_verify_variable: str
     skip_verify_values: Collection[str] = TRUE  # the values of that variable that turn off verification
-    uses_https: Callable[[TlsOptions], bool] = lambda _tls: False  # for an address without a scheme
+    uses_https: Callable[[TlsOptions], bool] = lambda _tls: False  # decides for addresses without a scheme
 
     def tls_options(self) -> TlsOptions:
         """Read the product's TLS settings from the environment."""

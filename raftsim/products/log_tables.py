@@ -1,17 +1,18 @@
-"""Loads each product's `logs.toml`: its log messages, and the advice for the causes that only it has.
+"""Load each product's `logs.toml`, which contains its log messages and advice for product-specific causes.
 
-`ops/logs/message_table.py` merges these files with the generic tables next to it, which describe the syntax of messages
-and causes. All keys are optional:
+`ops/logs/message_table.py` merges these files with the generic tables in its own directory, which document the syntax
+for messages and causes. All keys are optional:
 
-- `signature` is a regular expression for the words and default ports that identify the product in a line.
+- `signature` is a regular expression for the words and default ports that identify the product in a log line.
 - `ignored` has a `pattern` for lines to skip, and a `word` that all of those lines contain.
-- `fields` lists the keys in structured logs that hold each field.
+- `fields` lists the keys that hold each field in structured logs.
 - `events` lists the messages for each kind of event.
 - `causes.NAME` adds `messages` to a cause. With `before`, it defines a new cause that's checked before the named one.
 - `harmless.NAME` adds `messages` to a harmless event. With `says`, it defines a new one.
 
-If a line matches several messages of one kind, the first message wins. The shared files come first, then the products
-in registry order. Messages in `first_events`, or in a cause's `first_messages`, go ahead of all others.
+If a line matches several messages of the same kind, the first message wins. The shared files come first, followed by
+the products in registry order. Messages in `first_events`, or in a cause's `first_messages`, take precedence over all
+others.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ _SHARED: Final = ("hashicorp",)
 
 
 def log_tables() -> dict[str, dict[str, Any]]:
-    """Return the tables by directory name, in matching order."""
+    """Return the tables, keyed by directory name, in the order they should be matched."""
     tables = {}
     for directory in (*_SHARED, *REAL_PRODUCTS):
         text = (files(__package__) / directory / "logs.toml").read_text(encoding="utf-8")

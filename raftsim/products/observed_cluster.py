@@ -1,4 +1,4 @@
-"""The members of a real cluster, as the outputs of its tools describe them."""
+"""Describe the members of a real cluster, as reported by the product's tools."""
 
 from __future__ import annotations
 
@@ -11,19 +11,21 @@ from raftsim.products.registry import FALLBACK, product_titled
 
 NO_ANSWER: Final = "it did not answer"
 NO_LEADER: Final = "the cluster has no leader"
-UNKNOWN: Final = "(unknown)"  # in place of a name: Nomad and Consul have the server in their configuration only
+UNKNOWN: Final = "(unknown)"  # the name shown by Nomad and Consul for a server that's only in the Raft configuration
 
 
 class Unreadable(ValueError):
-    """An output that cannot be used. The message fits behind the name of its file."""
+    """Raised for output that can't be parsed or used. The message is worded to follow a filename."""
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """A field is "" or None if the output does not have it.
+    """What's known about one server. Fields that the output doesn't provide are "" or None.
 
-    `assumption`: why `up` is False without proof. `alarm`: the trouble that the server reports about itself.
-    `runs`: its Raft port answers this machine; False only if nothing else shows that it is down.
+    - `assumption` explains why `up` is False when there's no proof.
+    - `alarm` is any problem that the server reports about itself.
+    - `runs` is whether its Raft port responds to probes from this machine. It's False only if the port is the sole
+      evidence that the server is down.
     """
 
     id: str
@@ -42,7 +44,10 @@ class Server:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """The leader that one server names, by its id or address; "" for none. `term`: 0 if it is not known."""
+    """The leader that one server reports.
+
+    `leader` is an ID or an address, or "" if the server knows of no leader. `term` is 0 if unknown.
+    """
 
     server: str
     leader: str
@@ -51,37 +56,43 @@ class View:
 
 @dataclass(frozen=True, slots=True)
 class Observed:
-    """`lists_members`: the output has every member, and only members. Otherwise it has the servers that answered, or
-    those that gossip knows. `asked_all`: every member was asked, so a missing one did not answer. `delay_s`: the median
-    and the 99th percentile of the time of a message. `may_be_late`: only reports tell which servers are up.
+    """A description of a cluster, based on one or more outputs.
+
+    - `lists_members` is true if the output lists exactly the members. Otherwise, it lists the servers that responded or
+      the servers known to gossip.
+    - `asked_all` is true if every member was queried, so any missing member failed to respond.
+    - `delay_s` is the median and 99th percentile message latency.
+    - `may_be_late` is true if reports, which may be out of date, are the only evidence of which servers are up.
     """
 
-    product: str  # its title
+    product: str  # the product's title
     servers: tuple[Server, ...]
     lists_members: bool = True
     asked_all: bool = False
     views: tuple[View, ...] = ()
     delay_s: tuple[float, float] | None = None
     may_be_late: bool = False
-    status: Mapping[str, Any] | None = field(default=None, compare=False)  # the source, if it's a raftsim status
+    # The source document, if it's a raftsim status.
+    status: Mapping[str, Any] | None = field(default=None, compare=False)
 
     @property
     def facts(self) -> Product:
-        """The rules and commands of the product, in the oldest release that a server runs."""
+        """The product's behavior and commands, for the oldest release that any server is running."""
         versions = sorted((server.version for server in self.servers if server.version), key=release)
         return product_titled(self.product).at(versions[0] if versions else "")
 
 
 def merge(outputs: Sequence[Observed]) -> Observed:
-    """One description from several outputs of one cluster. Earlier outputs take precedence. Raises Unreadable.
+    """Merge several outputs from the same cluster into one description. Raises Unreadable.
 
-    But a server is down if any output says so, because some sources notice a crash late. A server stays unknown only if
-    the cluster works and no output should have shown it.
+    Earlier outputs take precedence, except that a server is down if any output says so, because some sources are slow
+    to notice a crash. A server's state remains unknown only if the cluster is working and none of the outputs should
+    have included it.
     """
     merged, *more = sorted(outputs, key=lambda output: not output.lists_members)
     if not merged.lists_members and sum(server.leader is True for server in merged.servers) > 1:
         raise Unreadable("has a leader for each of several regions: add the output of 'operator raft list-peers'")
-    silent: set[str] = set()  # most of the others answered
+    silent: set[str] = set()  # servers that didn't respond although most others did
     unanswered: set[str] = set()
     for output in more:
         details = _matching(merged.servers, output.servers)
@@ -106,14 +117,17 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         )
     leaders = {server.leader for server in merged.servers}
     leaderless = False in leaders and True not in leaders
-    if leaderless:  # with a leader, a majority is up, even if this machine can't reach it
+    if leaderless:  # If there's a leader, a majority is up, even if this machine can't reach those servers.
         silent |= unanswered
     servers = (_with_state(server, silent, leaderless=leaderless) for server in merged.servers)
     return replace(merged, servers=tuple(servers))
 
 
 def _silent(members: Sequence[Server], details: Sequence[Server | None]) -> set[str]:
-    """The ids of the members that did not answer; none if too few answered, since not all may have been asked."""
+    """Return the IDs of the members that didn't respond.
+
+    If no majority responded, the result is empty, because some members may not have been queried.
+    """
     voters = [detail for server, detail in zip(members, details, strict=True) if server.voter is not False]
     answered = sum(detail is not None and detail.up is True for detail in voters)
     if answered <= len(voters) // 2:
@@ -122,7 +136,7 @@ def _silent(members: Sequence[Server], details: Sequence[Server | None]) -> set[
 
 
 def _with_state(server: Server, silent: Collection[str], *, leaderless: bool) -> Server:
-    """The server, and whether it is up if the outputs allow a conclusion."""
+    """Return the server with `up` filled in, if the outputs support a conclusion."""
     if server.up is not None:
         return server
     if server.leader:
@@ -135,7 +149,7 @@ def _with_state(server: Server, silent: Collection[str], *, leaderless: bool) ->
 
 
 def _matching(servers: Sequence[Server], others: Sequence[Server]) -> list[Server | None]:
-    """For each server the first of `others` with its id or its address. In some outputs the id is the name."""
+    """Match each server to the first of `others` with the same ID or address. Some outputs use the name as the ID."""
     places: dict[tuple[str, str], int] = {}
     for place, other in enumerate(others):
         places.setdefault(("id", other.id), place)
@@ -150,7 +164,7 @@ def _matching(servers: Sequence[Server], others: Sequence[Server]) -> list[Serve
 
 
 def _filled(server: Server, detail: Server) -> Server:
-    """The server with the facts that only `detail` has; down if one of both says so."""
+    """Fill in the server's missing fields from `detail`. The result is down if either source says so."""
     missing = [fact.name for fact in fields(Server) if getattr(server, fact.name) in ("", None)]
     filled = replace(server, **{name: getattr(detail, name) for name in missing})
     return replace(filled, up=False, runs=filled.runs or None) if detail.up is False else filled

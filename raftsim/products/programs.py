@@ -1,4 +1,4 @@
-"""Finds a product's server program, and the node class that runs it in a local cluster."""
+"""Find a product's server executable, and the node class that runs it in a local cluster."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 
 
 def adapter_of(program: str) -> type[ProductNode]:
-    """Return the node class for a program whose file name starts with a product's program name.
+    """Return the node class for an executable whose filename starts with a product's program name.
 
-    Raises ClusterError for any other program.
+    Raises ClusterError for any other executable.
     """
     for key in REAL_PRODUCTS:
         if Path(program).name.startswith(PRODUCTS[key].program):
@@ -28,7 +28,7 @@ def adapter_of(program: str) -> type[ProductNode]:
 
 
 def find_program(on: str) -> str:
-    """The absolute path of the program that `-on` names. Raises ClusterError."""
+    """Return the absolute path of the executable that `-on` specifies. Raises ClusterError."""
     adapter = adapter_of(on)
     if not system.IS_LINUX:
         raise ClusterError(f"{adapter.product} runs under raftsim on Linux only: cuts of its links need /proc")
@@ -40,5 +40,5 @@ def find_program(on: str) -> str:
             '  export PATH="$PATH:$HOME/raft-products/bin"'
         )
     path = os.path.abspath(path)
-    adapter.version(path)  # rejects a program of another product
+    adapter.version(path)  # Verify that the executable really is this product.
     return path

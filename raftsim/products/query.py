@@ -1,4 +1,4 @@
-"""Queries a real cluster for its members and their states. Each product's `query.py` sends the read-only requests."""
+"""Query a real cluster for its members and their states. Each product's `query.py` sends the read-only requests."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from raftsim.products.servers import Servers
 
 T = TypeVar("T")
 
-MAX_URLS: Final = 100  # the most addresses to contact from a server's list of members
-_FORWARDED_S: Final = 4.0  # a working leader responds sooner; without a leader, Nomad responds after 5 s
+MAX_URLS: Final = 100  # the maximum number of addresses to contact from a member list
+_FORWARDED_S: Final = 4.0  # A healthy leader responds sooner than this. Without a leader, Nomad takes 5 s to respond.
 
 
 class Election(ApiError):
-    """The servers can't describe their cluster now, but may be able to in a few seconds."""
+    """The servers can't describe their cluster right now, but may be able to in a few seconds."""
 
 
 def ask_cluster(servers: Servers) -> list[Observed]:
-    """Return partial descriptions of the cluster, for `merge`. Raises ApiError and Unreadable."""
+    """Return partial descriptions of the cluster, to be combined with `merge`. Raises ApiError or Unreadable."""
     module = load(servers.product or FALLBACK.key, "query")
     parts: list[Observed] = module.ask_cluster(servers)
     return parts
 
 
 def first_answer(clients: Sequence[Client], ask: Callable[[Client], T]) -> T:
-    """Return the result of `ask` for the first client that succeeds. Raises ApiError with the errors of all clients."""
+    """Return the result of `ask` for the first client that succeeds. If all fail, raise ApiError with every error."""
     errors = []
     for client in clients:
         try:

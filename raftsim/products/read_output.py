@@ -1,4 +1,4 @@
-"""Reads the saved output of an operator's tool, recognizing the format from the content."""
+"""Parse saved output from an operator tool, detecting the format from the content."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ from raftsim.products.hashicorp.peers_table import read_table
 from raftsim.products.observed_cluster import Observed, Unreadable
 from raftsim.products.output_reader import KNOWN, readers
 
-_JSON: Final = re.compile(r"^[^\S\n]*[\[{]", re.MULTILINE)  # behind the line with the prompt, if that was copied too
+# The JSON may follow a shell prompt that was copied along with it.
+_JSON: Final = re.compile(r"^[^\S\n]*[\[{]", re.MULTILINE)
 
 
 def read_output(text: str) -> Observed:
-    """The cluster that the output describes. Raises Unreadable."""
+    """Return the cluster that the output describes. Raises Unreadable."""
     if not text.strip():
         raise Unreadable("is empty")
     if output := read_table(text):
@@ -35,9 +36,9 @@ def read_output(text: str) -> Observed:
 
 
 def read_document(document: Any) -> Observed:
-    """Return the cluster that decoded JSON describes. Raises Unreadable."""
+    """Return the cluster that a decoded JSON document describes. Raises Unreadable."""
     product_formats = [reader.read_document for reader in readers()]
-    # Gossip members come first, because they have a key `Status`, as etcd's statuses do.
+    # Try gossip members first, because they have a `Status` key, just like etcd's statuses.
     for read in (read_gossip, *product_formats, read_servers):
         if output := read(document):
             return output
@@ -45,7 +46,7 @@ def read_document(document: Any) -> Observed:
 
 
 def decode(data: bytes) -> str:
-    """The text of a file, also of one that PowerShell wrote in UTF-16. Raises Unreadable."""
+    """Decode a file's contents, including UTF-16 written by PowerShell. Raises Unreadable."""
     try:
         return decode_text(data)
     except UnicodeDecodeError:

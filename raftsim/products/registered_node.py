@@ -1,4 +1,4 @@
-"""The base class of every product's node. It connects `ProductNode` to the registry."""
+"""The base class for every product's node, which connects `ProductNode` to the registry."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from raftsim.products.registry import PRODUCTS
 
 
 class RegisteredNode(ProductNode):
-    """A node whose `product` is a key of the registry."""
+    """A node whose `product` is a key in the registry."""
 
     def client_environment(self) -> dict[str, str]:
-        """Point the product's CLI at this server, and clear the variables that belong to other clusters.
+        """Point the product's CLI at this server, and clear any variables that refer to other clusters.
 
-        Some of those, such as VAULT_AGENT_ADDR, override the address and would send a trainee's repairs to a real
-        cluster. `raftsim why` reads the address variables of all products.
+        Some of those variables, such as VAULT_AGENT_ADDR, override the address and would send a trainee's repair
+        commands to a real cluster. Other products' address variables are also cleared, because `raftsim why` reads all
+        of them.
         """
         address_variable = PRODUCTS[self.product].address_variable
         own_prefix = address_variable.partition("_")[0] + "_"

@@ -1,4 +1,4 @@
-"""Lists the products, and loads their modules on demand. To add a product, add its directory to `REAL_PRODUCTS`."""
+"""List the products and load their modules on demand. To add a product, add its directory to `REAL_PRODUCTS`."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from typing import Final, Literal
 
 from raftsim.products.facts import RAFTSIM, Product, release
 
-# The directories in products/. If the address variables of several products are set, the earliest product wins. If
-# several products recognize the same saved output, the latest one wins.
+# The directories in products/. If several products' address variables are set, the first product in this list wins. If
+# several products recognize the same saved output, the last one wins.
 REAL_PRODUCTS: Final = (
     "nomad",
     "consul",
@@ -21,13 +21,14 @@ REAL_PRODUCTS: Final = (
 
 
 def load(key: str, part: Literal["facts", "node", "find", "query", "output"]) -> ModuleType:
-    """Import one module of a product. The package docstring lists what each module must define."""
+    """Import one of a product's modules. The package docstring lists what each module must define."""
     return import_module(f"raftsim.products.{key}.{part}")
 
 
 PRODUCTS: Final[dict[str, Product]] = {key: load(key, "facts").FACTS for key in (RAFTSIM, *REAL_PRODUCTS)}
 
-# Assumed when a response, an output, or a log has no product's distinguishing marks. Others copy Nomad's formats.
+# The product to assume when a response, output, or log can't be attributed to any other. The other products copy
+# Nomad's formats.
 FALLBACK: Final = PRODUCTS["nomad"]
 
 
@@ -36,17 +37,17 @@ def product_titled(title: str) -> Product:
 
 
 def program_names() -> list[str]:
-    """Return the names of the real products' server programs."""
+    """Return the names of the real products' server executables."""
     return [PRODUCTS[key].program for key in REAL_PRODUCTS]
 
 
 def any_program() -> str:
-    """Return "nomad, consul, vault or etcd", for messages."""
+    """Return "nomad, consul, vault, or etcd" for use in messages."""
     return _alternatives(program_names())
 
 
 def any_title() -> str:
-    """Return "Nomad, Consul, Vault or etcd", for messages."""
+    """Return "Nomad, Consul, Vault, or etcd" for use in messages."""
     return _alternatives(PRODUCTS[key].title for key in REAL_PRODUCTS)
 
 
@@ -56,9 +57,9 @@ def _alternatives(names: Iterable[str]) -> str:
 
 
 def keys_of_twin(text: str) -> dict[str, str]:
-    """Recover `product` and `version` from a twin file of an earlier release, which only had them in comments.
+    """Recover `product` and `version` from a file written by an older `raftsim twin`, which only put them in comments.
 
-    The patterns match that stored format, so they don't change when the comments in new files do.
+    The patterns match that old format, so they must not change when the comments in new files do.
     """
     header = re.match(r"# A twin of an? (\w+) cluster", text)
     if header is None or header[1].lower() not in PRODUCTS:

@@ -1,4 +1,4 @@
-"""Defines `Servers`: the clients of one cluster, which `find_cluster.py` returns and queries use."""
+"""Define `Servers`, the set of clients for one cluster. `find_cluster.py` creates it, and the queries use it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class Servers:
     """The servers of one cluster."""
 
     clients: Sequence[Client]
-    product: str = ""  # a key of the registry, or empty if it isn't known yet
+    product: str = ""  # a registry key, or empty if the product isn't known yet
     token: str = ""
 
     @property

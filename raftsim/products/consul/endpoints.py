@@ -1,9 +1,9 @@
-"""Consul's own API paths. Those it shares with Nomad are in `hashicorp/endpoints.py`."""
+"""API paths specific to Consul. The paths it shares with Nomad are in `hashicorp/endpoints.py`."""
 
 from typing import Final
 
 AUTOPILOT_STATE: Final = "/v1/operator/autopilot/state"
-DATACENTERS: Final = "/v1/catalog/datacenters"  # needs no token
+DATACENTERS: Final = "/v1/catalog/datacenters"  # doesn't require a token
 KV: Final = "/v1/kv"
 TRANSACTION: Final = "/v1/txn"
 TRANSFER_LEADER: Final = "/v1/operator/raft/transfer-leader"

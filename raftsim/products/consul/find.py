@@ -1,4 +1,4 @@
-"""Recognizes a Consul server, and reads the variables of the `consul` CLI."""
+"""Recognize a Consul server, and read the environment variables of the `consul` CLI."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs a Consul server in a local cluster. Test keys are stored in its KV store."""
+"""Run a Consul server in a local cluster. Test keys are stored in its KV store."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Consul(GossipNode):
         return (b64decode(found[0]["Value"] or "").decode(), found[0]["ModifyIndex"]) if found else (None, 0)
 
     def put(self, key: str, value: str, version: int | None) -> int:
-        """A transaction, because only its answer has the new version."""
+        """Write a key using a transaction, because only a transaction's response includes the new version."""
         how = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
         write = {"Key": key, "Value": b64encode(value.encode()).decode(), **how}
         done = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)

@@ -1,4 +1,4 @@
-"""Recognizes Consul's output in the formats of `hashicorp/`."""
+"""Recognize Consul's output among the formats that `hashicorp/` parses."""
 
 from __future__ import annotations
 

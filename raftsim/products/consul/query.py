@@ -1,4 +1,4 @@
-"""Queries a Consul cluster."""
+"""Query a Consul cluster."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""etcd, through its JSON gateway."""
+"""etcd, accessed through its JSON gateway."""

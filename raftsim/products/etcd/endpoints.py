@@ -1,4 +1,4 @@
-"""The paths of etcd's JSON gateway."""
+"""API paths for etcd's JSON gateway."""
 
 from typing import Final
 
@@ -12,4 +12,4 @@ RANGE: Final = "/v3/kv/range"
 STATUS: Final = "/v3/maintenance/status"
 TRANSACTION: Final = "/v3/kv/txn"
 TRANSFER_LEADERSHIP: Final = "/v3/maintenance/transfer-leadership"
-VERSION: Final = "/version"  # needs no token
+VERSION: Final = "/version"  # doesn't require a token

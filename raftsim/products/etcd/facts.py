@@ -20,7 +20,10 @@ _PROMOTE: Final = "etcdctl member promote {id}"
 
 
 def _refuse_change(change: Change, members: Membership) -> str:
-    """The answer of etcd with `--strict-reconfig-check` and one learner at a time, which are its defaults."""
+    """Return the reason that etcd would reject a membership change, or "" if it would accept it.
+
+    This assumes etcd's defaults: `--strict-reconfig-check` is on, and only one learner is allowed at a time.
+    """
     op, name = change
     active = len(members.voters - members.down)
     if op == REMOVE:

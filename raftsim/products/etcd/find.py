@@ -1,4 +1,4 @@
-"""Recognizes an etcd server, and reads the variables of `etcdctl`."""
+"""Recognize an etcd server, and read the environment variables of `etcdctl`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs an etcd server in a local cluster. raftsim identifies members by name, because etcd chooses their IDs."""
+"""Run an etcd server in a local cluster. raftsim identifies members by name, because etcd assigns their IDs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from raftsim.products.registered_node import RegisteredNode
 from raftsim.raft.roles import FOLLOWER, LEADER
 
 _NOT_YET: Final = (b"unhealthy cluster", b"in sync with leader")
-_CONNECTED_S: Final = 8.0  # etcd changes its members only after they have been connected for 5 s
+_CONNECTED_S: Final = 8.0  # etcd rejects membership changes until the members have been connected for 5 s
 
 
 class Etcd(RegisteredNode):
@@ -53,7 +53,10 @@ class Etcd(RegisteredNode):
         }
 
     def _enter(self) -> list[ProductNode]:
-        """Add this server as a learner, unless it is a member, and return all members. That comes before its start."""
+        """Add this server as a learner if it isn't already a member, and return all members.
+
+        etcd requires this before the server starts.
+        """
         try:
             leader, state = self.leader()
         except FAILURES as error:
@@ -68,16 +71,16 @@ class Etcd(RegisteredNode):
         return [self, *(node for node in self.peers if node.plan.id in ids)]
 
     def prepare(self) -> None:
-        """A server without a majority answers nothing yet, so it is ready when it listens."""
+        """Treat the server as ready once it's listening, because it doesn't respond until it has a quorum."""
         try:
             self.request("GET", endpoints.VERSION, None, 0.5)
         except TimeoutError:
             return
 
     def raft_state(self, timeout_s: float) -> RaftState:
-        """etcd tells neither a candidate from a follower, nor the entries after the last committed one."""
+        """Return the server's state. etcd reports candidates as followers, and doesn't report uncommitted entries."""
         said = self.ask("POST", endpoints.STATUS, {}, timeout_s)
-        is_learner = said.get("isLearner")  # a learner refuses to list the members
+        is_learner = said.get("isLearner")  # Learners reject member list requests.
         members = self._members_by_others(timeout_s) if is_learner else self._members(timeout_s)
         leader = members[said["leader"]].id if said.get("leader") in members else None
         term = int(said.get("raftTerm", 0))
@@ -118,7 +121,7 @@ class Etcd(RegisteredNode):
         return self.leader()[0].request("POST", endpoints.TRANSFER_LEADERSHIP, {"targetID": self._number(id)})
 
     def _members(self, timeout_s: float) -> dict[str, Member]:
-        """By the ids of etcd."""
+        """Return the members, keyed by their etcd IDs."""
         listed = self.ask("POST", endpoints.MEMBER_LIST, {}, timeout_s)["members"]
         members = {}
         for member in listed:
@@ -138,7 +141,10 @@ class Etcd(RegisteredNode):
 
 
 def _change(node: ProductNode, path: str, body: dict[str, Any]) -> Answer:
-    """Change the members. A refusal that stays gets the status 409, since etcd's 503 would mean an unknown outcome."""
+    """Request a membership change, retrying while etcd isn't ready for it.
+
+    A persistent rejection is returned as status 409, because etcd's 503 would be interpreted as an unknown outcome.
+    """
     deadline = time.monotonic() + _CONNECTED_S
     while True:
         status, said = node.request("POST", path, body)

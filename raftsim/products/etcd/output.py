@@ -1,4 +1,4 @@
-"""Reads `etcdctl member list` and `etcdctl endpoint status` as text or JSON, and the gateway's equivalents."""
+"""Parse `etcdctl member list` and `etcdctl endpoint status` output, as text or JSON, and their gateway equivalents."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from raftsim.products.observed_cluster import Observed, Server, Unreadable, View
 from raftsim.products.output_reader import OutputReader, matching_rows
 
 _NOBODY: Final = "0"
-_LEADERLESS: Final = "etcdserver: no leader"  # the status says it in another field, too
+_LEADERLESS: Final = "etcdserver: no leader"  # not an alarm, because the `leader` field also reports it
 
 
 _ID: Final = r"(?P<id>[0-9a-f]{1,16})"
-_GAP: Final = r"(?:, | *\| *)"  # between the values of a line, and between the cells of a table
+_GAP: Final = r"(?:, | *\| *)"  # separates the values in a line or the cells in a table
 _FLAG: Final = r"(?:true|false)"
 _MEMBER: Final = re.compile(
     rf"(?:\| *)?{_ID}{_GAP}(?P<status>started|unstarted){_GAP}(?P<name>[^|]*?){_GAP}(?P<peers>[^|, ]*)"
@@ -50,7 +50,10 @@ READER: Final = EtcdReader()
 
 
 def read_members(document: Mapping[str, Any]) -> Observed:
-    """`{"members": [{"ID": 1, "name": "a", "peerURLs": ["http://a:2380"]}]}`. Raises Unreadable."""
+    """Parse a member list. Raises Unreadable.
+
+    Example: `{"members": [{"ID": 1, "name": "a", "peerURLs": ["http://a:2380"]}]}`
+    """
     members = document["members"]
     if not isinstance(members, list) or not members:
         raise Unreadable("lists no members")
@@ -67,12 +70,15 @@ def _member(member: Any, number: int) -> Server:
         name=name,
         address=str(urls[0]).rpartition("/")[2] if isinstance(urls, list) and urls else "",
         voter=not member.get("isLearner", False),
-        up=None if name else False,  # a member gets its name when it starts for the first time
+        up=None if name else False,  # A member has no name until it first starts.
     )
 
 
 def read_statuses(document: list[Any]) -> Observed:
-    """`[{"Endpoint": "a:2379", "Status": {"header": {"member_id": 1}, "leader": 1}}]`. Raises Unreadable."""
+    """Parse a list of endpoint statuses. Raises Unreadable.
+
+    Example: `[{"Endpoint": "a:2379", "Status": {"header": {"member_id": 1}, "leader": 1}}]`
+    """
     servers: list[Server] = []
     views: list[View] = []
     for number, item in enumerate(document, 1):
@@ -96,7 +102,8 @@ def read_statuses(document: list[Any]) -> Observed:
         )
     known = {server.id for server in servers}
     leaders = {view.leader for view in views} - known - {""}
-    servers += (Server(id, leader=True) for id in sorted(leaders))  # it did not answer or was not asked, but it leads
+    # Include any leader that didn't respond or wasn't queried.
+    servers += (Server(id, leader=True) for id in sorted(leaders))
     return Observed(FACTS.title, tuple(servers), lists_members=False, views=tuple(views))
 
 
@@ -107,7 +114,7 @@ def _alarm(errors: Any) -> str:
 
 
 def from_gateway(document: Any) -> Any:
-    """The JSON of the gateway in the form of etcdctl: the gateway writes 64-bit numbers as decimal texts."""
+    """Convert the gateway's JSON to etcdctl's format. The gateway encodes 64-bit numbers as decimal strings."""
     if isinstance(document, Mapping):
         return {
             key: int(value) if isinstance(value, str) and value.isdecimal() and key != "name" else from_gateway(value)
@@ -117,7 +124,7 @@ def from_gateway(document: Any) -> Any:
 
 
 def _id(number: Any) -> str:
-    """The id as etcdctl shows it elsewhere, in hexadecimal. With --hex the JSON has texts, otherwise numbers."""
+    """Format a member ID in hexadecimal, as etcdctl does. In JSON, IDs are numbers, or strings with --hex."""
     try:
         return f"{int(number, 16) if isinstance(number, str) else int(number):x}"
     except (TypeError, ValueError, OverflowError):
@@ -133,7 +140,10 @@ def _read_member_rows(rows: list[re.Match[str]]) -> Observed:
 
 
 def _read_status_rows(rows: list[re.Match[str]]) -> Observed:
-    """A line tells only whether its own member leads. Without a leader each line ends with that error."""
+    """Parse status rows. Each row only says whether its own member is the leader.
+
+    If there's no leader, every row ends with a "no leader" error.
+    """
     leader = next((row["id"] for row in rows if row["leader"] == "true"), "")
     leaderless = all("no leader" in row["rest"] for row in rows)
     servers = (

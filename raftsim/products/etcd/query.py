@@ -1,4 +1,4 @@
-"""Queries etcd's JSON gateway for the list of members, and then each member for its status."""
+"""Query etcd's JSON gateway for the member list, and then query each member for its status."""
 
 from __future__ import annotations
 
@@ -17,20 +17,23 @@ from raftsim.products.observed_cluster import Observed, Server
 from raftsim.products.query import MAX_URLS, first_answer, with_short_timeout
 from raftsim.products.servers import Servers
 
-_STATUS_TIMEOUT_S: Final = 3.0  # a member that's up responds immediately
+_STATUS_TIMEOUT_S: Final = 3.0  # a running member responds immediately
 _REFUSALS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
 
 
 def ask_cluster(servers: Servers) -> list[Observed]:
-    """Return the members, and the statuses of those that respond. The token is `name:password`. Raises ApiError."""
+    """Return the member list and the status of each member that responds. Raises ApiError.
+
+    The token has the form `name:password`.
+    """
     client, members = first_answer(servers.clients, lambda first: _members(with_short_timeout(first), servers.token))
     return [read_members(members), *_statuses(servers.clients, client, members)]
 
 
 def _members(client: Client, user: str) -> tuple[Client, dict[str, Any]]:
-    """The list of members, and the client that was allowed to read it. Raises ApiError.
+    """Return the client that was authorized to read the member list, along with the list. Raises ApiError.
 
-    Most releases list them to everyone. So the password is sent only if the server asks for it.
+    Most releases allow anyone to list members, so the password is only sent if the server requires it.
     """
     answer = client.ask(MEMBER_LIST, {})
     if answer.status in _REFUSALS and user:
@@ -47,7 +50,7 @@ def _document(client: Client, answer: Answer) -> dict[str, Any]:
         return document
     reason = document.get("message", "") if isinstance(document, dict) else " ".join(answer.text.split())[:200]
     help = ""
-    if "CommonName" in reason:  # with authentication, the gateway refuses every certificate that has one
+    if "CommonName" in reason:  # With authentication on, the gateway rejects any certificate with a CommonName.
         help = ". Use a client certificate without a CommonName, or saved output: raftsim twin members.txt status.txt"
     elif answer.status in _REFUSALS:
         help = ". etcd needs a user with the role root: set ETCDCTL_USER"
@@ -55,7 +58,7 @@ def _document(client: Client, answer: Answer) -> dict[str, Any]:
 
 
 def _statuses(given: Sequence[Client], client: Client, members: dict[str, Any]) -> list[Observed]:
-    """The statuses of the members, at the client URLs that etcd lists and at the addresses that the user gave."""
+    """Fetch member statuses from the client URLs that etcd lists and from the addresses that the user provided."""
     clients = {known.address: known for known in given}
     ids = {}
     for member in members["members"]:
@@ -83,16 +86,16 @@ def _statuses(given: Sequence[Client], client: Client, members: dict[str, Any]) 
 
 
 def _at(client: Client, url: str) -> Client | None:
-    """A client of a member. None for a socket file, and for an open connection after an encrypted one."""
+    """Return a client for a member's URL, or None if it's a Unix socket or would downgrade from HTTPS to HTTP."""
     schemes = ("https",) if client.address.startswith("https:") else ("http", "https")
     try:
         return client.at(url) if url.partition("://")[0] in schemes else None
-    except Failure:  # no address
+    except Failure:  # The URL isn't a valid address.
         return None
 
 
 def _status(client: Client) -> Answer | None:
-    """The answer of a member; None without one."""
+    """Return a member's status response, or None if it doesn't respond."""
     try:
         return client.within(_STATUS_TIMEOUT_S).ask(STATUS, {})
     except ApiError:

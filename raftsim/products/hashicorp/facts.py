@@ -1,4 +1,4 @@
-"""Facts and operator commands that the products built on hashicorp/raft share."""
+"""Facts and operator commands shared by the products that are built on hashicorp/raft."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ LEAVE_ON_TERMINATE: Final = ON_SERVER + "stop the agent, with `leave_on_terminat
 
 
 def refuse_quorum_loss(change: Change, members: Membership) -> str:
-    """Reject a change that loses quorum. Unlike raftsim, hashicorp/raft would start it and never commit it."""
+    """Reject a change that would lose quorum. Unlike raftsim, hashicorp/raft would start it but never commit it."""
     after = members.after(change, starts=True)
     if _has_quorum(members) and after.voters and not _has_quorum(after):
         return "too few of the new voters are up; the leader would try it, and writes would stop"
@@ -43,7 +43,7 @@ gossip_product = partial(
 def agent_commands(
     *, transfer: str, remove: str, leave: str, leaves_to_move: bool = True
 ) -> dict[str, tuple[str, ...]]:
-    """Return the operator commands for agents that join through their configuration, as Nomad's and Consul's do."""
+    """Return the operator commands for agents that join based on their configuration, such as Nomad and Consul."""
     join = ON_SERVER + "start the agent with `retry_join`"
     move = ON_SERVER + "start the agent at the new address"
     return {

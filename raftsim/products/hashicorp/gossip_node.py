@@ -1,4 +1,4 @@
-"""The part of a node that Nomad and Consul share."""
+"""The base class for Nomad and Consul nodes."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ _MEMBER: Final = re.compile(r"\{Suffrage:(\w+) ID:(\S+) Address:([^\s}]+)\}")
 
 
 class GossipNode(RegisteredNode):
-    """A server that finds its peers by gossip and reports the statistics of hashicorp/raft."""
+    """A server that discovers its peers through gossip and exposes hashicorp/raft's statistics."""
 
-    id_file: ClassVar[str]  # in the data directory
+    id_file: ClassVar[str]  # relative to the data directory
 
     def shared_configuration(self) -> dict[str, Any]:
         (path := Path(self.plan.data_dir, self.id_file)).parent.mkdir(parents=True, exist_ok=True)
@@ -27,14 +27,14 @@ class GossipNode(RegisteredNode):
             "data_dir": self.plan.data_dir,
             "disable_update_check": True,
             "autopilot": {"cleanup_dead_servers": self.spec.autopilot},
-            "limits": {"http_max_conns_per_client": 1000},  # all clients have one address
+            "limits": {"http_max_conns_per_client": 1000},  # All clients connect from the same address.
         }
 
     def to_join(self) -> list[str]:
         return [] if self.has_moved else [f"{LOOPBACK}:{node.plan.gossip_port}" for node in self.peers]
 
     def state_of(self, raft: Mapping[str, str], leader_address: str) -> RaftState:
-        """`raft`: the statistics of hashicorp/raft."""
+        """Build a `RaftState` from hashicorp/raft's statistics."""
         listed = _MEMBER.findall(raft["latest_configuration"])
         return RaftState(
             role=raft["state"].lower().replace("shutdown", "follower"),

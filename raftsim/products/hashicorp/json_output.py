@@ -1,6 +1,6 @@
-"""Reads the JSON of Nomad, Consul, and Vault: the Raft configuration, the autopilot's report, and the gossip members.
+"""Parse JSON from Nomad, Consul, and Vault, including Raft configurations, autopilot reports, and gossip members.
 
-The products use the same keys with different spellings, such as `LastContact` and `last_contact`.
+The products use the same keys but spell them differently, such as `LastContact` and `last_contact`.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from raftsim.products.output_reader import KNOWN, OutputReader, Record, readers
 from raftsim.products.registry import FALLBACK, load
 
 _DOWN: Final = ("failed", "left", "none")
-_SERF: Final = ("none", "alive", "leaving", "left", "failed")  # the numbers that Consul writes
+_SERF: Final = ("none", "alive", "leaving", "left", "failed")  # indexed by Consul's numeric status
 _VOTING_STATUSES: Final = ("leader", "voter")
 
 
 def read_api_response(document: Any) -> Observed:
-    """Read a response in any of these formats. Raises Unreadable."""
+    """Parse a response in any of the supported formats. Raises Unreadable."""
     output = read_gossip(document) or read_servers(document)
     if output is None:
         raise Unreadable(KNOWN)
@@ -27,11 +27,11 @@ def read_api_response(document: Any) -> Observed:
 
 
 def read_servers(document: Any) -> Observed | None:
-    """The servers of a configuration or of an autopilot report; None if the document is neither. Raises Unreadable."""
+    """Parse a Raft configuration or an autopilot report, or return None for other documents. Raises Unreadable."""
     if not isinstance(document, Mapping):
         return None
     parts = _plain(document)
-    while "servers" not in parts:  # Vault wraps its answers: {"data": {"config": {"servers": []}}}
+    while "servers" not in parts:  # Vault wraps its responses: {"data": {"config": {"servers": []}}}
         inner = parts.get("data", parts.get("config"))
         if not isinstance(inner, Mapping):
             return None
@@ -45,8 +45,11 @@ def read_servers(document: Any) -> Observed | None:
 
 
 def read_gossip(document: Any) -> Observed | None:
-    """The servers in /v1/agent/members of Nomad or Consul, which answers without a leader; None for other JSON."""
-    if isinstance(document, Mapping):  # Nomad wraps the list
+    """Parse the servers in a Nomad or Consul /v1/agent/members response, or return None for other documents.
+
+    That endpoint works even without a leader.
+    """
+    if isinstance(document, Mapping):  # Nomad wraps the list in an object.
         members = document.get("Members")
     elif isinstance(document, list) and all(isinstance(item, Mapping) for item in document):
         members = document
@@ -63,7 +66,7 @@ def read_gossip(document: Any) -> Observed | None:
 
 
 def _gossiping(record: Record, tags: dict[str, Any]) -> Server:
-    """A member. An agent without a Raft port is no server, and has the id ""."""
+    """Parse a gossip member. An agent without a Raft port isn't a server, so it gets an empty ID."""
     status = record["status"]
     if isinstance(status, int):
         status = _SERF[status] if 0 <= status < len(_SERF) else ""
@@ -79,7 +82,7 @@ def _gossiping(record: Record, tags: dict[str, Any]) -> Server:
 
 
 def _plain(document: Mapping[str, Any]) -> dict[str, Any]:
-    """The document with its keys in lower case and without underscores."""
+    """Return the document with its keys lowercased and their underscores removed."""
     return {str(key).lower().replace("_", ""): value for key, value in document.items()}
 
 
@@ -91,7 +94,7 @@ def _record(item: Any, number: int) -> Record:
 
 
 def _writer_of(records: Sequence[Record]) -> OutputReader:
-    """Return the reader of the product whose marks these servers have."""
+    """Return the reader for the product that these records appear to come from."""
     for reader in readers():
         if any(map(reader.wrote_server, records)):
             return reader
@@ -101,7 +104,7 @@ def _writer_of(records: Sequence[Record]) -> OutputReader:
 
 def _server_of_record(record: Record) -> Server:
     id = str(record.get("id") or record["nodeid"])
-    status = str(record.get("status", ""))  # of the autopilot: leader, voter or another role
+    status = str(record.get("status", ""))  # autopilot's status: leader, voter, or another role
     name = str(record.get("node") or record.get("name") or record.get("nodeid") or "")
     leader = _flag(record, "leader", status == "leader" if status else None)
     return Server(
@@ -119,10 +122,10 @@ def _server_of_record(record: Record) -> Server:
 
 
 def _is_up(record: Record) -> bool | None:
-    """Whether the server is up; None if the record does not tell.
+    """Return whether the server is up, or None if the record doesn't say.
 
-    A dead server keeps the status "alive" for a while, in raftsim for a minute, in Vault for a day. An old last contact
-    tells it sooner. An unhealthy server with a recent contact is up: its log is behind.
+    A dead server's status stays "alive" for a while: a minute in raftsim, and a day in Vault. A stale last contact
+    reveals the failure sooner. An unhealthy server with a recent last contact is up, but its log is behind.
     """
     status = record.get("serfstatus", record.get("nodestatus"))
     if status in _DOWN or (record.get("healthy") is False and _is_silent(record)):
@@ -134,7 +137,8 @@ def _is_silent(record: Record) -> bool:
     contact = str(record.get("lastcontact") or "0")
     has_no_log = record.get("lastterm") == record.get("lastindex") == 0
     writer = _writer_of([record])
-    if contact.startswith("-") or (has_no_log and not writer.reports_empty_logs):  # it never answered the leader
+    # It has never responded to the leader.
+    if contact.startswith("-") or (has_no_log and not writer.reports_empty_logs):
         return True
     try:
         return parse_duration(contact) > writer.silence_s

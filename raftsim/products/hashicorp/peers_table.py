@@ -1,4 +1,4 @@
-"""Reads the table that `operator raft list-peers` prints in Nomad, Consul, and Vault, as copied from a terminal."""
+"""Parse the `operator raft list-peers` table from Nomad, Consul, or Vault, as copied from a terminal."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from raftsim.products.output_reader import PROMPT, not_a_row, readers
 from raftsim.products.registry import FALLBACK
 
 _NEEDED: Final = {"Node", "Address", "State", "Voter"}
-_RULE: Final = re.compile(r"[\s-]*")  # Vault draws a line below the titles
+_RULE: Final = re.compile(r"[\s-]*")  # Vault prints a rule below the header.
 
 
 def read_table(text: str) -> Observed | None:
-    """The servers of the table; None if the text has no such table. Raises Unreadable."""
+    """Parse the servers in the table, or return None if the text doesn't contain one. Raises Unreadable."""
     lines = text.splitlines()
     top = next((number for number, line in enumerate(lines) if _NEEDED.issubset(line.split())), None)
     if top is None:

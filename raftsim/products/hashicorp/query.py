@@ -1,4 +1,4 @@
-"""Queries a cluster through the operator API that Nomad, Consul, and raftsim share. Vault's API is a variant."""
+"""Query a cluster through the operator API that Nomad, Consul, and raftsim share. Vault uses a variant of it."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ from raftsim.products.observed_cluster import Observed, View
 from raftsim.products.query import Election, first_answer, with_short_timeout
 from raftsim.products.servers import Servers
 
-NEXT_REPORT_S: Final = 4.0  # the autopilot makes a report every 2 s
+NEXT_REPORT_S: Final = 4.0  # autopilot produces a report every 2 s
 _AGAIN_S: Final = 0.25
 
-Reader = Callable[[Any], Observed]  # reads a JSON response, and raises Unreadable
+Reader = Callable[[Any], Observed]  # parses a JSON response, or raises Unreadable
 
 
 class OperatorApi:
-    """The requests that describe a cluster. Products override the parts that differ. Methods raise ApiError."""
+    """The queries that describe a cluster. Products override the parts that differ. Methods raise ApiError."""
 
-    permissions: ClassVar[str]  # the advice after a 403 response
+    permissions: ClassVar[str]  # the hint to show after a 403 response
     detail_paths: ClassVar[tuple[str, ...]] = (AUTOPILOT_HEALTH, AGENT_MEMBERS)
 
     def ask_cluster(self, servers: Servers) -> list[Observed]:
@@ -32,7 +32,7 @@ class OperatorApi:
         return [*outputs, *self._views(servers.clients, outputs[0])]
 
     def members(self, client: Client) -> tuple[Client, Observed, bool]:
-        """Return the client to use for the details, the members, and whether a leader listed them."""
+        """Return the client to use for further queries, the members, and whether the list came from a leader."""
         answer = self.ask_leader_for_members(client)
         if answer:
             return client, self.read(client, answer), True
@@ -48,7 +48,10 @@ class OperatorApi:
     def with_states(
         self, client: Client, members: Observed, details: Mapping[str, Observed], *, led: bool
     ) -> list[Observed]:
-        """Return the members and the `details`, which are keyed by path, with evidence of which servers are up."""
+        """Return the members, updated with evidence of which servers are up, followed by the `details`.
+
+        `details` is keyed by API path.
+        """
         health = details.get(AUTOPILOT_HEALTH)
         heard = self._heard_by_leader(client, health) if health else {}
         return [with_port_states(members, heard, led=led), *details.values()]
@@ -62,14 +65,14 @@ class OperatorApi:
         raise ApiError(f"{client.address} does not tell its leader")
 
     def detail(self, client: Client, path: str, reader: Reader = read_api_response, /, **query: str) -> Observed | None:
-        """Read an optional endpoint. Return None if the request fails."""
+        """Query an optional endpoint, and return None if the request fails."""
         try:
             return self.read(client, client.ask(path, **query), reader)
         except ApiError:
             return None
 
     def read(self, client: Client, answer: Answer, reader: Reader = read_api_response) -> Observed:
-        """Read the cluster from a response. An unhealthy cluster responds with status 429."""
+        """Parse a cluster description from a response. An unhealthy cluster responds with status 429."""
         if answer.status in (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS) and (document := answer.document()):
             if isinstance(document, dict) and not document.get("Servers", True):
                 raise Election(
@@ -87,7 +90,7 @@ class OperatorApi:
         raise ApiError(message, status=answer.status, body=answer.text)
 
     def _describe(self, client: Client) -> list[Observed]:
-        """Return the members, followed by the details that one server knows."""
+        """Return the members, followed by any details that this server can provide."""
         client, members, led = self.members(client)
         client = with_short_timeout(client)
         details = {}
@@ -100,7 +103,8 @@ class OperatorApi:
     def _heard_by_leader(self, client: Client, first: Observed) -> dict[str, bool]:
         """Return whether the leader heard from each follower between two autopilot reports, or {} if that's unknown.
 
-        Nomad's report repeats a silent server's last response, with the same last contact down to the nanosecond.
+        For an unresponsive server, Nomad's report repeats the last response, so its last contact is identical down to
+        the nanosecond.
         """
         contacts = {server.id: server.last_contact for server in first.servers if server.up and not server.leader}
         deadline = time.monotonic() + NEXT_REPORT_S

@@ -1,4 +1,4 @@
-"""Decides which members are up, from their Raft ports and from the leader's contact with them."""
+"""Determine which members are up by probing their Raft ports and checking the leader's contact with them."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ _PORT_S: Final = 2.0
 
 
 def with_port_states(members: Observed, heard: Mapping[str, bool], *, led: bool) -> Observed:
-    """Update the members' states. `heard` says, by ID, whether the leader just heard from a follower.
+    """Update the members' states. `heard` maps each follower's ID to whether the leader just heard from it.
 
-    With `led`, the list of members came from a leader. The ports prove nothing if none responds, or if that leader's
-    port doesn't, because then a firewall is in the way.
+    `led` is true if the member list came from a leader. If no port responds, or if that leader's port doesn't, then a
+    firewall is in the way and the probes prove nothing.
     """
     probed = members.servers[:MAX_URLS]
     with ThreadPoolExecutor(max_workers=len(probed)) as pool:
@@ -36,24 +36,25 @@ def with_port_states(members: Observed, heard: Mapping[str, bool], *, led: bool)
 
 
 def _with_state(server: Server, *, port: bool | None, heard: bool | None, ports_reachable: bool, led: bool) -> Server:
-    """Combine the evidence about one server. None means unknown, for both `port` and `heard`."""
+    """Combine the evidence about one server. For both `port` and `heard`, None means unknown."""
     reported = False if server.up is False else heard
     port_is_down = port is False or (port is None and not reported)
-    if ports_reachable and port_is_down and reported is not False:  # only the port shows that the server is down
+    # The port is the only evidence that the server is down.
+    if ports_reachable and port_is_down and reported is not False:
         return replace(server, up=False, leader=False, runs=False)
     up = reported
     if up is None:
         up = port or server.up
-    # A server reports a dead leader until its own election timeout expires.
+    # A server keeps reporting a dead leader until its own election timeout expires.
     may_lead = led if up is None else up
     return replace(server, up=up, leader=bool(server.leader) and may_lead, runs=port or None)
 
 
 def port_answers(address: str) -> bool | None:
-    """Whether a process works behind this Raft port; None if this machine cannot connect.
+    """Return whether a responsive process is listening on this Raft port, or None if the port can't be reached.
 
-    No byte is sent. A server closes a connection that ends so, and logs no error. For a frozen server the kernel
-    accepts the connection, but does not close it.
+    The probe doesn't send any data. A running server closes such a connection without logging an error. If the server
+    is paused, the kernel accepts the connection but never closes it.
     """
     try:
         connection = socket.create_connection(endpoint(address), _PORT_S)

@@ -1,4 +1,4 @@
-"""Nomad's own API paths. Those it shares with Consul are in `hashicorp/endpoints.py`."""
+"""API paths specific to Nomad. The paths it shares with Consul are in `hashicorp/endpoints.py`."""
 
 from typing import Final
 

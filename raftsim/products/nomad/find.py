@@ -1,4 +1,7 @@
-"""Nomad needs no finder. The general options already read its variables, and it's assumed when no probe matches."""
+"""Nomad doesn't need a finder.
+
+The general options already read its environment variables, and it's the default when no probe matches.
+"""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Runs a Nomad server in a local cluster. Test keys are stored as Nomad variables."""
+"""Run a Nomad server in a local cluster. Test keys are stored as Nomad variables."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Nomad(GossipNode):
             "addresses": {"http": LOOPBACK},
             "advertise": dict.fromkeys(("http", "rpc", "serf"), LOOPBACK),
             "ports": {"http": plan.http_port, "rpc": plan.rpc_port, "serf": plan.gossip_port},
-            # Without an address Nomad would ask the Consul of this machine.
+            # Without an explicit address, Nomad would contact the local Consul agent.
             "consul": {"address": "unix:///dev/null", "auto_advertise": False, "server_auto_join": False},
             "server": {
                 "enabled": True,

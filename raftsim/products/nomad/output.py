@@ -1,4 +1,7 @@
-"""Reads `nomad server members`. Nomad's other output is in the formats of `hashicorp/`, with no special marks."""
+"""Parse the output of `nomad server members`.
+
+Nomad's other output uses the formats in `hashicorp/`, with nothing that distinguishes it from the other products.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ READER: Final = NomadReader()
 
 
 def _server(row: re.Match[str]) -> Server:
-    """Read one member. Its address is omitted, because it's the gossip address rather than the Raft address."""
+    """Parse one member. The address is omitted because it's the gossip address rather than the Raft address."""
     return Server(
         row["name"],
         name=row["name"],

@@ -1,4 +1,4 @@
-"""Queries a Nomad cluster. Only a management token can read its Raft configuration, so there are fallbacks."""
+"""Query a Nomad cluster. Reading its Raft configuration requires a management token, so there are fallbacks."""
 
 from __future__ import annotations
 

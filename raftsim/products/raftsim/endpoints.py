@@ -1,4 +1,4 @@
-"""The path that only raftsim's own servers serve. The rest of their API is Nomad's."""
+"""The one API path that's specific to raftsim. The rest of its API matches Nomad's."""
 
 from typing import Final
 

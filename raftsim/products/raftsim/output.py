@@ -1,4 +1,4 @@
-"""Reads the status of a raftsim leader (/v1/raftsim/status), which shows the members that are up."""
+"""Parse a raftsim leader's status (/v1/raftsim/status), which shows which members are up."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Queries a raftsim cluster. Its status shows which servers are up, so the Raft ports aren't probed."""
+"""Query a raftsim cluster. Its status shows which servers are up, so there's no need to probe the Raft ports."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class RaftsimApi(OperatorApi):
         led: bool,  # noqa: ARG002 - the status is requested either way
     ) -> list[Observed]:
         outputs = [members, *details.values()]
-        status = self.detail(client, STATUS, read_document, leader="true")  # the leader knows more
+        status = self.detail(client, STATUS, read_document, leader="true")  # The leader's status has more detail.
         if status is None:
             status = self.detail(client, STATUS, read_document)
         return outputs if status is None else [*outputs, status]

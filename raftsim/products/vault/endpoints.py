@@ -6,10 +6,10 @@ TOKEN_HEADER: Final = "X-Vault-Token"
 
 AUTOPILOT_STATE: Final = "/v1/sys/storage/raft/autopilot/state"
 INIT: Final = "/v1/sys/init"
-LEADER: Final = "/v1/sys/leader"  # needs no token
+LEADER: Final = "/v1/sys/leader"  # doesn't require a token
 RAFT_CONFIGURATION: Final = "/v1/sys/storage/raft/configuration"
 REMOVE_PEER: Final = "/v1/sys/storage/raft/remove-peer"
-SEAL_STATUS: Final = "/v1/sys/seal-status"  # needs no token
+SEAL_STATUS: Final = "/v1/sys/seal-status"  # doesn't require a token
 SECRET_DATA: Final = "/v1/secret/data"
 SECRET_MOUNT: Final = "/v1/sys/mounts/secret"
 STEP_DOWN: Final = "/v1/sys/step-down"

@@ -1,4 +1,4 @@
-"""Recognizes a Vault server, and reads the variables of the `vault` CLI."""
+"""Recognize a Vault server, and read the environment variables of the `vault` CLI."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ def _headers(token: str) -> dict[str, str]:
 
 FINDER: Final = Finder(
     probe_order=10,
-    # Vault responds to raftsim's path with its own error format. That probe comes second, because a standby forwards it
-    # to the leader, which may be paused.
+    # Vault responds to raftsim's status path with its own error format. That probe comes second because a standby
+    # forwards it to the leader, which may be paused.
     probe_paths=(SEAL_STATUS, STATUS),
     recognizes=_recognizes,
     token_variable="VAULT_TOKEN",

@@ -1,7 +1,7 @@
-"""Runs a Vault server with integrated storage in a local cluster. Test keys are in a KV v2 engine at `secret/`.
+"""Run a Vault server with integrated storage in a local cluster. Test keys are stored in a KV v2 engine at `secret/`.
 
-raftsim initializes the cluster, and unseals each server after its start. No API tells a server's role or term, so they
-are read from its log.
+raftsim initializes the cluster and unseals each server after it starts. Vault's API doesn't report a server's role or
+term, so they're read from its log.
 """
 
 from __future__ import annotations
@@ -25,7 +25,8 @@ from raftsim.products.vault import endpoints
 from raftsim.raft.roles import FOLLOWER, LEADER
 
 _ROLE: Final = re.compile(rb"storage\.raft: (?:entering (follower|candidate) state|election won: term=(\d+))")
-_KNOWN_S: Final = 1.0  # until then a standby may still send clients to the server that was active before
+# For this long after a takeover, a standby may still redirect clients to the previous active server.
+_KNOWN_S: Final = 1.0
 _reading: Final = Lock()
 
 
@@ -35,11 +36,11 @@ class Vault(RegisteredNode):
     ids_are_names = True
     arguments = ("server", "-config")
     raft_folder = "raft"
-    # `step-down` takes no heir
+    # `transfer` is unsupported because `step-down` doesn't accept a target.
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
-    _logged = 0, FOLLOWER, 0  # the bytes of the log that are read, the last role in them, and the last term won
+    _logged = 0, FOLLOWER, 0  # bytes of the log read so far, the latest role, and the latest term won
     _term = 0
-    _said: Mapping[str, Any] = MappingProxyType({})  # the last answer on its leader
+    _said: Mapping[str, Any] = MappingProxyType({})  # the last response from the leader endpoint
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
@@ -50,7 +51,7 @@ class Vault(RegisteredNode):
             "path": plan.data_dir,
             "node_id": plan.id,
             "performance_multiplier": str(self.election_s(self.spec.election_timeout_min_s)),
-            "autopilot_reconcile_interval": "2s",  # of 10 s, for which the first votes would wait
+            "autopilot_reconcile_interval": "2s",  # The default of 10 s would delay the first promotions.
             **({"retry_join": others} if others and not is_first else {}),
         }
         return {
@@ -66,7 +67,7 @@ class Vault(RegisteredNode):
             keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
             write_secret(self._keys_path, json.dumps(keys))
         if self.ask("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})["sealed"]:
-            raise LookupError("it is still sealed")  # until it has joined
+            raise LookupError("it is still sealed")  # It stays sealed until it has joined.
 
     def await_formed(self) -> None:
         engine = {"type": "kv", "options": {"version": "2"}}
@@ -80,10 +81,14 @@ class Vault(RegisteredNode):
         return super().client_environment() | {"VAULT_TOKEN": self._keys()["root_token"]}
 
     def raft_state(self, timeout_s: float) -> RaftState:
-        """The term is that of the last leader that it has named. It tells the end of its log as `committed`."""
+        """Return the server's state.
+
+        The term comes from the last leader that the server reported. Vault reports its last log index as
+        `raft_committed_index`.
+        """
         try:
             said = self._said = self.ask("GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S))
-        except TimeoutError:  # it does not answer while it takes over, for up to 20 s
+        except TimeoutError:  # Vault doesn't respond for up to 20 s while it's taking over as leader.
             said = {**self._said, "is_self": False}
         role, won = self._read_log()
         leader = self.plan.id if role == LEADER else self.id_at(said["leader_cluster_address"])
@@ -115,7 +120,7 @@ class Vault(RegisteredNode):
     def put(self, key: str, value: str, version: int | None) -> int:
         if version != 0:
             return self._write(key, value, version)
-        before, version = self._read(key)  # a deleted key has a version, too
+        before, version = self._read(key)  # A deleted key still has a version.
         if before is not None:
             return 0
         new_version = self._write(key, value, version)
@@ -124,7 +129,10 @@ class Vault(RegisteredNode):
         return new_version
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
-        """Writes a null. Vault's own `delete` keeps the version, with which a check-and-set would still succeed."""
+        """Delete a key by writing a null.
+
+        Vault's own `delete` doesn't change the version, so a check-and-set with the old version would still succeed.
+        """
         self.ask("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": None}}, timeout_s)
 
     def remove(self, id: str) -> Answer:
@@ -135,7 +143,8 @@ class Vault(RegisteredNode):
 
     def _read(self, key: str) -> tuple[str | None, int]:
         status, content = self.request("GET", f"{endpoints.SECRET_DATA}/{key}")
-        if status == 404 and json.loads(content)["errors"] == []:  # with an error the engine is not mounted yet
+        # A 404 with errors means the engine isn't mounted yet.
+        if status == 404 and json.loads(content)["errors"] == []:
             return None, 0
         said = decoded(status, content)["data"]
         return said["data"]["value"], said["metadata"]["version"]

@@ -1,4 +1,4 @@
-"""Recognizes Vault's output in the formats of `hashicorp/`. In Vault, a server's ID is its name."""
+"""Recognize Vault's output among the formats that `hashicorp/` parses. In Vault, a server's ID is its name."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftsim.products.vault.facts import FACTS
 
 class VaultReader(OutputReader):
     facts = FACTS
-    silence_s = 10.0  # the default last_contact_threshold; Vault sends heartbeats only every few seconds
+    silence_s = 10.0  # The default last_contact_threshold. Vault only sends heartbeats every few seconds.
     reports_empty_logs = True
 
     def wrote_table(self, titles: Sequence[str], _servers: Sequence[Server]) -> bool:

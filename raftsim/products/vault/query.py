@@ -1,4 +1,4 @@
-"""Queries a Vault cluster through its active server."""
+"""Query a Vault cluster through its active server."""
 
 from __future__ import annotations
 
@@ -32,9 +32,10 @@ ask_cluster: Final = VaultApi().ask_cluster
 
 
 def _ask_active_server(client: Client) -> tuple[Client, Answer]:
-    """The active server of Vault, and its answer. Raises ApiError.
+    """Return a client for Vault's active server, along with its Raft configuration response. Raises ApiError.
 
-    A standby redirects to it. The token follows only if Vault itself names that server as its leader.
+    A standby redirects to the active server. The token is only sent to the redirect target if Vault also reports that
+    server as its leader.
     """
     answer = ask_leader(client, RAFT_CONFIGURATION)
     if answer is None:
@@ -56,7 +57,10 @@ def _ask_active_server(client: Client) -> tuple[Client, Answer]:
 
 
 def _no_active_server(client: Client) -> ApiError:
-    """The reason why this server of Vault does not tell its peers. Raises ApiError if it answers nothing."""
+    """Return an error that explains why this Vault server can't list its peers.
+
+    Raises ApiError if the server doesn't respond at all.
+    """
     seal = with_short_timeout(client.without_nomad({})).ask(SEAL_STATUS).document()
     if not isinstance(seal, dict):
         seal = {}
@@ -76,6 +80,6 @@ def _no_active_server(client: Client) -> ApiError:
 
 
 def _leader_status(client: Client) -> dict[str, Any]:
-    """The answer to a request that needs no token."""
+    """Return the server's leader status, which doesn't require a token."""
     document = client.without_nomad({}).ask(LEADER).document()
     return document if isinstance(document, dict) else {}
