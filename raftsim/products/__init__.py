@@ -1,7 +1,7 @@
-"""Support the real products that raftsim runs, queries, and emulates. No code outside this package checks a product's
-name.
+"""Support the real products that raftsim runs, queries, and emulates.
 
-`registry.py` lists the products. Each one has a directory with these files:
+No code outside this package checks a product's name. `registry.py` lists the products, and each one has a directory
+with these files:
 
 - `facts.py` defines `FACTS`: names, behavior, and operator commands. It's the only file that's always loaded.
 - `endpoints.py` lists the API paths that the other files use.

@@ -135,7 +135,7 @@ class Product:
             op, name = change
             runs_on = not stops and name in (members.voters | members.non_voters) - members.down
             if self.adds_again and op == REMOVE and runs_on:
-                return f"{self.title} adds a running server again within 60 s; use 'leave {name}', or stop it first"
+                return f"{self.title} re-adds a running server within 60 s; use 'leave {name}', or stop it first"
             if reason := self.refuse_change(change, members):
                 return reason
             members = members.after(change, starts=not self.adds_before_start)

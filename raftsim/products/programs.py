@@ -24,18 +24,18 @@ def adapter_of(program: str) -> type[ProductNode]:
         if Path(program).name.startswith(PRODUCTS[key].program):
             adapter: type[ProductNode] = load(key, "node").NODE
             return adapter
-    raise ClusterError(f"expected {', '.join(program_names())}, or the path of such a program, got {program!r}")
+    raise ClusterError(f"expected {', '.join(program_names())}, or a path to one of them, got {program!r}")
 
 
 def find_program(on: str) -> str:
     """Return the absolute path of the executable that `-on` specifies. Raises ClusterError."""
     adapter = adapter_of(on)
     if not system.IS_LINUX:
-        raise ClusterError(f"{adapter.product} runs under raftsim on Linux only: cuts of its links need /proc")
+        raise ClusterError(f"raftsim can only run {adapter.product} on Linux, because cutting its links requires /proc")
     path = shutil.which(on)
     if path is None:
         raise ClusterError(
-            f"{on} is {'no program' if os.sep in on else 'not on the PATH'}. Install it:\n"
+            f"{on} {'is not an executable file' if os.sep in on else 'was not found on the PATH'}. To install it, run:\n"
             f"  micromamba create -y -p ~/raft-products -c conda-forge {adapter.product}\n"
             '  export PATH="$PATH:$HOME/raft-products/bin"'
         )

@@ -53,7 +53,7 @@ def any_title() -> str:
 
 def _alternatives(names: Iterable[str]) -> str:
     *others, last = names
-    return f"{', '.join(others)} or {last}"
+    return f"{', '.join(others)}, or {last}"
 
 
 def keys_of_twin(text: str) -> dict[str, str]:

@@ -7,9 +7,11 @@ from typing import Final
 from raftsim.products.facts import ON_SERVER, Before, Change, Membership, Product
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
-_UNHEALTHY: Final = "etcd answers 'etcdserver: unhealthy cluster'"
-_BEHIND: Final = "etcd answers 'etcdserver: can only promote a learner member which is in sync with leader'"
-_TOO_MANY: Final = "etcd answers 'etcdserver: too many learner members in cluster'"
+_UNHEALTHY: Final = "etcd rejects the change with 'etcdserver: unhealthy cluster'"
+_BEHIND: Final = (
+    "etcd rejects the change with 'etcdserver: can only promote a learner member which is in sync with leader'"
+)
+_TOO_MANY: Final = "etcd rejects the change with 'etcdserver: too many learner members in cluster'"
 _CONNECTED: Final = (
     "etcd answers 'unhealthy cluster' until the members have been connected for 5 s;"
     " `etcdctl endpoint health --cluster` shows that they are"
@@ -30,7 +32,7 @@ def _refuse_change(change: Change, members: Membership) -> str:
         needed = 1 + (len(members.voters) - 1) // 2
         return _UNHEALTHY if name in members.voters - members.down and active - 1 < needed else ""
     if name in members.voters:
-        return "" if op == VOTER else f"etcd cannot take the vote from {name}: remove it, and add it as a learner"
+        return "" if op == VOTER else f"etcd can't demote {name}; remove it and add it back as a learner"
     if name in members.non_voters:
         return _BEHIND if op == VOTER and name in members.down else ""
     if active < len(members.voters):

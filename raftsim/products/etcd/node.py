@@ -60,14 +60,14 @@ class Etcd(RegisteredNode):
         try:
             leader, state = self.leader()
         except FAILURES as error:
-            raise ClusterError(f"{self.plan.name} cannot join: {error}") from None
+            raise ClusterError(f"{self.plan.name} can't join the cluster: {error}") from None
         ids = {member.id for member in state.members}
         if self.plan.id not in ids:
             status, said = _change(
                 leader, endpoints.MEMBER_ADD, {"peerURLs": [f"http://{self.plan.rpc_address}"], "isLearner": True}
             )
             if status != 200:
-                raise ClusterError(f"etcd does not add {self.plan.name}: {said.decode(errors='replace')}")
+                raise ClusterError(f"etcd refused to add {self.plan.name}: {said.decode(errors='replace')}")
         return [self, *(node for node in self.peers if node.plan.id in ids)]
 
     def prepare(self) -> None:

@@ -15,7 +15,9 @@ def refuse_quorum_loss(change: Change, members: Membership) -> str:
     """Reject a change that would lose quorum. Unlike raftsim, hashicorp/raft would start it but never commit it."""
     after = members.after(change, starts=True)
     if _has_quorum(members) and after.voters and not _has_quorum(after):
-        return "too few of the new voters are up; the leader would try it, and writes would stop"
+        return (
+            "too few voters in the new configuration are up; the leader would attempt the change, and writes would stop"
+        )
     return ""
 
 

@@ -67,11 +67,13 @@ class Vault(RegisteredNode):
             keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
             write_secret(self._keys_path, json.dumps(keys))
         if self.ask("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})["sealed"]:
-            raise LookupError("it is still sealed")  # It stays sealed until it has joined.
+            raise LookupError("it's still sealed")  # It stays sealed until it has joined.
 
     def await_formed(self) -> None:
         engine = {"type": "kv", "options": {"version": "2"}}
-        self.retry(lambda: self.ask("POST", endpoints.SECRET_MOUNT, engine, none=400), "mounts no KV engine")
+        self.retry(
+            lambda: self.ask("POST", endpoints.SECRET_MOUNT, engine, none=400), "couldn't mount the KV secrets engine"
+        )
         super().await_formed()
 
     def headers(self) -> dict[str, str]:
@@ -125,7 +127,7 @@ class Vault(RegisteredNode):
             return 0
         new_version = self._write(key, value, version)
         if not new_version:
-            raise ConnectionRefusedError("the key has changed, and may be deleted again")
+            raise ConnectionRefusedError("the key was modified concurrently and may have been deleted again")
         return new_version
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
@@ -138,7 +140,7 @@ class Vault(RegisteredNode):
     def remove(self, id: str) -> Answer:
         return self.leader()[0].request("POST", endpoints.REMOVE_PEER, {"server_id": id})
 
-    def transfer(self, id: str) -> Answer:  # noqa: ARG002 - for `leave` any other server will do
+    def transfer(self, id: str) -> Answer:  # noqa: ARG002 - `leave` accepts any successor
         return self.request("PUT", endpoints.STEP_DOWN)
 
     def _read(self, key: str) -> tuple[str | None, int]:
