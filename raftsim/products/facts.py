@@ -104,19 +104,19 @@ class Product:
                 product = replace(product, commands={**product.commands, **before.commands}, **before.facts)
         return product
 
-    def election_pause_s(self, least_s: float, most_s: float) -> tuple[float, float]:
+    def election_pause_s(self, min_timeout_s: float, max_timeout_s: float) -> tuple[float, float]:
         """Return the minimum and maximum downtime after a leader crash, given the election timeout range.
 
         With `own_timeout`, a follower's timer may expire just too early to notice the silence, so it has to run a
         second time. Without pre-vote, a second candidate can split the vote, which costs another timeout. Each further
         split vote costs one more, so the maximum isn't a hard limit.
         """
-        longest_s = most_s
+        longest_s = max_timeout_s
         if self.own_timeout:
-            longest_s += least_s
+            longest_s += min_timeout_s
         if not self.pre_vote:
-            longest_s += most_s
-        shortest_s = 0.8 * least_s  # the timeout minus two heartbeats
+            longest_s += max_timeout_s
+        shortest_s = 0.8 * min_timeout_s  # the timeout minus two heartbeats
         return shortest_s, longest_s + self.takeover_s
 
     def remove(self, id: str, address: str = "") -> str:
@@ -133,8 +133,8 @@ class Product:
         """
         for change in changes:
             op, name = change
-            runs_on = not stops and name in (members.voters | members.non_voters) - members.down
-            if self.adds_again and op == REMOVE and runs_on:
+            stays_up = not stops and name in (members.voters | members.non_voters) - members.down
+            if self.adds_again and op == REMOVE and stays_up:
                 return f"{self.title} re-adds a running server within 60 s; use 'leave {name}', or stop it first"
             if reason := self.refuse_change(change, members):
                 return reason

@@ -33,36 +33,36 @@ class GivenOptions:
     tls_flags: bool
 
 
-def find_cluster(clients: Sequence[Client], given: GivenOptions, notify: Callable[[str], None]) -> Servers:
+def find_cluster(clients: Sequence[Client], options: GivenOptions, notify: Callable[[str], None]) -> Servers:
     """Choose between `clients`, which come from the general options, and clusters set in other products' variables.
 
     A raftsim server at the default address takes precedence over those variables, so that drills work even when they're
     set. Calls `notify` with a message if a variable is ignored. Raises Failure.
     """
-    if given.address_flag:
-        return identified(Servers(clients), given)
+    if options.address_flag:
+        return identified(Servers(clients), options)
     others = [key for key in REAL_PRODUCTS if _has_own_address(key)]
     if not others:
         return Servers(clients)
-    if given.address_variable:
+    if options.address_variable:
         notify(_choice(_GENERAL_ADDRESS, clients[0].address, ignored=others))
         return Servers(clients)
     if _is_raftsim(clients[0]):
         notify(_choice("a raftsim server", clients[0].address, ignored=others))
         return Servers(clients, RAFTSIM)
     product, *rest = others
-    servers = _with_token(_from_variables(product), given)
+    servers = _with_token(_from_variables(product), options)
     if rest:
         notify(_choice(PRODUCTS[product].address_variable, servers.address, ignored=rest))
     return servers
 
 
-def identified(servers: Servers, given: GivenOptions) -> Servers:
+def identified(servers: Servers, options: GivenOptions) -> Servers:
     """Identify the product, attach its token, and move a reachable server to the front.
 
     If no server is reachable, all tokens are removed.
     """
-    for owner, clients in _with_certificates(servers.clients, given):
+    for owner, clients in _with_certificates(servers.clients, options):
         for client in clients:
             try:
                 product = _probe(client.without_nomad({}).within(_PROBE_TIMEOUT_S))
@@ -70,7 +70,7 @@ def identified(servers: Servers, given: GivenOptions) -> Servers:
                 continue
             if owner in ("", product):
                 others = [other for other in clients if other is not client]
-                return _with_token(replace(servers, product=product, clients=[client, *others]), given)
+                return _with_token(replace(servers, product=product, clients=[client, *others]), options)
     return replace(servers, clients=[client.without_nomad({}) for client in servers.clients])
 
 
@@ -86,10 +86,10 @@ def _has_own_address(product: str) -> bool:
     return name != _GENERAL_ADDRESS and bool(variable(name))
 
 
-def _with_certificates(clients: Sequence[Client], given: GivenOptions) -> Iterator[tuple[str, Sequence[Client]]]:
+def _with_certificates(clients: Sequence[Client], options: GivenOptions) -> Iterator[tuple[str, Sequence[Client]]]:
     """Yield the clients unchanged, and then with each product's certificates unless TLS flags were given."""
     yield "", clients
-    if given.tls_flags or not clients[0].address.startswith("https:"):
+    if options.tls_flags or not clients[0].address.startswith("https:"):
         return
     for product, finder in _finders().items():
         tls = finder.tls_options()
@@ -102,20 +102,20 @@ def _probe(client: Client) -> str:
     finders = _finders()
     for product in sorted(finders, key=lambda key: finders[key].probe_order):
         for path in finders[product].probe_paths:
-            answer = client.ask(path)
-            if answer.raftsim:
+            response = client.ask(path)
+            if response.raftsim:
                 return RAFTSIM
-            if finders[product].recognizes(answer.document()):
+            if finders[product].recognizes(response.document()):
                 return product
     return FALLBACK.key
 
 
-def _with_token(servers: Servers, given: GivenOptions) -> Servers:
+def _with_token(servers: Servers, options: GivenOptions) -> Servers:
     """Configure the clients to send the token from -token, or else from the product's own variable."""
     finder = _finders().get(servers.product)
     if finder is None:  # The general options have already read this product's variables.
         return servers
-    token = servers.clients[0].headers.get(TOKEN, "") if given.token_flag else variable(finder.token_variable)
+    token = servers.clients[0].headers.get(TOKEN, "") if options.token_flag else variable(finder.token_variable)
     if not is_header_value(token):
         raise Failure(f"{finder.token_variable} has a character that an HTTP header cannot have")
     headers = finder.headers(token)

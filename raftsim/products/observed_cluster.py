@@ -89,12 +89,12 @@ def merge(outputs: Sequence[Observed]) -> Observed:
     to notice a crash. A server's state remains unknown only if the cluster is working and none of the outputs should
     have included it.
     """
-    merged, *more = sorted(outputs, key=lambda output: not output.lists_members)
+    merged, *remaining = sorted(outputs, key=lambda output: not output.lists_members)
     if not merged.lists_members and sum(server.leader is True for server in merged.servers) > 1:
         raise Unreadable("has a leader for each of several regions: add the output of 'operator raft list-peers'")
     silent: set[str] = set()  # servers that didn't respond although most others did
     unanswered: set[str] = set()
-    for output in more:
+    for output in remaining:
         details = _matching(merged.servers, output.servers)
         if not any(details):
             raise Unreadable("the outputs are of different clusters: they have no server in common")
@@ -150,17 +150,20 @@ def _with_state(server: Server, silent: Collection[str], *, leaderless: bool) ->
 
 def _matching(servers: Sequence[Server], others: Sequence[Server]) -> list[Server | None]:
     """Match each server to the first of `others` with the same ID or address. Some outputs use the name as the ID."""
-    places: dict[tuple[str, str], int] = {}
-    for place, other in enumerate(others):
-        places.setdefault(("id", other.id), place)
+    positions: dict[tuple[str, str], int] = {}
+    for position, other in enumerate(others):
+        positions.setdefault(("id", other.id), position)
         if other.address:
-            places.setdefault(("address", other.address), place)
-    none = len(others)
+            positions.setdefault(("address", other.address), position)
+    no_match = len(others)
     matches = (
-        min(places.get(key, none) for key in (("id", server.id), ("id", server.name), ("address", server.address)))
+        min(
+            positions.get(key, no_match)
+            for key in (("id", server.id), ("id", server.name), ("address", server.address))
+        )
         for server in servers
     )
-    return [others[place] if place < none else None for place in matches]
+    return [others[position] if position < no_match else None for position in matches]
 
 
 def _filled(server: Server, detail: Server) -> Server:

@@ -25,11 +25,11 @@ def read_output(text: str) -> Observed:
     for reader in readers():
         if output := reader.read_text(text):
             return output
-    begin = _JSON.search(text)
-    if begin is None:
+    json_start = _JSON.search(text)
+    if json_start is None:
         raise Unreadable(KNOWN)
     try:
-        document, _ = json.JSONDecoder().raw_decode(text, begin.end() - 1)
+        document, _ = json.JSONDecoder().raw_decode(text, json_start.end() - 1)
     except (ValueError, RecursionError) as error:
         raise Unreadable(f"is not JSON: {error}") from None
     return read_document(document)

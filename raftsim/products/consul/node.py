@@ -45,15 +45,15 @@ class Consul(GossipNode):
         return self.state_of(stats["raft"], stats["consul"]["leader_addr"])
 
     def get(self, key: str) -> tuple[str | None, int]:
-        found = self.ask("GET", f"{KV}/{key}?consistent", none=404)
-        return (b64decode(found[0]["Value"] or "").decode(), found[0]["ModifyIndex"]) if found else (None, 0)
+        entries = self.ask("GET", f"{KV}/{key}?consistent", none=404)
+        return (b64decode(entries[0]["Value"] or "").decode(), entries[0]["ModifyIndex"]) if entries else (None, 0)
 
     def put(self, key: str, value: str, version: int | None) -> int:
         """Write a key using a transaction, because only a transaction's response includes the new version."""
-        how = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
-        write = {"Key": key, "Value": b64encode(value.encode()).decode(), **how}
-        done = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)
-        return int(done["Results"][0]["KV"]["ModifyIndex"]) if done else 0
+        verb = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
+        write = {"Key": key, "Value": b64encode(value.encode()).decode(), **verb}
+        result = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)
+        return int(result["Results"][0]["KV"]["ModifyIndex"]) if result else 0
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("DELETE", f"{KV}/{key}", None, timeout_s)

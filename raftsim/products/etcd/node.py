@@ -29,14 +29,14 @@ class Etcd(RegisteredNode):
     slack = 3.0
 
     @classmethod
-    def election_s(cls, wanted_s: float) -> float:
-        return min(50, max(0.1, wanted_s))
+    def election_s(cls, requested_s: float) -> float:
+        return min(50, max(0.1, requested_s))
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
         election_ms = round(1000 * self.election_s(self.spec.election_timeout_min_s))
-        is_founder = self.process() is None and [*self._nodes()].index(self) < self.spec.nodes
-        members = [self, *self.peers] if is_founder or self.raft_dir.exists() else self._enter()
+        is_initial = self.process() is None and [*self._nodes()].index(self) < self.spec.nodes
+        members = [self, *self.peers] if is_initial or self.raft_dir.exists() else self._enter()
         return {
             "name": plan.name,
             "data-dir": plan.data_dir,
@@ -45,7 +45,7 @@ class Etcd(RegisteredNode):
             "listen-client-urls": f"http://{plan.http_address}",
             "advertise-client-urls": f"http://{plan.http_address}",
             "initial-cluster": ",".join(f"{node.plan.name}=http://{node.plan.rpc_address}" for node in members),
-            "initial-cluster-state": "new" if is_founder else "existing",
+            "initial-cluster-state": "new" if is_initial else "existing",
             "election-timeout": election_ms,
             "heartbeat-interval": max(1, min(round(1000 * self.spec.heartbeat_interval_s), election_ms // 5)),
             "pre-vote": self.spec.pre_vote,
@@ -63,11 +63,11 @@ class Etcd(RegisteredNode):
             raise ClusterError(f"{self.plan.name} can't join the cluster: {error}") from None
         ids = {member.id for member in state.members}
         if self.plan.id not in ids:
-            status, said = _change(
+            status, content = _change(
                 leader, endpoints.MEMBER_ADD, {"peerURLs": [f"http://{self.plan.rpc_address}"], "isLearner": True}
             )
             if status != 200:
-                raise ClusterError(f"etcd refused to add {self.plan.name}: {said.decode(errors='replace')}")
+                raise ClusterError(f"etcd refused to add {self.plan.name}: {content.decode(errors='replace')}")
         return [self, *(node for node in self.peers if node.plan.id in ids)]
 
     def prepare(self) -> None:
@@ -79,34 +79,36 @@ class Etcd(RegisteredNode):
 
     def raft_state(self, timeout_s: float) -> RaftState:
         """Return the server's state. etcd reports candidates as followers, and doesn't report uncommitted entries."""
-        said = self.ask("POST", endpoints.STATUS, {}, timeout_s)
-        is_learner = said.get("isLearner")  # Learners reject member list requests.
+        status = self.ask("POST", endpoints.STATUS, {}, timeout_s)
+        is_learner = status.get("isLearner")  # Learners reject member list requests.
         members = self._members_by_others(timeout_s) if is_learner else self._members(timeout_s)
-        leader = members[said["leader"]].id if said.get("leader") in members else None
-        term = int(said.get("raftTerm", 0))
-        commit_index = int(said.get("raftIndex", 0))
-        role = LEADER if said.get("leader") == said["header"]["member_id"] else FOLLOWER
-        own = () if is_learner else tuple(sorted(members.values()))
+        leader = members[status["leader"]].id if status.get("leader") in members else None
+        term = int(status.get("raftTerm", 0))
+        commit_index = int(status.get("raftIndex", 0))
+        role = LEADER if status.get("leader") == status["header"]["member_id"] else FOLLOWER
+        known_members = () if is_learner else tuple(sorted(members.values()))
         return RaftState(
             role=role,
             term=term,
             leader=leader,
-            members=own,
+            members=known_members,
             commit_index=commit_index,
-            applied_index=int(said.get("raftAppliedIndex", 0)),
+            applied_index=int(status.get("raftAppliedIndex", 0)),
             last_log_index=commit_index,
             last_log_term=term,
         )
 
     def get(self, key: str) -> tuple[str | None, int]:
-        found = self.ask("POST", endpoints.RANGE, {"key": _encoded(key)}).get("kvs")
-        return (b64decode(found[0].get("value", "")).decode(), int(found[0]["mod_revision"])) if found else (None, 0)
+        entries = self.ask("POST", endpoints.RANGE, {"key": _encoded(key)}).get("kvs")
+        return (
+            (b64decode(entries[0].get("value", "")).decode(), int(entries[0]["mod_revision"])) if entries else (None, 0)
+        )
 
     def put(self, key: str, value: str, version: int | None) -> int:
         compare = [] if version is None else [{"key": _encoded(key), "target": "MOD", "mod_revision": version}]
         write = {"request_put": {"key": _encoded(key), "value": _encoded(value)}}
-        done = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]})
-        return int(done["header"]["revision"]) if done.get("succeeded") else 0
+        result = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]})
+        return int(result["header"]["revision"]) if result.get("succeeded") else 0
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("POST", endpoints.DELETE_RANGE, {"key": _encoded(key)}, timeout_s)
@@ -147,11 +149,11 @@ def _change(node: ProductNode, path: str, body: dict[str, Any]) -> Answer:
     """
     deadline = time.monotonic() + _CONNECTED_S
     while True:
-        status, said = node.request("POST", path, body)
-        if not any(words in said for words in _NOT_YET):
-            return status, said
+        status, content = node.request("POST", path, body)
+        if not any(message in content for message in _NOT_YET):
+            return status, content
         if time.monotonic() > deadline:
-            return 409, said
+            return 409, content
         time.sleep(0.5)
 
 

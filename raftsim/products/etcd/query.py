@@ -35,31 +35,35 @@ def _members(client: Client, user: str) -> tuple[Client, dict[str, Any]]:
 
     Most releases allow anyone to list members, so the password is only sent if the server requires it.
     """
-    answer = client.ask(MEMBER_LIST, {})
-    if answer.status in _REFUSALS and user:
+    response = client.ask(MEMBER_LIST, {})
+    if response.status in _REFUSALS and user:
         name, _, password = user.partition(":")
         login = client.ask(AUTHENTICATE, {"name": name, "password": password or os.environ.get("ETCDCTL_PASSWORD", "")})
         client = client.without_nomad({"Authorization": str(_document(client, login)["token"])})
-        answer = client.ask(MEMBER_LIST, {})
-    return client, from_gateway(_document(client, answer))
+        response = client.ask(MEMBER_LIST, {})
+    return client, from_gateway(_document(client, response))
 
 
-def _document(client: Client, answer: Answer) -> dict[str, Any]:
-    document = answer.document()
-    if answer.status == HTTPStatus.OK and isinstance(document, dict) and ("members" in document or "token" in document):
+def _document(client: Client, response: Answer) -> dict[str, Any]:
+    document = response.document()
+    if (
+        response.status == HTTPStatus.OK
+        and isinstance(document, dict)
+        and ("members" in document or "token" in document)
+    ):
         return document
-    reason = document.get("message", "") if isinstance(document, dict) else " ".join(answer.text.split())[:200]
-    help = ""
+    reason = document.get("message", "") if isinstance(document, dict) else " ".join(response.text.split())[:200]
+    hint = ""
     if "CommonName" in reason:  # With authentication on, the gateway rejects any certificate with a CommonName.
-        help = ". Use a client certificate without a CommonName, or saved output: raftsim twin members.txt status.txt"
-    elif answer.status in _REFUSALS:
-        help = ". etcd needs a user with the role root: set ETCDCTL_USER"
-    raise ApiError(f"{client.address} answered {answer.status} ({reason}){help}", status=answer.status)
+        hint = ". Use a client certificate without a CommonName, or saved output: raftsim twin members.txt status.txt"
+    elif response.status in _REFUSALS:
+        hint = ". etcd needs a user with the role root: set ETCDCTL_USER"
+    raise ApiError(f"{client.address} answered {response.status} ({reason}){hint}", status=response.status)
 
 
-def _statuses(given: Sequence[Client], client: Client, members: dict[str, Any]) -> list[Observed]:
+def _statuses(user_clients: Sequence[Client], client: Client, members: dict[str, Any]) -> list[Observed]:
     """Fetch member statuses from the client URLs that etcd lists and from the addresses that the user provided."""
-    clients = {known.address: known for known in given}
+    clients = {known.address: known for known in user_clients}
     ids = {}
     for member in members["members"]:
         for url in member.get("clientURLs", ()):
@@ -67,22 +71,22 @@ def _statuses(given: Sequence[Client], client: Client, members: dict[str, Any]) 
                 clients.setdefault(other.address, other)
                 ids[other.address] = member["ID"]
     with ThreadPoolExecutor(max_workers=16) as pool:
-        answers = dict(zip(clients, pool.map(_status, clients.values()), strict=True))
+        responses = dict(zip(clients, pool.map(_status, clients.values()), strict=True))
     statuses = {}
     refused = {}
-    for address, answer in answers.items():
-        status = from_gateway(answer.document()) if answer is not None else None
+    for address, response in responses.items():
+        status = from_gateway(response.document()) if response is not None else None
         header = status.get("header") if isinstance(status, dict) else None
         if header and header.get("cluster_id") == members["header"]["cluster_id"]:
             statuses[header["member_id"]] = {"Endpoint": address, "Status": status}
-        elif answer is not None and address in ids:
+        elif response is not None and address in ids:
             refused[ids[address]] = Server(f"{ids[address]:x}", up=True)
     if not statuses:
         return []
     observed = read_statuses(list(statuses.values()))
-    more = tuple(server for id, server in refused.items() if id not in statuses)
-    asked = all(member["ID"] in ids.values() for member in members["members"] if member.get("name"))
-    return [replace(observed, servers=observed.servers + more, asked_all=asked)]
+    rejecting = tuple(server for id, server in refused.items() if id not in statuses)
+    queried_all = all(member["ID"] in ids.values() for member in members["members"] if member.get("name"))
+    return [replace(observed, servers=observed.servers + rejecting, asked_all=queried_all)]
 
 
 def _at(client: Client, url: str) -> Client | None:

@@ -17,12 +17,12 @@ _RULE: Final = re.compile(r"[\s-]*")  # Vault prints a rule below the header.
 def read_table(text: str) -> Observed | None:
     """Parse the servers in the table, or return None if the text doesn't contain one. Raises Unreadable."""
     lines = text.splitlines()
-    top = next((number for number, line in enumerate(lines) if _NEEDED.issubset(line.split())), None)
-    if top is None:
+    header_index = next((number for number, line in enumerate(lines) if _NEEDED.issubset(line.split())), None)
+    if header_index is None:
         return None
-    titles = lines[top].split()
+    titles = lines[header_index].split()
     servers = []
-    for number, line in enumerate(lines[top + 1 :], top + 2):
+    for number, line in enumerate(lines[header_index + 1 :], header_index + 2):
         if _RULE.fullmatch(line):
             continue
         cells = dict(zip(titles, line.split(), strict=False))

@@ -33,17 +33,17 @@ class OperatorApi:
 
     def members(self, client: Client) -> tuple[Client, Observed, bool]:
         """Return the client to use for further queries, the members, and whether the list came from a leader."""
-        answer = self.ask_leader_for_members(client)
-        if answer:
-            return client, self.read(client, answer), True
-        answer = with_short_timeout(client).ask(RAFT_CONFIGURATION, stale="true")
-        return client, self.read_stale_members(client, answer), False
+        response = self.ask_leader_for_members(client)
+        if response:
+            return client, self.read(client, response), True
+        response = with_short_timeout(client).ask(RAFT_CONFIGURATION, stale="true")
+        return client, self.read_stale_members(client, response), False
 
     def ask_leader_for_members(self, client: Client) -> Answer | None:
         return ask_leader(client, RAFT_CONFIGURATION)
 
-    def read_stale_members(self, client: Client, answer: Answer) -> Observed:
-        return self.read(client, answer)
+    def read_stale_members(self, client: Client, response: Answer) -> Observed:
+        return self.read(client, response)
 
     def with_states(
         self, client: Client, members: Observed, details: Mapping[str, Observed], *, led: bool
@@ -58,9 +58,9 @@ class OperatorApi:
 
     def named_leader(self, client: Client) -> str:
         """Return the Raft address of the leader that this server reports, or "" if it reports none."""
-        answer = client.ask(STATUS_LEADER)
-        leader = answer.document()
-        if isinstance(leader, str) or "No cluster leader" in answer.text:
+        response = client.ask(STATUS_LEADER)
+        leader = response.document()
+        if isinstance(leader, str) or "No cluster leader" in response.text:
             return str(leader or "")
         raise ApiError(f"{client.address} does not tell its leader")
 
@@ -71,34 +71,34 @@ class OperatorApi:
         except ApiError:
             return None
 
-    def read(self, client: Client, answer: Answer, reader: Reader = read_api_response) -> Observed:
+    def read(self, client: Client, response: Answer, reader: Reader = read_api_response) -> Observed:
         """Parse a cluster description from a response. An unhealthy cluster responds with status 429."""
-        if answer.status in (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS) and (document := answer.document()):
+        if response.status in (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS) and (document := response.document()):
             if isinstance(document, dict) and not document.get("Servers", True):
                 raise Election(
                     f"{client.address} lists no servers: it has no cluster yet, or its leader has just begun"
                 )
             return reader(document)
-        if answer.status == HTTPStatus.OK:
+        if response.status == HTTPStatus.OK:
             raise ApiError(f"{client.address} answered with invalid JSON")
-        message = f"Unexpected response code: {answer.status}"
-        reason = " ".join(answer.text.split())[:200]
-        if answer.status == HTTPStatus.FORBIDDEN:
+        message = f"Unexpected response code: {response.status}"
+        reason = " ".join(response.text.split())[:200]
+        if response.status == HTTPStatus.FORBIDDEN:
             message += f" ({reason or 'no right'}). {self.permissions}, or -token"
         elif reason:
             message += f" ({reason})"
-        raise ApiError(message, status=answer.status, body=answer.text)
+        raise ApiError(message, status=response.status, body=response.text)
 
     def _describe(self, client: Client) -> list[Observed]:
         """Return the members, followed by any details that this server can provide."""
-        client, members, led = self.members(client)
+        client, members, has_leader = self.members(client)
         client = with_short_timeout(client)
         details = {}
         for path in self.detail_paths:
-            can_respond = led or path == AGENT_MEMBERS
+            can_respond = has_leader or path == AGENT_MEMBERS
             if can_respond and (detail := self.detail(client, path)):
                 details[path] = detail
-        return self.with_states(client, members, details, led=led)
+        return self.with_states(client, members, details, led=has_leader)
 
     def _heard_by_leader(self, client: Client, first: Observed) -> dict[str, bool]:
         """Return whether the leader heard from each follower between two autopilot reports, or {} if that's unknown.
@@ -135,9 +135,9 @@ class OperatorApi:
 def ask_leader(client: Client, path: str) -> Answer | None:
     """Send a request that the server forwards to its leader. Return None if no leader responds."""
     try:
-        answer = with_short_timeout(client).ask(path)
+        response = with_short_timeout(client).ask(path)
     except ApiError as error:
         if not isinstance(error.__cause__, TimeoutError):
             raise
         return None
-    return None if answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR else answer
+    return None if response.status >= HTTPStatus.INTERNAL_SERVER_ERROR else response

@@ -16,18 +16,18 @@ class NomadApi(OperatorApi):
     permissions = "Nomad needs a token with operator:read: set NOMAD_TOKEN"
 
     def ask_leader_for_members(self, client: Client) -> Answer | None:
-        answer = super().ask_leader_for_members(client)
-        if answer and answer.status == HTTPStatus.FORBIDDEN:
+        response = super().ask_leader_for_members(client)
+        if response and response.status == HTTPStatus.FORBIDDEN:
             return ask_leader(client, AUTOPILOT_HEALTH)
-        return answer
+        return response
 
-    def read_stale_members(self, client: Client, answer: Answer) -> Observed:
-        if answer.status == HTTPStatus.FORBIDDEN:
+    def read_stale_members(self, client: Client, response: Answer) -> Observed:
+        if response.status == HTTPStatus.FORBIDDEN:
             peers = client.ask(STATUS_PEERS, stale="true").document()
             if peers and isinstance(peers, list):
                 servers = tuple(Server(str(peer), address=str(peer), leader=False) for peer in peers)
                 return Observed(FACTS.title, servers)
-        return super().read_stale_members(client, answer)
+        return super().read_stale_members(client, response)
 
 
 ask_cluster: Final = NomadApi().ask_cluster

@@ -89,20 +89,22 @@ class Vault(RegisteredNode):
         `raft_committed_index`.
         """
         try:
-            said = self._said = self.ask("GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S))
+            leader_status = self._said = self.ask("GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S))
         except TimeoutError:  # Vault doesn't respond for up to 20 s while it's taking over as leader.
-            said = {**self._said, "is_self": False}
-        role, won = self._read_log()
-        leader = self.plan.id if role == LEADER else self.id_at(said["leader_cluster_address"])
-        named = [node._read_log()[1] for node in self.peers if isinstance(node, Vault) and node.plan.id == leader]
-        term = self._term = max(self._term, won, *named)
+            leader_status = {**self._said, "is_self": False}
+        role, won_term = self._read_log()
+        leader = self.plan.id if role == LEADER else self.id_at(leader_status["leader_cluster_address"])
+        leader_terms = [
+            node._read_log()[1] for node in self.peers if isinstance(node, Vault) and node.plan.id == leader
+        ]
+        term = self._term = max(self._term, won_term, *leader_terms)
         members: tuple[Member, ...] = ()
         serves = False
-        if role == LEADER and said["is_self"]:
-            serves = time.time() - datetime.fromisoformat(said["active_time"]).timestamp() > _KNOWN_S
+        if role == LEADER and leader_status["is_self"]:
+            serves = time.time() - datetime.fromisoformat(leader_status["active_time"]).timestamp() > _KNOWN_S
             listed = self.ask("GET", endpoints.RAFT_CONFIGURATION, None, timeout_s)["data"]["config"]["servers"]
             members = tuple(Member(peer["node_id"], peer["address"], peer["voter"]) for peer in listed)
-        applied_index = said.get("raft_applied_index", 0)
+        applied_index = leader_status.get("raft_applied_index", 0)
         return RaftState(
             role=role,
             term=term,
@@ -110,7 +112,7 @@ class Vault(RegisteredNode):
             members=members,
             commit_index=applied_index,
             applied_index=applied_index,
-            last_log_index=said.get("raft_committed_index", 0),
+            last_log_index=leader_status.get("raft_committed_index", 0),
             last_log_term=term,
             serves=serves,
         )
@@ -122,8 +124,8 @@ class Vault(RegisteredNode):
     def put(self, key: str, value: str, version: int | None) -> int:
         if version != 0:
             return self._write(key, value, version)
-        before, version = self._read(key)  # A deleted key still has a version.
-        if before is not None:
+        old_value, version = self._read(key)  # A deleted key still has a version.
+        if old_value is not None:
             return 0
         new_version = self._write(key, value, version)
         if not new_version:
@@ -148,8 +150,8 @@ class Vault(RegisteredNode):
         # A 404 with errors means the engine isn't mounted yet.
         if status == 404 and json.loads(content)["errors"] == []:
             return None, 0
-        said = decoded(status, content)["data"]
-        return said["data"]["value"], said["metadata"]["version"]
+        secret = decoded(status, content)["data"]
+        return secret["data"]["value"], secret["metadata"]["version"]
 
     def _write(self, key: str, value: str, version: int | None) -> int:
         body = {"data": {"value": value}, "options": {} if version is None else {"cas": version}}
@@ -158,14 +160,14 @@ class Vault(RegisteredNode):
 
     def _read_log(self) -> tuple[str, int]:
         with _reading, self.log_path.open("rb") as log:
-            read, role, won = self._logged
-            log.seek(read)
+            offset, role, won_term = self._logged
+            log.seek(offset)
             lines = log.read().rpartition(b"\n")[0]
             for entered, term in _ROLE.findall(lines):
                 role = entered.decode() or LEADER
-                won = int(term or won)
-            self._logged = read + len(lines), role, won
-        return role, won
+                won_term = int(term or won_term)
+            self._logged = offset + len(lines), role, won_term
+        return role, won_term
 
     @property
     def _keys_path(self) -> Path:

@@ -21,8 +21,8 @@ class VaultApi(OperatorApi):
     detail_paths = (AUTOPILOT_STATE,)
 
     def members(self, client: Client) -> tuple[Client, Observed, bool]:
-        active, answer = _ask_active_server(client)
-        return active, self.read(active, answer), True
+        active, response = _ask_active_server(client)
+        return active, self.read(active, response), True
 
     def named_leader(self, client: Client) -> str:
         return urlsplit(str(_leader_status(client).get("leader_cluster_address") or "")).netloc
@@ -37,19 +37,19 @@ def _ask_active_server(client: Client) -> tuple[Client, Answer]:
     A standby redirects to the active server. The token is only sent to the redirect target if Vault also reports that
     server as its leader.
     """
-    answer = ask_leader(client, RAFT_CONFIGURATION)
-    if answer is None:
+    response = ask_leader(client, RAFT_CONFIGURATION)
+    if response is None:
         raise _no_active_server(client)
-    if answer.status not in (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT):
-        return client, answer
+    if response.status not in (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT):
+        return client, response
     leader = _leader_status(client).get("leader_address") or ""
-    target = urlsplit(answer.location)
-    named = urlsplit(str(leader))
-    asked = urlsplit(client.address)
-    if not named.netloc or target[:2] != named[:2] or target.scheme not in ("https", asked.scheme):
-        place = f"{target.scheme}://{target.hostname}"
-        raise ApiError(f"{client.address} redirects to {place}, which it does not name as its leader")
-    active = client.at(f"{named.scheme}://{named.netloc}")
+    target = urlsplit(response.location)
+    reported = urlsplit(str(leader))
+    original = urlsplit(client.address)
+    if not reported.netloc or target[:2] != reported[:2] or target.scheme not in ("https", original.scheme):
+        origin = f"{target.scheme}://{target.hostname}"
+        raise ApiError(f"{client.address} redirects to {origin}, which it does not name as its leader")
+    active = client.at(f"{reported.scheme}://{reported.netloc}")
     try:
         return active, with_short_timeout(active).ask(RAFT_CONFIGURATION)
     except ApiError as error:
