@@ -99,11 +99,11 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         if not any(details):
             raise Unreadable("the outputs are of different clusters: they have no server in common")
         if not output.lists_members:
-            silent |= _silent(merged.servers, details)
+            silent |= _unresponsive_ids(merged.servers, details)
         if output.asked_all:
             unanswered |= {server.id for server, detail in zip(merged.servers, details, strict=True) if detail is None}
         servers = (
-            server if detail is None else _filled(server, detail)
+            server if detail is None else _fill_in(server, detail)
             for server, detail in zip(merged.servers, details, strict=True)
         )
         product = output.product if merged.product == FALLBACK.title else merged.product
@@ -123,7 +123,7 @@ def merge(outputs: Sequence[Observed]) -> Observed:
     return replace(merged, servers=tuple(servers))
 
 
-def _silent(members: Sequence[Server], details: Sequence[Server | None]) -> set[str]:
+def _unresponsive_ids(members: Sequence[Server], details: Sequence[Server | None]) -> set[str]:
     """Return the IDs of the members that didn't respond.
 
     If no majority responded, the result is empty, because some members may not have been queried.
@@ -166,7 +166,7 @@ def _matching(servers: Sequence[Server], others: Sequence[Server]) -> list[Serve
     return [others[position] if position < no_match else None for position in matches]
 
 
-def _filled(server: Server, detail: Server) -> Server:
+def _fill_in(server: Server, detail: Server) -> Server:
     """Fill in the server's missing fields from `detail`. The result is down if either source says so."""
     missing = [fact.name for fact in fields(Server) if getattr(server, fact.name) in ("", None)]
     filled = replace(server, **{name: getattr(detail, name) for name in missing})

@@ -16,7 +16,9 @@ KNOWN: Final = (
     " autopilot, nomad server members, /v1/agent/members, or etcdctl member list and endpoint status"
 )
 PROMPT: Final = re.compile(r".*[$#%>](?:\s|$)")  # the shell prompt for the next command
-_BETWEEN: Final = re.compile(r"[\s+-]*|\s*(?:\{|Failed |Error ).*")  # table borders and error messages from the tool
+_IGNORED_LINE: Final = re.compile(
+    r"[\s+-]*|\s*(?:\{|Failed |Error ).*"
+)  # table borders and error messages from the tool
 
 Record = dict[str, Any]  # one server in HashiCorp's JSON, with lowercase keys that have no underscores
 
@@ -66,7 +68,7 @@ def matching_rows(pattern: re.Pattern[str], text: str) -> list[re.Match[str]]:
             rows.append(row)
         elif rows and PROMPT.match(line):
             break
-        elif rows and not _BETWEEN.fullmatch(line):
+        elif rows and not _IGNORED_LINE.fullmatch(line):
             raise not_a_row(number, line)
     return rows
 

@@ -15,7 +15,7 @@ from raftsim.products.etcd import endpoints
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.raft.roles import FOLLOWER, LEADER
 
-_NOT_YET: Final = (b"unhealthy cluster", b"in sync with leader")
+_TRANSIENT_ERRORS: Final = (b"unhealthy cluster", b"in sync with leader")
 _CONNECTED_S: Final = 8.0  # etcd rejects membership changes until the members have been connected for 5 s
 
 
@@ -36,7 +36,7 @@ class Etcd(RegisteredNode):
         plan = self.plan
         election_ms = round(1000 * self.election_s(self.spec.election_timeout_min_s))
         is_initial = self.process() is None and [*self._nodes()].index(self) < self.spec.nodes
-        members = [self, *self.peers] if is_initial or self.raft_dir.exists() else self._enter()
+        members = [self, *self.peers] if is_initial or self.raft_dir.exists() else self._add_as_learner()
         return {
             "name": plan.name,
             "data-dir": plan.data_dir,
@@ -52,7 +52,7 @@ class Etcd(RegisteredNode):
             "enable-grpc-gateway": True,
         }
 
-    def _enter(self) -> list[ProductNode]:
+    def _add_as_learner(self) -> list[ProductNode]:
         """Add this server as a learner if it isn't already a member, and return all members.
 
         etcd requires this before the server starts.
@@ -63,7 +63,7 @@ class Etcd(RegisteredNode):
             raise ClusterError(f"{self.plan.name} can't join the cluster: {error}") from None
         ids = {member.id for member in state.members}
         if self.plan.id not in ids:
-            status, content = _change(
+            status, content = _change_membership(
                 leader, endpoints.MEMBER_ADD, {"peerURLs": [f"http://{self.plan.rpc_address}"], "isLearner": True}
             )
             if status != 200:
@@ -81,7 +81,7 @@ class Etcd(RegisteredNode):
         """Return the server's state. etcd reports candidates as followers, and doesn't report uncommitted entries."""
         status = self.ask("POST", endpoints.STATUS, {}, timeout_s)
         is_learner = status.get("isLearner")  # Learners reject member list requests.
-        members = self._members_by_others(timeout_s) if is_learner else self._members(timeout_s)
+        members = self._members_from_peers(timeout_s) if is_learner else self._members(timeout_s)
         leader = members[status["leader"]].id if status.get("leader") in members else None
         term = int(status.get("raftTerm", 0))
         commit_index = int(status.get("raftIndex", 0))
@@ -114,13 +114,13 @@ class Etcd(RegisteredNode):
         self.ask("POST", endpoints.DELETE_RANGE, {"key": _encoded(key)}, timeout_s)
 
     def remove(self, id: str) -> Answer:
-        return _change(self, endpoints.MEMBER_REMOVE, {"ID": self._number(id)})
+        return _change_membership(self, endpoints.MEMBER_REMOVE, {"ID": self._etcd_id(id)})
 
     def promote(self, id: str) -> Answer:
-        return _change(self.leader()[0], endpoints.MEMBER_PROMOTE, {"ID": self._number(id)})
+        return _change_membership(self.leader()[0], endpoints.MEMBER_PROMOTE, {"ID": self._etcd_id(id)})
 
     def transfer(self, id: str) -> Answer:
-        return self.leader()[0].request("POST", endpoints.TRANSFER_LEADERSHIP, {"targetID": self._number(id)})
+        return self.leader()[0].request("POST", endpoints.TRANSFER_LEADERSHIP, {"targetID": self._etcd_id(id)})
 
     def _members(self, timeout_s: float) -> dict[str, Member]:
         """Return the members, keyed by their etcd IDs."""
@@ -131,18 +131,18 @@ class Etcd(RegisteredNode):
             members[member["ID"]] = Member(self.id_at(address) or address, address, voter=not member.get("isLearner"))
         return members
 
-    def _members_by_others(self, timeout_s: float) -> dict[str, Member]:
+    def _members_from_peers(self, timeout_s: float) -> dict[str, Member]:
         for node in self.peers:
             if isinstance(node, Etcd) and node.state() == RUNNING:
                 with suppress(*FAILURES):
                     return node._members(timeout_s)
         return {}
 
-    def _number(self, id: str) -> str:
+    def _etcd_id(self, id: str) -> str:
         return {member.id: number for number, member in self._members(REQUEST_S).items()}[id]
 
 
-def _change(node: ProductNode, path: str, body: dict[str, Any]) -> Answer:
+def _change_membership(node: ProductNode, path: str, body: dict[str, Any]) -> Answer:
     """Request a membership change, retrying while etcd isn't ready for it.
 
     A persistent rejection is returned as status 409, because etcd's 503 would be interpreted as an unknown outcome.
@@ -150,7 +150,7 @@ def _change(node: ProductNode, path: str, body: dict[str, Any]) -> Answer:
     deadline = time.monotonic() + _CONNECTED_S
     while True:
         status, content = node.request("POST", path, body)
-        if not any(message in content for message in _NOT_YET):
+        if not any(message in content for message in _TRANSIENT_ERRORS):
             return status, content
         if time.monotonic() > deadline:
             return 409, content

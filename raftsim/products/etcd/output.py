@@ -10,20 +10,20 @@ from raftsim.products.etcd.facts import FACTS
 from raftsim.products.observed_cluster import Observed, Server, Unreadable, View
 from raftsim.products.output_reader import OutputReader, matching_rows
 
-_NOBODY: Final = "0"
+_NO_LEADER_ID: Final = "0"
 _LEADERLESS: Final = "etcdserver: no leader"  # not an alarm, because the `leader` field also reports it
 
 
 _ID: Final = r"(?P<id>[0-9a-f]{1,16})"
-_GAP: Final = r"(?:, | *\| *)"  # separates the values in a line or the cells in a table
+_SEP: Final = r"(?:, | *\| *)"  # separates the values in a line or the cells in a table
 _FLAG: Final = r"(?:true|false)"
 _MEMBER: Final = re.compile(
-    rf"(?:\| *)?{_ID}{_GAP}(?P<status>started|unstarted){_GAP}(?P<name>[^|]*?){_GAP}(?P<peers>[^|, ]*)"
-    rf"{_GAP}(?P<clients>[^| ]*?)(?:{_GAP}(?P<learner>{_FLAG}))?(?: *\|)?"
+    rf"(?:\| *)?{_ID}{_SEP}(?P<status>started|unstarted){_SEP}(?P<name>[^|]*?){_SEP}(?P<peers>[^|, ]*)"
+    rf"{_SEP}(?P<clients>[^| ]*?)(?:{_SEP}(?P<learner>{_FLAG}))?(?: *\|)?"
 )
 _STATUS: Final = re.compile(
-    rf"(?:\| *)?(?P<endpoint>[^|, ]+){_GAP}{_ID}{_GAP}(?P<version>\d[^|, ]*){_GAP}.*?(?P<leader>{_FLAG})"
-    rf"(?:{_GAP}(?P<learner>{_FLAG}))?{_GAP}(?P<term>\d+){_GAP}(?P<index>\d+)(?P<rest>.*)"
+    rf"(?:\| *)?(?P<endpoint>[^|, ]+){_SEP}{_ID}{_SEP}(?P<version>\d[^|, ]*){_SEP}.*?(?P<leader>{_FLAG})"
+    rf"(?:{_SEP}(?P<learner>{_FLAG}))?{_SEP}(?P<term>\d+){_SEP}(?P<index>\d+)(?P<rest>.*)"
 )
 _ALARM: Final = re.compile(r"memberID:\d+ alarm:\w+")
 
@@ -89,7 +89,7 @@ def read_statuses(document: list[Any]) -> Observed:
         id = _id(header["member_id"])
         leader = _id(status.get("leader") or 0)
         term = status.get("raftTerm")
-        views.append(View(id, "" if leader == _NOBODY else leader, term if isinstance(term, int) else 0))
+        views.append(View(id, "" if leader == _NO_LEADER_ID else leader, term if isinstance(term, int) else 0))
         servers.append(
             Server(
                 id,

@@ -67,7 +67,7 @@ def _statuses(user_clients: Sequence[Client], client: Client, members: dict[str,
     ids = {}
     for member in members["members"]:
         for url in member.get("clientURLs", ()):
-            if (other := _at(client, str(url))) is not None and len(clients) < MAX_URLS:
+            if (other := _client_at(client, str(url))) is not None and len(clients) < MAX_URLS:
                 clients.setdefault(other.address, other)
                 ids[other.address] = member["ID"]
     with ThreadPoolExecutor(max_workers=16) as pool:
@@ -89,7 +89,7 @@ def _statuses(user_clients: Sequence[Client], client: Client, members: dict[str,
     return [replace(observed, servers=observed.servers + rejecting, asked_all=queried_all)]
 
 
-def _at(client: Client, url: str) -> Client | None:
+def _client_at(client: Client, url: str) -> Client | None:
     """Return a client for a member's URL, or None if it's a Unix socket or would downgrade from HTTPS to HTTP."""
     schemes = ("https",) if client.address.startswith("https:") else ("http", "https")
     try:

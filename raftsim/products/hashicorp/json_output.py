@@ -30,12 +30,12 @@ def read_servers(document: Any) -> Observed | None:
     """Parse a Raft configuration or an autopilot report, or return None for other documents. Raises Unreadable."""
     if not isinstance(document, Mapping):
         return None
-    parts = _plain(document)
+    parts = _normalize_keys(document)
     while "servers" not in parts:  # Vault wraps its responses: {"data": {"config": {"servers": []}}}
         inner = parts.get("data", parts.get("config"))
         if not isinstance(inner, Mapping):
             return None
-        parts = _plain(inner)
+        parts = _normalize_keys(inner)
     listed = parts["servers"]
     items = list(listed.values()) if isinstance(listed, Mapping) else listed
     if not isinstance(items, list) or not items:
@@ -55,17 +55,17 @@ def read_gossip(document: Any) -> Observed | None:
         members = document
     else:
         return None
-    records = [_plain(item) for item in members] if isinstance(members, list) else []
+    records = [_normalize_keys(item) for item in members] if isinstance(members, list) else []
     if not records or not all("tags" in record and "status" in record for record in records):
         return None
-    servers = [_gossiping(record, _plain(record["tags"] or {})) for record in records]
+    servers = [_parse_gossip_member(record, _normalize_keys(record["tags"] or {})) for record in records]
     writers = (reader.facts for reader in readers() if any(map(reader.wrote_gossip_member, records)))
     return Observed(
         next(writers, FALLBACK).title, tuple(server for server in servers if server.id), lists_members=False
     )
 
 
-def _gossiping(record: Record, tags: dict[str, Any]) -> Server:
+def _parse_gossip_member(record: Record, tags: dict[str, Any]) -> Server:
     """Parse a gossip member. An agent without a Raft port isn't a server, so it gets an empty ID."""
     status = record["status"]
     if isinstance(status, int):
@@ -81,13 +81,13 @@ def _gossiping(record: Record, tags: dict[str, Any]) -> Server:
     )
 
 
-def _plain(document: Mapping[str, Any]) -> dict[str, Any]:
+def _normalize_keys(document: Mapping[str, Any]) -> dict[str, Any]:
     """Return the document with its keys lowercased and their underscores removed."""
     return {str(key).lower().replace("_", ""): value for key, value in document.items()}
 
 
 def _record(item: Any, number: int) -> Record:
-    record = _plain(item) if isinstance(item, Mapping) else {}
+    record = _normalize_keys(item) if isinstance(item, Mapping) else {}
     if not any(record.get(key) for key in ("id", "nodeid")):
         raise Unreadable(f"has no id for server {number}")
     return record

@@ -16,7 +16,7 @@ from raftsim.products.query import Election, first_answer, with_short_timeout
 from raftsim.products.servers import Servers
 
 NEXT_REPORT_S: Final = 4.0  # autopilot produces a report every 2 s
-_AGAIN_S: Final = 0.25
+_POLL_INTERVAL_S: Final = 0.25
 
 Reader = Callable[[Any], Observed]  # parses a JSON response, or raises Unreadable
 
@@ -46,7 +46,7 @@ class OperatorApi:
         return self.read(client, response)
 
     def with_states(
-        self, client: Client, members: Observed, details: Mapping[str, Observed], *, led: bool
+        self, client: Client, members: Observed, details: Mapping[str, Observed], *, has_leader: bool
     ) -> list[Observed]:
         """Return the members, updated with evidence of which servers are up, followed by the `details`.
 
@@ -54,7 +54,7 @@ class OperatorApi:
         """
         health = details.get(AUTOPILOT_HEALTH)
         heard = self._heard_by_leader(client, health) if health else {}
-        return [with_port_states(members, heard, led=led), *details.values()]
+        return [with_port_states(members, heard, has_leader=has_leader), *details.values()]
 
     def named_leader(self, client: Client) -> str:
         """Return the Raft address of the leader that this server reports, or "" if it reports none."""
@@ -98,7 +98,7 @@ class OperatorApi:
             can_respond = has_leader or path == AGENT_MEMBERS
             if can_respond and (detail := self.detail(client, path)):
                 details[path] = detail
-        return self.with_states(client, members, details, led=has_leader)
+        return self.with_states(client, members, details, has_leader=has_leader)
 
     def _heard_by_leader(self, client: Client, first: Observed) -> dict[str, bool]:
         """Return whether the leader heard from each follower between two autopilot reports, or {} if that's unknown.
@@ -109,7 +109,7 @@ class OperatorApi:
         contacts = {server.id: server.last_contact for server in first.servers if server.up and not server.leader}
         deadline = time.monotonic() + NEXT_REPORT_S
         while contacts and time.monotonic() < deadline:
-            time.sleep(_AGAIN_S)
+            time.sleep(_POLL_INTERVAL_S)
             report = self.detail(client, AUTOPILOT_HEALTH)
             if report is None:
                 continue

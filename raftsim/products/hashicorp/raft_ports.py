@@ -12,30 +12,36 @@ from raftsim.network.addresses import endpoint
 from raftsim.products.observed_cluster import Observed, Server
 from raftsim.products.query import MAX_URLS
 
-_PORT_S: Final = 2.0
+_PROBE_TIMEOUT_S: Final = 2.0
 
 
-def with_port_states(members: Observed, heard: Mapping[str, bool], *, led: bool) -> Observed:
+def with_port_states(members: Observed, heard: Mapping[str, bool], *, has_leader: bool) -> Observed:
     """Update the members' states. `heard` maps each follower's ID to whether the leader just heard from it.
 
-    `led` is true if the member list came from a leader. If no port responds, or if that leader's port doesn't, then a
+    `has_leader` is true if the member list came from a leader. If no port responds, or if that leader's port doesn't, then a
     firewall is in the way and the probes prove nothing.
     """
     probed = members.servers[:MAX_URLS]
     with ThreadPoolExecutor(max_workers=len(probed)) as pool:
         ports = dict(zip(probed, pool.map(port_answers, (server.address for server in probed)), strict=True))
-    known_up = [server for server in probed if led and server.leader]
+    known_up = [server for server in probed if has_leader and server.leader]
     ports_reachable = any(ports[server] for server in known_up or probed)
     servers = tuple(
         _with_state(
-            server, port=ports.get(server), heard=heard.get(server.id), ports_reachable=ports_reachable, led=led
+            server,
+            port=ports.get(server),
+            heard=heard.get(server.id),
+            ports_reachable=ports_reachable,
+            has_leader=has_leader,
         )
         for server in members.servers
     )
     return replace(members, servers=servers, may_be_late=not ports_reachable and not heard)
 
 
-def _with_state(server: Server, *, port: bool | None, heard: bool | None, ports_reachable: bool, led: bool) -> Server:
+def _with_state(
+    server: Server, *, port: bool | None, heard: bool | None, ports_reachable: bool, has_leader: bool
+) -> Server:
     """Combine the evidence about one server. For both `port` and `heard`, None means unknown."""
     reported = False if server.up is False else heard
     port_is_down = port is False or (port is None and not reported)
@@ -46,7 +52,7 @@ def _with_state(server: Server, *, port: bool | None, heard: bool | None, ports_
     if up is None:
         up = port or server.up
     # A server keeps reporting a dead leader until its own election timeout expires.
-    may_lead = led if up is None else up
+    may_lead = has_leader if up is None else up
     return replace(server, up=up, leader=bool(server.leader) and may_lead, runs=port or None)
 
 
@@ -57,7 +63,7 @@ def port_answers(address: str) -> bool | None:
     is paused, the kernel accepts the connection but never closes it.
     """
     try:
-        connection = socket.create_connection(endpoint(address), _PORT_S)
+        connection = socket.create_connection(endpoint(address), _PROBE_TIMEOUT_S)
     except (OSError, ValueError) as error:
         return False if isinstance(error, ConnectionRefusedError) else None
     with connection:

@@ -21,7 +21,7 @@ class RaftsimApi(OperatorApi):
         members: Observed,
         details: Mapping[str, Observed],
         *,
-        led: bool,  # noqa: ARG002 - the status is requested either way
+        has_leader: bool,  # noqa: ARG002 - the status is requested either way
     ) -> list[Observed]:
         outputs = [members, *details.values()]
         status = self.detail(client, STATUS, read_document, leader="true")  # The leader's status has more detail.

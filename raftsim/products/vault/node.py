@@ -26,8 +26,8 @@ from raftsim.raft.roles import FOLLOWER, LEADER
 
 _ROLE: Final = re.compile(rb"storage\.raft: (?:entering (follower|candidate) state|election won: term=(\d+))")
 # For this long after a takeover, a standby may still redirect clients to the previous active server.
-_KNOWN_S: Final = 1.0
-_reading: Final = Lock()
+_REDIRECT_SETTLE_S: Final = 1.0
+_log_lock: Final = Lock()
 
 
 class Vault(RegisteredNode):
@@ -40,7 +40,7 @@ class Vault(RegisteredNode):
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
     _logged = 0, FOLLOWER, 0  # bytes of the log read so far, the latest role, and the latest term won
     _term = 0
-    _said: Mapping[str, Any] = MappingProxyType({})  # the last response from the leader endpoint
+    _last_leader_status: Mapping[str, Any] = MappingProxyType({})  # the last response from the leader endpoint
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
@@ -89,9 +89,11 @@ class Vault(RegisteredNode):
         `raft_committed_index`.
         """
         try:
-            leader_status = self._said = self.ask("GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S))
+            leader_status = self._last_leader_status = self.ask(
+                "GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S)
+            )
         except TimeoutError:  # Vault doesn't respond for up to 20 s while it's taking over as leader.
-            leader_status = {**self._said, "is_self": False}
+            leader_status = {**self._last_leader_status, "is_self": False}
         role, won_term = self._read_log()
         leader = self.plan.id if role == LEADER else self.id_at(leader_status["leader_cluster_address"])
         leader_terms = [
@@ -101,7 +103,7 @@ class Vault(RegisteredNode):
         members: tuple[Member, ...] = ()
         serves = False
         if role == LEADER and leader_status["is_self"]:
-            serves = time.time() - datetime.fromisoformat(leader_status["active_time"]).timestamp() > _KNOWN_S
+            serves = time.time() - datetime.fromisoformat(leader_status["active_time"]).timestamp() > _REDIRECT_SETTLE_S
             listed = self.ask("GET", endpoints.RAFT_CONFIGURATION, None, timeout_s)["data"]["config"]["servers"]
             members = tuple(Member(peer["node_id"], peer["address"], peer["voter"]) for peer in listed)
         applied_index = leader_status.get("raft_applied_index", 0)
@@ -159,7 +161,7 @@ class Vault(RegisteredNode):
         return 0 if status == 400 and b"check-and-set" in content else int(decoded(status, content)["data"]["version"])
 
     def _read_log(self) -> tuple[str, int]:
-        with _reading, self.log_path.open("rb") as log:
+        with _log_lock, self.log_path.open("rb") as log:
             offset, role, won_term = self._logged
             log.seek(offset)
             lines = log.read().rpartition(b"\n")[0]

@@ -11,7 +11,7 @@ from raftsim.products.hashicorp import raft_ports
 
 
 def test_a_port_of_a_dead_a_working_and_a_frozen_server(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(raft_ports, "_PORT_S", 60)
+    monkeypatch.setattr(raft_ports, "_PROBE_TIMEOUT_S", 60)
     with socket.socket() as port, ThreadPoolExecutor() as pool:
         port.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{port.getsockname()[1]}"
@@ -21,5 +21,5 @@ def test_a_port_of_a_dead_a_working_and_a_frozen_server(monkeypatch: pytest.Monk
         with port.accept()[0] as connection:
             assert connection.recv(1) == b""
         assert answer.result() is True
-        monkeypatch.setattr(raft_ports, "_PORT_S", 0.1)
+        monkeypatch.setattr(raft_ports, "_PROBE_TIMEOUT_S", 0.1)
         assert not raft_ports.port_answers(address)
