@@ -126,8 +126,7 @@ class Product:
         return self.remove_by_id.format(id=id)
 
     def refuses(self, changes: Iterable[Change], members: Membership, *, stops: bool = False) -> str:
-        """Return the reason that the product would reject one of these sequential changes, or "" if it accepts them
-        all.
+        """Return why the product would reject one of these sequential changes, or "" if it accepts them all.
 
         If `stops` is true, a removed server is also stopped.
         """

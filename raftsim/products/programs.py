@@ -35,7 +35,7 @@ def find_program(on: str) -> str:
     path = shutil.which(on)
     if path is None:
         raise ClusterError(
-            f"{on} {'is not an executable file' if os.sep in on else 'was not found on the PATH'}. To install it, run:\n"
+            f"{on} {'is not an executable file' if os.sep in on else 'is not on the PATH'}. To install it, run:\n"
             f"  micromamba create -y -p ~/raft-products -c conda-forge {adapter.product}\n"
             '  export PATH="$PATH:$HOME/raft-products/bin"'
         )

@@ -153,7 +153,7 @@ def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook", "-do=add n4; promote n4; remove n3; stop n3"]) == 1
     out = capsys.readouterr().out
     assert out.startswith(
-        "Not possible at step 3 (remove n3): Nomad adds a running server again within 60 s; use 'leave n3', or stop it"
+        "Not possible at step 3 (remove n3): Nomad re-adds a running server within 60 s; use 'leave n3', or stop it"
         " first. Safe order: add n4, promote n4, then leave n3."
     )
     assert "The runbook of the safe order:" in out

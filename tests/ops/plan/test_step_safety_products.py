@@ -110,5 +110,5 @@ def test_a_twin_of_an_earlier_release_is_played_as_its_product(planned: Planned)
 @pytest.mark.parametrize(("cluster", "step"), [(NOMAD, "leave"), (VAULT, "remove")])
 def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cluster: str, step: str) -> None:
     told = planned(cluster, f"stop n3; wait 3s; {step} n2")
-    assert "the leader would try it, and writes would stop" in told
+    assert "the leader would attempt the change, and writes would stop" in told
     assert "nothing was changed" not in told

@@ -112,7 +112,10 @@ def test_the_simulation_uses_the_products_timeouts(programs):
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ("run leader-crash -live -on=/nowhere/nomad", "is no program. Install it:\n  micromamba create"),
+        (
+            "run leader-crash -live -on=/nowhere/nomad",
+            "is not an executable file. To install it, run:\n  micromamba create",
+        ),
         ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, etcd"),
         ("run leader-crash -live -on=nomad-other", "doesn't appear to be nomad"),
         ("run leader-crash -on=nomad", "-on requires -live"),
