@@ -1,1 +1,1 @@
-"""Benchmarks of raftsim, etcd and PySyncObj on this machine. Each starts its servers on loopback and stops them."""
+"""Benchmark raftsim, etcd, and PySyncObj locally. Each benchmark starts and stops its own servers on loopback."""

@@ -1,9 +1,11 @@
-"""Runs every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
+"""Run every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
 
-Every benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md has all tables
-under their headings. The run takes about twenty minutes. If a benchmark fails, the run reports it, leaves it out and
-goes on. With -page=docs/benchmarks.md the new tables replace the sections of that page. A section of its own describes
-the machine; a later run of some benchmarks on another one describes that in their sections.
+Each benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md collects all the
+tables under their headings. A full run takes about twenty minutes. If a benchmark fails, it's reported and skipped.
+
+With -page=docs/benchmarks.md, the new tables replace the corresponding sections of that page. The page has a separate
+section that describes the machine. If you later rerun some benchmarks on a different machine, their sections get their
+own description.
 """
 
 from __future__ import annotations
@@ -63,7 +65,7 @@ def main(args: Sequence[str]) -> None:
     chosen = options.parse_args(args)
     parts = [part for part in PARTS if part.name in chosen.parts]
     for title in (MACHINE, *(part.title for part in parts)) if chosen.page else ():
-        _find(chosen.page, title)  # reports a missing section before the long run
+        _find(chosen.page, title)  # Fail early if a section is missing.
     directory: Path = chosen.out
     try:
         directory.mkdir(parents=True, exist_ok=True)
@@ -92,14 +94,14 @@ def main(args: Sequence[str]) -> None:
 
 
 def _measure(part: Part, directory: Path) -> str:
-    """Run the benchmark. Returns its command line and tables."""
+    """Run a benchmark and return its command line and tables."""
     tables = directory / f"{part.name}.md"
     part.main([*part.args, f"-json={directory / part.name}.json", f"-markdown={tables}"])
     return tables.read_text()
 
 
 def _find(page: Path, title: str) -> tuple[str, int, int]:
-    """The text of the page, and the start and end of the section `title` in it, without the heading."""
+    """Return the page's text, and the start and end offsets of the section `title`, excluding its heading."""
     try:
         text = page.read_text()
     except OSError as error:

@@ -1,7 +1,7 @@
-"""Compares the CPU time of commands with that of an older checkout: python -m benchmarks.commands -help
+"""Compare the CPU time of commands against an older checkout: python -m benchmarks.commands -help
 
-The two checkouts take turns of a twentieth of a second, and the faster one repeats its command until the other has
-ended. So other work on the machine slows both alike. Both run from their Python source.
+The two checkouts alternate in 50 ms time slices, and the faster one repeats its command until the other finishes. That
+way, background load on the machine slows both equally. Both run from Python source.
 """
 
 from __future__ import annotations
@@ -46,11 +46,11 @@ COMMANDS = {
 }
 DEMO = "idle demo"
 TURN_S = 0.05
-IDLE_S = 30.0  # to start and to calm down, and again to measure
+IDLE_S = 30.0  # used once for startup and settling, and again for the measurement
 
 
 class Checkout:
-    """Runs commands in a `folder` of its own."""
+    """A checkout that runs commands in a dedicated directory."""
 
     def __init__(self, source: Path, folder: Path) -> None:
         folder.mkdir()
@@ -91,7 +91,7 @@ def main(args: Sequence[str]) -> None:
 
 
 def _in_turns(checkouts: Sequence[Checkout], words: Sequence[str]) -> list[float]:
-    """The mean CPU time of the command in each checkout, with its child processes. Raises BenchmarkError."""
+    """Return the command's mean CPU time in each checkout, including child processes. Raises BenchmarkError."""
     taken: dict[Checkout, list[float]] = {checkout: [] for checkout in checkouts}
     running: dict[Checkout, subprocess.Popen[bytes]] = {}
     try:
@@ -120,7 +120,10 @@ def _server_pids(checkout: Checkout) -> list[int]:
 
 
 def _idle_demos(checkouts: Sequence[Checkout]) -> list[float]:
-    """The CPU time of each demo and its servers in a minute. They run at the same time. Raises BenchmarkError."""
+    """Run the demos concurrently, and return the CPU seconds per minute for each one and its servers.
+
+    Raises BenchmarkError.
+    """
     with ExitStack() as stack:
         arguments = ["demo", "-http-port=0", "-rpc-port=0"]
         demos = [stack.enter_context(checkout.start(arguments)) for checkout in checkouts]

@@ -1,7 +1,7 @@
-"""Measures runs with the compiled form, for benchmarks.simulation, which runs the sources.
+"""Measure the compiled build on behalf of benchmarks.simulation, which itself runs from source.
 
-One process has one form of the simulator. This module, as a program, reads the arguments of a run as JSON from each
-line, and prints what it measured.
+A process can only load one build of the simulator. When run as a program, this module reads the arguments for one run
+from each line of input as JSON, and prints the measurements.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def is_built() -> bool:
 
 
 class CompiledForm:
-    """A process with the compiled form."""
+    """A subprocess that runs the compiled build."""
 
     def __enter__(self) -> Self:
         self._process = subprocess.Popen(
@@ -38,7 +38,7 @@ class CompiledForm:
         self._process.communicate()
 
     def measure(self, **run: object) -> Row:
-        """The result of `benchmarks.simulation.measure` for a run with these fields."""
+        """Return the result of `benchmarks.simulation.measure` for a run with these fields."""
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         self._process.stdin.write(json.dumps(run) + "\n")

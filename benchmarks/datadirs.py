@@ -1,4 +1,4 @@
-"""Writes data directories of agents before the agents start, with the storage code of the server."""
+"""Populate agents' data directories before they start, using the server's own storage code."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ from raftsim.server.storage.data_dir import DataDir
 
 @contextmanager
 def fresh(config_path: Path) -> Iterator[tuple[DataDir, Identity]]:
-    """Create the data directory of the agent with this configuration. Its log holds the first Raft configuration."""
+    """Create the data directory for the agent with this configuration file.
+
+    Its log contains the initial Raft configuration.
+    """
     config = load([config_path], {}, dev=False)
     assert config.data_dir is not None
     server_dir = config.data_dir / "server"
@@ -32,10 +35,10 @@ def fresh(config_path: Path) -> Iterator[tuple[DataDir, Identity]]:
 
 
 def raft_dir(data_dir: str) -> Path:
-    """The directory of the log and the snapshots, for an agent with this `data_dir`."""
+    """Return the directory that holds the log and snapshots for an agent with this `data_dir`."""
     return Path(data_dir) / "server" / "raft"
 
 
 def put(path: int, number: int) -> bytes:
-    """The command that writes a value of VALUE_BYTES, made from `number`, to the variable `path`."""
+    """Return a command that writes VALUE_BYTES bytes, derived from `number`, to the variable `path`."""
     return put_command("default", f"bench/{path}", {"value": f"{number:08}" * (VALUE_BYTES // 8)}, None, number)

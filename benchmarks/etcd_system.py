@@ -1,4 +1,4 @@
-"""etcd over its JSON gateway or gRPC, which share a port. Its writes are durable by default."""
+"""Run etcd and write to it through its JSON gateway or gRPC, which share a port. Writes are durable by default."""
 
 from __future__ import annotations
 

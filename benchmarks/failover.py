@@ -1,7 +1,8 @@
-"""Measures the time without writes after kill -9 of the leader: python -m benchmarks.failover -help
+"""Measure write downtime after kill -9 of the leader: python -m benchmarks.failover -help
 
-A trial kills the leader and sends a write every 10 ms to the surviving servers by turns. Each write has its own
-connection and a timeout of one second. The trial ends with the first success. Then the killed server restarts.
+Each trial kills the leader and then sends a write every 10 ms, alternating between the surviving servers. Each write
+uses its own connection and has a one-second timeout. The trial ends at the first success, and the killed server is then
+restarted.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ PROBE_TIMEOUT_S = 1.0
 GIVE_UP_S = 30.0
 _MAX_BYTES = 1 << 16
 
-# etcd draws from ten to nineteen ticks of a tenth of its election timeout.
+# etcd picks a random timeout of 10 to 19 ticks, where a tick is a tenth of its election timeout.
 _SLOW = replace(DEFAULTS, heartbeat_interval_s=0.1, election_timeout_min_s=1.0, election_timeout_max_s=1.9)
 _QUICK = replace(DEFAULTS, heartbeat_interval_s=0.01, election_timeout_min_s=0.1, election_timeout_max_s=0.19)
 SYSTEMS: list[System] = [
@@ -55,7 +56,7 @@ def main(args: Sequence[str]) -> None:
 
 def _trial(cluster: Cluster) -> float:
     _await_all(cluster)
-    time.sleep(random.uniform(0.2, 0.4))  # anywhere between two heartbeats
+    time.sleep(random.uniform(0.2, 0.4))  # Kill the leader at a random point between heartbeats.
     leader = cluster.leader()
     survivors = [server for server in cluster.servers if server != leader]
     outage_s = asyncio.run(_outage(cluster, survivors, lambda: cluster.kill(leader)))
@@ -64,13 +65,13 @@ def _trial(cluster: Cluster) -> float:
 
 
 def _await_all(cluster: Cluster) -> None:
-    """Wait until every server accepts writes, so that each one has caught up and knows a leader."""
+    """Wait until every server accepts writes, which shows that each one has caught up and knows the leader."""
     for server in cluster.servers:
         asyncio.run(_outage(cluster, [server], lambda: None))
 
 
 async def _outage(cluster: Cluster, servers: Sequence[Server], kill: Callable[[], None]) -> float:
-    """Seconds from `kill` until the first of the writes at `servers` succeeds."""
+    """Call `kill`, and return the number of seconds until a write to one of `servers` succeeds."""
     requests = [(server.port, cluster.put_request(server, 0)) for server in servers]
     done = asyncio.Event()
     began = time.monotonic()

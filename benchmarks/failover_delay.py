@@ -1,7 +1,7 @@
 """Measure simulated failover by network delay, with and without fast failover: python -m benchmarks.failover_delay
 
 Each trial kills the leader of a simulated cluster with default settings. It ends when a new leader has committed an
-entry of its term. Times are virtual, so the results are the same on every machine.
+entry from its own term. Times are virtual, so the results are the same on every machine.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from raftsim.sim.world import World
 
 DELAYS_MS: Final = (0.1, 1.0, 10.0, 25.0, 40.0, 75.0, 100.0, 150.0)
 JITTER: Final = 0.05  # each message's delay varies by this fraction in either direction
-LIMIT_S: Final = 300.0  # for one election
+LIMIT_S: Final = 300.0  # the time limit for one election
 
 
 def main(args: Sequence[str]) -> None:
@@ -44,7 +44,7 @@ def failover_s(servers: int, delay_s: float, seed: int, *, fast: bool) -> float:
     network = NetworkModel(Uniform(delay_s * (1 - JITTER), delay_s * (1 + JITTER)), fifo=True)
     world = World(servers, seed=seed, settings=Settings(fast_failover=fast), network=network, judges=False)
     _wait_for_leader(world)
-    world.run(1 + Random(seed).random())  # crash at a random point between two heartbeats
+    world.run(1 + Random(seed).random())  # Crash at a random point between heartbeats.
     world.crash(_wait_for_leader(world))
     crashed_at = world.now
     _wait_for_leader(world)

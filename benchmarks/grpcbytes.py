@@ -1,8 +1,8 @@
-"""Encodes and decodes calls of one unary gRPC method on one connection, with the needed part of HTTP/2, without TLS.
+"""Encode and decode calls to one unary gRPC method on one connection, using a minimal subset of cleartext HTTP/2.
 
-The load generator shares the machine with the servers, and a call through grpcio takes ten times the CPU time. All
-calls but the first therefore send the same six bytes of headers (RFC 7541, the dynamic table). The decoder does not
-read the status: a server sends a message if and only if the status is OK.
+The load generator shares a machine with the servers, and a call through grpcio takes ten times as much CPU time. To
+keep calls cheap, every call after the first sends the same six bytes of headers, using the dynamic table from RFC 7541.
+The decoder doesn't parse the status, because a server sends a message if and only if the status is OK.
 """
 
 from __future__ import annotations
@@ -10,10 +10,10 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterable, Sequence
 
-MAX_CALLS = 64  # concurrent calls; with 300 bytes each they fit into the first flow-control window
+MAX_CALLS = 64  # The limit on concurrent calls. At 300 bytes each, they fit in the initial flow-control window.
 
 _PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-# frame types and flags: RFC 9113, section 6
+# Frame types and flags, from RFC 9113, section 6
 _DATA = 0
 _HEADERS = 1
 _RST_STREAM = 3
@@ -27,14 +27,14 @@ _END_HEADERS = 4
 _HEAD_BYTES = 9
 _FIRST_WINDOW_BYTES = 65_535
 _MAX_WINDOW_BYTES = (1 << 31) - 1
-_POST, _SCHEME_HTTP = b"\x83", b"\x86"  # indexes in the static table
-_AGAIN = _POST + _SCHEME_HTTP + b"\xc1\xc0\xbf\xbe"  # the last four are in the dynamic table since the first call
+_POST, _SCHEME_HTTP = b"\x83", b"\x86"  # indexes into the static table
+_AGAIN = _POST + _SCHEME_HTTP + b"\xc1\xc0\xbf\xbe"  # The first call adds the last four headers to the dynamic table.
 
 
 class Calls:
-    """Calls of one method. `path` is its `/package.Service/Method`.
+    """A codec for calls to the method at `path`, which has the form `/package.Service/Method`.
 
-    The number of a call is the index of its request in `messages`.
+    A call is identified by the index of its request in `messages`.
     """
 
     def __init__(self, path: str, authority: str, messages: Sequence[bytes]) -> None:
@@ -42,18 +42,18 @@ class Calls:
         names = ((b"\x44", path), (b"\x41", authority), (b"\x5f", "application/grpc"), (b"\x40\x02te", "trailers"))
         self._block = _POST + _SCHEME_HTTP + b"".join(name + _string(text) for name, text in names)
         self._stream = 1
-        self._running: dict[int, int] = {}  # stream -> index of the request
+        self._running: dict[int, int] = {}  # maps each stream to its request index
         self._with_message: set[int] = set()
         self._window = _FIRST_WINDOW_BYTES
         self._data = b""
 
     def hello(self) -> bytes:
-        """The first bytes of a connection. They open the largest window, so that responses need no window updates."""
+        """Return the connection preface. It opens the maximum window so that responses don't need window updates."""
         more = struct.pack(">I", _MAX_WINDOW_BYTES - _FIRST_WINDOW_BYTES)
         return _PREFACE + _frame(_SETTINGS, 0, 0, b"") + _frame(_WINDOW_UPDATE, 0, 0, more)
 
     def begin(self, numbers: Iterable[int]) -> bytes:
-        """Encode calls with the requests `numbers`. Raises ValueError when they exceed the server's window."""
+        """Encode calls for the requests at `numbers`. Raises ValueError if they exceed the server's window."""
         frames = []
         for number in numbers:
             body = self._bodies[number]
@@ -68,9 +68,10 @@ class Calls:
         return b"".join(frames)
 
     def feed(self, data: bytes) -> tuple[list[tuple[int, bool]], bytes]:
-        """Decode received bytes. Returns (index, success) of each finished call, and the bytes to send back at once.
+        """Decode received bytes.
 
-        Raises ValueError when the server ends the connection.
+        Returns (index, success) for each completed call, and any bytes that must be sent back immediately. Raises
+        ValueError if the server closes the connection.
         """
         data = self._data + data
         over: list[tuple[int, bool]] = []
@@ -114,7 +115,7 @@ class Calls:
 
 
 def field(number: int, data: bytes) -> bytes:
-    """Encode a protobuf field of type bytes. `number` is at most 15."""
+    """Encode a protobuf field of type bytes. `number` must be at most 15."""
     length, size = b"", len(data)
     while size > 0x7F:
         length, size = length + bytes([size & 0x7F | 0x80]), size >> 7

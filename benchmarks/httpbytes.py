@@ -1,4 +1,4 @@
-"""Splits a stream of bytes into HTTP/1.1 messages. A message without Content-Length has no body."""
+"""Split a byte stream into HTTP/1.1 messages. A message without Content-Length is assumed to have no body."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ class MessageReader:
         self._data = b""
 
     def feed(self, data: bytes) -> Iterator[tuple[bytes, bytes]]:
-        """Yields the first line and the body of every message that `data` completes."""
+        """Yield the start line and body of each message that `data` completes."""
         self._data += data
         while (head := self._data.find(_END)) >= 0:
             length = _LENGTH.search(self._data, 0, head + 2)

@@ -1,7 +1,8 @@
-"""Measures the installation of a snapshot on an empty server, and the delay of a client's writes meanwhile.
+"""Measure how long an empty server takes to install a snapshot, and how much that delays a client's writes.
 
-Two servers start with a snapshot and no older log entries, so the leader must send the snapshot to the third. One
-client writes through the leader, one write after another. Its longest gap is the longest time between two answers.
+Two servers start with a snapshot and no earlier log entries, so the leader has to send the snapshot to the third. A
+single client writes sequentially through the leader. Its longest gap is the longest time between two successful
+responses.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from raftsim.raft.log import HardState, SnapshotMeta
 from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage.snapshot_file import place_of
 
-BEFORE_S = 2.0  # time of writes before the third server starts
+BEFORE_S = 2.0  # how long the client writes before the third server starts
 _TIMEOUT_S = 10 * START_TIMEOUT_S
 _POLL_S = 0.02
 
@@ -47,7 +48,7 @@ class _State:
 
 
 def measure(megabytes: int) -> Row:
-    """Install a snapshot of about `megabytes` and return the measurement. Raises BenchmarkError."""
+    """Install a snapshot of about `megabytes` MB and return the measurements. Raises BenchmarkError."""
     progress(f"making a snapshot of {megabytes} MB")
     state = _state(megabytes << 20)
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
@@ -68,7 +69,7 @@ def measure(megabytes: int) -> Row:
 
 
 def _state(wanted_bytes: int) -> _State:
-    """Make variables until their snapshot has about `wanted_bytes`."""
+    """Create enough variables to make a snapshot of about `target_bytes`."""
     machine = standard_machine()
     machine.apply(2, put(0, 0))
     empty, one = (sum(map(len, found.snapshot())) for found in (standard_machine(), machine))
@@ -79,7 +80,7 @@ def _state(wanted_bytes: int) -> _State:
 
 
 def _give(node: ClusterNode, state: _State) -> None:
-    """Write `state` as a received snapshot to the disk of a server that has never started."""
+    """Write `state` to the disk of a server that has never started, as if it had received the snapshot."""
     with fresh(node.directory / "agent.json") as (data, identity):
         assert identity.first is not None, "it does not wait to be added"
         meta = SnapshotMeta(1 + state.variables, 1, identity.first, 1)
@@ -97,7 +98,7 @@ def _install(local: LocalCluster, first: Sequence[ClusterNode], third: ClusterNo
         raise BenchmarkError("the two servers with the snapshot elect no leader")
     http_port = local.nodes[leader.name].plan.http_port
     with _Client(http_port) as client:
-        _await(client.has_answer, "the leader answers no write")  # it may still restore its own snapshot
+        _await(client.has_answer, "the leader answers no write")  # It may still be restoring its snapshot.
         time.sleep(BEFORE_S)
         forget_peak(leader.pid)
         before_mb, _ = memory_mb(leader.pid)
@@ -133,13 +134,13 @@ def _start(nodes: Sequence[ClusterNode]) -> None:
 
 
 def _has_snapshot(node: ClusterNode) -> bool:
-    """Whether a complete snapshot is on the server's disk. Incomplete ones have other file names."""
+    """Return whether the server has a complete snapshot on disk. Partial snapshots have different filenames."""
     directory = raft_dir(node.plan.data_dir) / "snapshots"
     return any(place_of(path.name) for path in directory.iterdir())
 
 
 def _has_caught_up(leader: ClusterNode, node: ClusterNode) -> bool:
-    """Whether the server has applied every entry that the leader had committed at the time of the call."""
+    """Return whether the server has applied every entry that the leader has committed so far."""
     leads, follows = leader.status(NO_CREDENTIALS), node.status(NO_CREDENTIALS)
     return bool(leads and follows and follows["applied_index"] >= leads["commit_index"])
 
@@ -157,11 +158,11 @@ def _await(holds: Callable[[], bool], otherwise: str) -> None:
 
 
 class _Client:
-    """A client that writes in a thread while the `with` block runs."""
+    """A client that writes from a background thread for the duration of the `with` block."""
 
     def __init__(self, port: int) -> None:
         self._port = port
-        self._answers: list[float] = []  # when writes succeeded
+        self._answers: list[float] = []  # the times of successful writes
         self._over = threading.Event()
         self._thread = threading.Thread(target=self._write)
 
@@ -177,7 +178,7 @@ class _Client:
         return bool(self._answers)
 
     def longest_gap(self, since: float, until: float) -> float:
-        """The longest time without a successful write between `since` and `until`, in seconds."""
+        """Return the longest time between successful writes from `since` to `until`, in seconds."""
         times = [since, *(at for at in self._answers if since < at < until), until]
         return max(after - before for before, after in pairwise(times))
 
@@ -191,12 +192,12 @@ class _Client:
                 if response.status == 200:
                     self._answers.append(time.monotonic())
             except (OSError, HTTPException):
-                connection.close()  # the next request connects again
+                connection.close()  # The next request reconnects.
         connection.close()
 
 
 def cells(row: Row) -> Cells:
-    """A table with one line for each figure, because a single line would be too wide."""
+    """Return a table with one row per measurement, because a single row would be too wide."""
     return [
         ["snapshot install", f"{row['snapshot_mb']:.0f} MB, {row['variables']:,} variables"],
         ["the empty server serves after", f"{row['serves_s']:.2f} s"],

@@ -1,8 +1,9 @@
-"""The load generator, a separate process: python -m benchmarks.load < SPEC > RESULT, both JSON.
+"""Generate load from a separate process: python -m benchmarks.load < SPEC > RESULT (both are JSON)
 
-Every client has exactly one request under way. Over HTTP each client has its own connection. Servers limit the
-connections of a client address, so many clients use several loopback addresses. Over the client protocol all clients
-share one connection, as its callers do in practice. Over gRPC up to 64 clients share one.
+Each client has exactly one request in flight. Over HTTP, each client has its own connection. Servers limit the number
+of connections per client address, so large numbers of clients are spread over several loopback addresses. Over the
+client protocol, all clients share one connection, as they would in practice. Over gRPC, up to 64 clients share a
+connection.
 """
 
 from __future__ import annotations
@@ -32,11 +33,11 @@ _EXTRA_TIME_S = 30.0
 @dataclass(frozen=True, slots=True)
 class Spec:
     port: int
-    requests: list[str]  # one for each client, which repeats it; latin-1 text
+    requests: list[str]  # one request per client, sent repeatedly and encoded as Latin-1
     warm_up_s: float
     seconds: float
     protocol: str = HTTP  # or FRAMES, or GRPC
-    pids: Sequence[int] = ()  # processes to measure the CPU time of
+    pids: Sequence[int] = ()  # the processes whose CPU time is measured
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,13 +46,13 @@ class Result:
     p50_ms: float
     p99_ms: float
     errors: int
-    cpu_us: list[float]  # CPU time per write: of each process in `pids`, then of the load generator
+    cpu_us: list[float]  # CPU time per write for each process in `pids`, then for the load generator
 
 
 def generate(
     port: int, requests: list[bytes], seconds: float, protocol: str = HTTP, pids: Sequence[int] = ()
 ) -> Result:
-    """Load one server for `seconds`, after a warm-up of a tenth of that time. Raises BenchmarkError."""
+    """Send load to a server for `seconds`, after warming up for a tenth of that time. Raises BenchmarkError."""
     spec = Spec(port, [request.decode("latin-1") for request in requests], seconds / 10, seconds, protocol, pids)
     finished = subprocess.run(
         [sys.executable, "-m", "benchmarks.load"],
@@ -70,7 +71,7 @@ class _Connection(asyncio.Protocol):
     def __init__(self, run: _Run) -> None:
         self._run = run
         self._transport: asyncio.Transport
-        self.begun = asyncio.Event()  # set when every client of the connection has had an answer
+        self.begun = asyncio.Event()  # set once every client on this connection has received a response
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = transport  # type: ignore[assignment]  # uvloop's is no subclass
@@ -80,7 +81,7 @@ class _Connection(asyncio.Protocol):
         self.begun.set()
 
     def send(self) -> None:
-        """Send the first request of every client."""
+        """Send each client's first request."""
         raise NotImplementedError
 
     def close(self) -> None:
@@ -88,7 +89,7 @@ class _Connection(asyncio.Protocol):
 
 
 class _HttpClient(_Connection):
-    """One client over HTTP/1.1."""
+    """A single HTTP/1.1 client."""
 
     def __init__(self, run: _Run, request: bytes) -> None:
         super().__init__(run)
@@ -108,9 +109,9 @@ class _HttpClient(_Connection):
 
 
 class _Callers(_Connection):
-    """Clients that share one connection of the client protocol, like the callers of one `raftsim.client.Client`.
+    """Clients that share one client protocol connection, like the callers of a single `raftsim.client.Client`.
 
-    The number of a request is its index in `requests`.
+    A request is identified by its index in `requests`.
     """
 
     def __init__(self, run: _Run, requests: list[bytes]) -> None:
@@ -136,7 +137,7 @@ class _Callers(_Connection):
         return b"".join([self._requests[number] for number in numbers])
 
     def _answered(self, answers: Sequence[tuple[int, bool]]) -> None:
-        """Record (number, success) of finished requests and send these requests again."""
+        """Record the (number, success) pairs of completed requests, and send those requests again."""
         for number, ok in answers:
             self._run.answered(self._sent_at[number], ok=ok)
             self._silent.discard(number)
@@ -152,7 +153,7 @@ class _Callers(_Connection):
 
 
 class _GrpcCallers(_Callers):
-    """Clients that share one gRPC connection to etcd. `requests` are encoded protobuf messages."""
+    """Clients that share one gRPC connection to etcd. `requests` contains encoded protobuf messages."""
 
     def __init__(self, run: _Run, requests: list[bytes]) -> None:
         super().__init__(run, requests)
@@ -160,7 +161,7 @@ class _GrpcCallers(_Callers):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
-        self._transport.write(self._calls.hello())  # must precede every reply to the server
+        self._transport.write(self._calls.hello())  # The preface must come before any reply to the server.
 
     def send(self) -> None:
         self._ask(range(len(self._requests)))
@@ -190,13 +191,14 @@ class _Run:
             self._over = True
             for client in clients:
                 client.close()
-            await asyncio.sleep(0)  # the event loop closes them in its next iteration
+            await asyncio.sleep(0)  # The event loop closes them on its next iteration.
 
     async def _measure(self, clients: list[_Connection]) -> Result:
         await self._connect(clients)
         for client in clients:
             client.send()
-        # If the server accepted a connection during the measurement, its first write would count as a slow one.
+        # Wait until every connection is active. A connection accepted mid-measurement would record its first write as
+        # slow.
         try:
             async with asyncio.timeout(FIRST_ANSWER_S):
                 for client in clients:

@@ -1,4 +1,4 @@
-"""Servers of a real Nomad, which get the same requests as raftsim's. They talk only to each other."""
+"""Run real Nomad servers, which receive the same requests as raftsim. They only communicate with each other."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class NomadCluster(ProcessCluster):
         return wait_for(self._find_leader, "Nomad: no leader that takes writes")
 
     def _find_leader(self) -> Server | None:
-        """A new leader takes no variable before it has made its key."""
+        """Return the leader if it accepts writes. A new leader can't store variables until it has generated its key."""
         for server in self.servers:
             said = ask(server.port, "GET", "/v1/agent/self")
             leads = said and said["stats"]["nomad"]["leader"] == "true"

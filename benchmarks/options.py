@@ -1,4 +1,4 @@
-"""Command-line options that the benchmarks share, and the functions that run a benchmark and its cluster."""
+"""Provide the benchmarks' shared command-line options, and helpers for running a benchmark and its cluster."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ from benchmarks.systems import SERVERS, BenchmarkError, Cluster, System
 
 MAX_COUNT = 10_000_000
 MAX_SECONDS = 3600
-MAX_SERVERS = 9  # of one cluster, all on this machine
+MAX_SERVERS = 9  # per cluster, because they all run on this machine
 
 
 def bare_parser(module: str, purpose: str) -> argparse.ArgumentParser:
-    """A parser with -help. argparse alone would read -help as -h with a value."""
+    """Return a parser that supports -help, which argparse would otherwise read as -h with a value."""
     made = argparse.ArgumentParser(prog=f"python -m benchmarks.{module}", description=purpose, add_help=False)
     made.add_argument("-h", "-help", action="help", help="show this and exit")
     return made
 
 
 def parser(module: str, purpose: str, systems: Sequence[System]) -> argparse.ArgumentParser:
-    """A parser with -json, -markdown and, if `systems` is not empty, -systems."""
+    """Return a parser with -json and -markdown, plus -systems if `systems` isn't empty."""
     made = bare_parser(module, purpose)
     made.add_argument("-json", type=_new_file, metavar="FILE", help="write everything measured there")
     made.add_argument(
@@ -39,7 +39,7 @@ def parser(module: str, purpose: str, systems: Sequence[System]) -> argparse.Arg
 
 
 def _new_file(text: str) -> Path:
-    """The path of an output file. An impossible path is an error now, before the long measurement."""
+    """Parse an output path, rejecting an invalid one before the long measurement starts."""
     path = Path(text)
     if path.is_dir() or not path.parent.is_dir():
         raise argparse.ArgumentTypeError(f"no file can be written at {text}")
@@ -55,7 +55,7 @@ def duration(text: str) -> float:
 
 
 def sizes(text: str) -> list[int]:
-    """Parse cluster sizes: 3,5,7"""
+    """Parse a list of cluster sizes, such as 3,5,7."""
     found = counts(text)
     if max(found) > MAX_SERVERS:
         raise argparse.ArgumentTypeError(f"at most {MAX_SERVERS} servers, got {text}")
@@ -63,12 +63,12 @@ def sizes(text: str) -> list[int]:
 
 
 def counts(text: str) -> list[int]:
-    """Parse positive numbers: 1,16,64"""
+    """Parse a list of positive integers, such as 1,16,64."""
     return [count(word) for word in text.split(",")]
 
 
 def count(text: str) -> int:
-    """Parse a positive number. Raises ValueError or ArgumentTypeError."""
+    """Parse a positive integer. Raises ValueError or ArgumentTypeError."""
     number = int(text)
     if not 0 < number <= MAX_COUNT:
         raise argparse.ArgumentTypeError(f"must be a whole number from 1 to {MAX_COUNT}, got {text}")
@@ -76,7 +76,7 @@ def count(text: str) -> int:
 
 
 def some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
-    """A parser for a comma-separated list of words from `known`."""
+    """Return a parser for a comma-separated list of values from `known`."""
 
     def parse(text: str) -> list[str]:
         names = text.split(",")
@@ -89,7 +89,7 @@ def some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
 
 
 def present(systems: Sequence[System], names: Sequence[str]) -> list[System]:
-    """The systems in `names` that can start on this machine. Prints the reason for each one that cannot."""
+    """Return the systems in `names` that can run on this machine, and print why any others are skipped."""
     chosen = [system for system in systems if system.name in names]
     for system in chosen:
         why = system.missing()
@@ -100,7 +100,7 @@ def present(systems: Sequence[System], names: Sequence[str]) -> list[System]:
 
 @contextmanager
 def running(system: System, servers: int = SERVERS) -> Iterator[Cluster]:
-    """Run a new cluster in a temporary directory. Both are removed when the block ends."""
+    """Run a new cluster in a temporary directory, and remove both when the block exits."""
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         cluster = system.start(Path(directory), servers)
         try:
@@ -110,7 +110,7 @@ def running(system: System, servers: int = SERVERS) -> Iterator[Cluster]:
 
 
 def run(main: Callable[[], None]) -> None:
-    """Run `main` as a program. SIGTERM cleans up like Ctrl-C, and a BenchmarkError is printed as one line."""
+    """Run `main` as a program. SIGTERM cleans up like Ctrl-C, and a BenchmarkError is printed on one line."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     try:
         main()

@@ -1,8 +1,8 @@
-"""Measures the web page in a browser: python -m benchmarks.page -help
+"""Measure the web UI in a browser: python -m benchmarks.page -help
 
-The figures are the time to open a trace, the frame rate of playing one, the time until the live page shows that a
-leader was killed, and the size and the start of the page as static files. Other programs on the machine slow these
-down, so the CPU time of the page is measured, too.
+This measures the time to open a trace, the playback frame rate, the time until the live view shows that a leader was
+killed, and the download size and startup time of the static site. Other programs on the machine can slow all of these
+down, so the web UI's CPU time is also measured.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from raftsim.web.page_server import PageServer
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, CDPSession, Page
 
-PYODIDE: Final = Path("tests/web/node_modules/pyodide")  # of the tests, if npm has installed it
+PYODIDE: Final = Path("tests/web/node_modules/pyodide")  # the tests' copy, if npm has installed it
 SEEN: Final = {"tour": "a server can be touched after", "live": "the cluster is seen after"}
 PARTS: Final = ("open", "frames", "kill", "site")
 FLAGS: Final = ("--disable-background-networking", "--disable-component-update", "--disable-gpu")
@@ -41,10 +41,10 @@ PATIENCE_MS: Final = 600_000
 FRAMES_DRAWN: Final = 120
 OURS: Final = ("ScriptDuration", "RecalcStyleDuration", "LayoutDuration")
 
-# Scripts that run in the page. The page shows a verdict when it has read the whole trace.
+# Scripts that run in the browser. The web UI shows a verdict once it has loaded the whole trace.
 SHOWN: Final = "() => document.querySelector('#player[data-event]') && performance.now()"
 READ: Final = "() => document.querySelector('#facts .verdict') && performance.now()"
-# Moves the slider of a long run. Returns the milliseconds until the page shows that event.
+# Move the slider for a long run, and return the number of milliseconds until that event is shown.
 MOMENT: Final = """async (event) => {
     const [player, slider] = ["#player", "#long input"].map((place) => document.querySelector(place));
     const began = performance.now();
@@ -63,7 +63,7 @@ FRAMES: Final = """(frames) => new Promise((done) => {
     const next = () => (frames-- ? requestAnimationFrame(next) : done((Date.now() - began) / 1000));
     next();
 })"""
-# The clock of the page advances by a sixtieth of a second with each frame, so every run draws the same frames.
+# Advance the browser's clock by 1/60 s per frame, so that every run draws the same frames.
 CLOCK: Final = """
 const ask = requestAnimationFrame.bind(window);
 let now = 0;
@@ -78,7 +78,7 @@ GONE: Final = "(name) => document.querySelector(`.server.down[aria-label^='${nam
 
 
 def jumping(browser: Browser, trace: Path, events: int) -> Iterator[Row]:
-    """Seconds until the page shows another moment of a long run, far from the one before."""
+    """Measure the time to jump to a distant point in a long run."""
     with PageServer(0, trace) as server, _visited(browser, server.url) as page:
         page.wait_for_function(READ)
         for tenth in (9, 1, 5, 2, 8):
@@ -86,12 +86,12 @@ def jumping(browser: Browser, trace: Path, events: int) -> Iterator[Row]:
 
 
 def opening(browser: Browser, trace: Path, events: int) -> Row:
-    """Seconds from the start of the navigation until the page shows the run, and until it has read the whole trace."""
+    """Measure the time from the start of navigation until the run is shown, and until the trace is fully loaded."""
     before_s = _cpu_s(browser)
     with PageServer(0, trace) as server, _visited(browser, server.url) as page:
         shown_ms = page.wait_for_function(SHOWN).json_value()
         shown_cpu_s = _cpu_s(browser) - before_s
-        read_ms = page.wait_for_function(READ, polling=100).json_value()  # polling by frames would cost CPU time
+        read_ms = page.wait_for_function(READ, polling=100).json_value()  # Polling on every frame would use CPU time.
         return {
             "events": events,
             "shown_s": shown_ms / 1000,
@@ -102,12 +102,15 @@ def opening(browser: Browser, trace: Path, events: int) -> Row:
 
 
 def playing(browser: Browser, trace: Path, messages: int) -> Row:
-    """Frames with hundreds of messages under way. Slow playback makes the cost of drawing dominate that of reading."""
+    """Measure the frame rate with hundreds of messages in flight.
+
+    Playback is slowed down so that the cost of drawing dominates the cost of reading events.
+    """
     with PageServer(0, trace) as server, _visited(browser, f"{server.url}#event={CROWDED}", CLOCK) as page:
         page.wait_for_function(READ)
         page.evaluate(SLOWLY)
         page.keyboard.press("Space")
-        page.evaluate(FRAMES, FRAMES_DRAWN // 4)  # lets the browser compile the drawing code
+        page.evaluate(FRAMES, FRAMES_DRAWN // 4)  # Let the browser compile the drawing code.
         session = page.context.new_cdp_session(page)
         session.send("Performance.enable", {"timeDomain": "threadTicks"})
         before_s, ours_before_s = _cpu_s(browser), _ours_s(session)
@@ -121,7 +124,7 @@ def playing(browser: Browser, trace: Path, messages: int) -> Row:
 
 
 def killing(browser: Browser, trials: int) -> Iterator[Row]:
-    """Seconds from `kill -9` of a leader until the live page shows that it is gone."""
+    """Measure the time from `kill -9` of the leader until the live view shows that it's down."""
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         cluster = LocalCluster.create(Path(directory) / "cluster", DEFAULTS, tied=True)
         try:
@@ -136,7 +139,7 @@ def killing(browser: Browser, trials: int) -> Iterator[Row]:
                     if leader is None:
                         raise BenchmarkError("no leader was elected")
                     page.wait_for_selector(f".server.leader[aria-label^='{leader.name},']")
-                    page.keyboard.press("l")  # the page may still show the last election, in slow motion
+                    page.keyboard.press("l")  # The web UI may still be showing the last election in slow motion.
                     killed_at = time.time()
                     cluster.kill(leader.name)
                     yield {"seen_s": page.wait_for_function(GONE, arg=leader.name).json_value() / 1000 - killed_at}
@@ -156,7 +159,7 @@ def _visited(browser: Browser, address: str, script: str = "") -> Iterator[Page]
 
 
 def _cpu_s(browser: Browser) -> float:
-    """CPU time that the renderer processes of the browser have used so far."""
+    """Return the total CPU time used by the browser's renderer processes."""
     session = browser.new_browser_cdp_session()
     found = session.send("SystemInfo.getProcessInfo")["processInfo"]
     session.detach()
@@ -164,7 +167,7 @@ def _cpu_s(browser: Browser) -> float:
 
 
 def _ours_s(session: CDPSession) -> float:
-    """CPU time that the scripts, styles and layout of the page have used so far, without painting."""
+    """Return the total CPU time used for scripts, styles, and layout, excluding painting."""
     metrics = session.send("Performance.getMetrics")["metrics"]
     return sum(float(metric["value"]) for metric in metrics if metric["name"] in OURS)
 
@@ -204,7 +207,7 @@ def _measured(browser: Browser, directory: Path, chosen: Namespace) -> Iterator[
         long(trace, events)
         if parts_file(trace).exists():
             yield from jumping(browser, trace, events)
-            parts_file(trace).unlink()  # the page reads the whole trace then
+            parts_file(trace).unlink()  # Force the web UI to load the whole trace.
         for _ in range(chosen.rounds):
             yield opening(browser, trace, events)
     if "frames" in chosen.parts:

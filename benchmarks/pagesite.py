@@ -1,4 +1,4 @@
-"""Measures the page as static files: the size of the download, and the time until something is seen."""
+"""Measure the static site's download size and its time to first display."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 FRAMES_DRAWN: Final = 300
 PATIENCE_MS: Final = 600_000
-# The page shows a recorded run until the simulated cluster has started.
+# The site shows a recorded run until the simulated cluster has started.
 SHOWN: Final = {
     "tour": "() => document.querySelector('.server[data-touchable]') && performance.now()",
     "live": "() => document.querySelector('#title').textContent === 'Simulation' && performance.now()",
@@ -30,7 +30,7 @@ FRAMES: Final = """(frames) => new Promise((done) => {
 
 
 def write_site(folder: Path, pyodide: Path | None) -> None:
-    """`pyodide`: the npm package, for a live cluster. Raises BenchmarkError."""
+    """Build the static site. `pyodide` is the npm package, which a simulated cluster needs. Raises BenchmarkError."""
     live = [f"-pyodide={pyodide}"] if pyodide else []
     written = subprocess.run([sys.executable, "-m", "raftsim", "site", str(folder), *live], check=False)
     if written.returncode:
@@ -38,7 +38,7 @@ def write_site(folder: Path, pyodide: Path | None) -> None:
 
 
 def starting(browser: Browser, site: Path, name: str) -> Row:
-    """Visit a page of the site with an empty cache, then again."""
+    """Load a page of the site twice, first with a cold cache and then with a warm one."""
     with served(site) as address:
         context = browser.new_context(viewport={"width": 1440, "height": 900})
         context.set_default_timeout(PATIENCE_MS)
@@ -58,7 +58,7 @@ def starting(browser: Browser, site: Path, name: str) -> Row:
 
 
 def _visit(page: Page, address: str, shown: str) -> float:
-    """Seconds from the start of the navigation until something is seen."""
+    """Return the number of seconds from the start of navigation until the content is shown."""
     page.goto("about:blank")
     page.goto(address)
     return float(page.wait_for_function(shown).json_value()) / 1000

@@ -1,4 +1,4 @@
-"""Writes the traces for the benchmark of the web page: a long one, and one with many messages under way."""
+"""Generate traces for the web UI benchmark: a long one, and one with many messages in flight."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from raftsim.trace.events import DELIVER, SEND, Event
 from raftsim.trace.file import Header, TraceWriter
 
 SERVERS: Final = 9
-PLAYED: Final = 20_000  # simulated events; a longer trace repeats them, which takes a tenth of the time
+PLAYED: Final = 20_000  # The number of events to simulate. Longer traces repeat them, which is ten times faster.
 STEP_S: Final = 0.1
 FAR: Final = NetworkModel(Exponential(0.5))
 PATIENT: Final = Settings(election_timeout_min_s=10, election_timeout_max_s=20)
 FEW: Final = Load(clients=10, open_loop_interval_s=0.2)
-CROWDED: Final = 12_000  # from this event on about 500 messages are under way
+CROWDED: Final = 12_000  # from this event on, about 500 messages are in flight
 
 
 def long(path: Path, events: int) -> None:
-    """Write a trace of nine servers under the standard load of benchmarks.simulation."""
+    """Write a trace of nine servers under the standard load from benchmarks.simulation."""
     _write(path, _played(SETTINGS, NETWORK, LOAD), events)
 
 
 def crowded(path: Path) -> int:
-    """Write a trace of servers with slow links. Returns the number of messages under way at event `CROWDED`."""
+    """Write a trace of servers with slow links, and return the number of messages in flight at event `CROWDED`."""
     played = _played(PATIENT, FAR, FEW)
     _write(path, played, PLAYED)
     arrived = {id(event.subject) for event in played[:CROWDED] if event.kind == DELIVER}

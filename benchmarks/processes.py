@@ -1,4 +1,7 @@
-"""Starts the server processes of other systems, logs them to files and kills them at the end. Measures any process."""
+"""Run other systems' server processes with their output logged to files, and measure any process's resource use.
+
+The processes are killed when the cluster stops.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ _KILL_WAIT_S = 10.0
 
 
 class ProcessCluster(ABC):
-    """A cluster with one process per server. Subclasses know how to find the leader and how to write."""
+    """A cluster with one process per server. Subclasses define how to find the leader and how to write."""
 
     def __init__(self, servers: list[Server], processes: Processes, protocol: str = HTTP) -> None:
         self.servers = servers
@@ -52,7 +55,7 @@ class ProcessCluster(ABC):
 
 
 class Processes:
-    """Processes with a name and a fixed command line each."""
+    """A set of named processes, each with a fixed command line."""
 
     def __init__(self, directory: Path, commands: dict[str, list[str]]) -> None:
         self._directory = directory
@@ -91,13 +94,13 @@ class Processes:
 
 
 def cpu_s(pid: int) -> float:
-    """CPU time that all threads of the process have used, in seconds."""
+    """Return the CPU time used by all of a process's threads, in seconds."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return sum(map(int, fields[11:13])) / os.sysconf("SC_CLK_TCK")  # in user mode and in the kernel
+    return sum(map(int, fields[11:13])) / os.sysconf("SC_CLK_TCK")  # user and system time
 
 
 def ask(port: int, method: str, path: str, body: str | None = None) -> dict[str, Any] | None:
-    """Send an HTTP request. Returns the JSON object of the response, or None if the request fails."""
+    """Send an HTTP request and return the JSON object in the response, or None if the request fails."""
     connection = HTTPConnection("127.0.0.1", port, timeout=_TIMEOUT_S)
     try:
         connection.request(method, path, body)
@@ -111,12 +114,12 @@ def ask(port: int, method: str, path: str, body: str | None = None) -> dict[str,
 
 
 def memory_mb(pid: int) -> tuple[float, float]:
-    """Resident memory of the process: now, and its peak."""
+    """Return a process's current and peak resident memory."""
     fields = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines() if ":" in line)
     now, most = (int(fields[key].split()[0]) / 1024 for key in ("VmRSS", "VmHWM"))
     return now, most
 
 
 def forget_peak(pid: int) -> None:
-    """Reset the peak that `memory_mb` returns (proc(5), clear_refs)."""
+    """Reset the peak that `memory_mb` reports. See clear_refs in proc(5)."""
     Path(f"/proc/{pid}/clear_refs").write_text("5")

@@ -1,7 +1,7 @@
-"""One PySyncObj server: python -m benchmarks.pysyncobj_server HTTP_PORT ADDRESS PEER,PEER JOURNAL sync|nosync
+"""Run one PySyncObj server: python -m benchmarks.pysyncobj_server HTTP_PORT ADDRESS PEER,PEER JOURNAL sync|nosync
 
-PySyncObj has no network protocol for clients. This server adds the cheapest possible HTTP: it searches the request for
-the needed bytes instead of parsing it, and the body of a response has two bytes.
+PySyncObj has no client protocol, so this server adds the cheapest possible HTTP front end. It scans each request for
+the bytes it needs instead of parsing it, and responds with a two-byte body.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def main() -> None:
 
 
 def _sync_every_entry() -> None:
-    """Make `add` sync the journal, which never syncs by itself. A server acknowledges an entry when `add` returns."""
+    """Patch `add` to sync the journal, which PySyncObj never does. Entries are acknowledged when `add` returns."""
     journal = importlib.import_module("pysyncobj.journal").FileJournal
     add = journal.add
 
@@ -38,7 +38,7 @@ def _sync_every_entry() -> None:
 async def _serve(http_port: int, address: str, peers: list[str], journal: str) -> None:
     pysyncobj = importlib.import_module("pysyncobj")
     store = importlib.import_module("pysyncobj.batteries").ReplDict()
-    # With batches a command waits for the next tick, 50 to 100 ms. Without them PySyncObj is several times faster.
+    # With batching, a command waits 50 to 100 ms for the next tick. PySyncObj is several times faster without it.
     conf = pysyncobj.SyncObjConf(journalFile=journal, appendEntriesUseBatch=False)
     server = pysyncobj.SyncObj(address, peers, conf, consumers=[store])
     loop = asyncio.get_running_loop()
@@ -69,7 +69,7 @@ class _Front(asyncio.Protocol):
         return {"ready": self._server.isReady(), "leader": self._server._isLeader()}
 
     def _committed(self, _result: Any, error: int) -> None:
-        """Called in the thread of PySyncObj."""
+        """Respond to a completed write. This runs on PySyncObj's thread."""
         status = b"503 Service Unavailable" if error else b"200 OK"
         self._loop.call_soon_threadsafe(self._answer, status, b"{}")
 

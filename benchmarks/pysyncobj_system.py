@@ -1,4 +1,4 @@
-"""Runs PySyncObj with a journal file and a minimal HTTP front end (see pysyncobj_server.py)."""
+"""Run PySyncObj with a journal file and a minimal HTTP front end (see pysyncobj_server.py)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from raftsim.agent.free_ports import free_ports
 
 @dataclass(frozen=True, slots=True)
 class PySyncObj:
-    """With `sync`, a server syncs every journal entry (msync) before it acknowledges the entry."""
+    """A launcher for PySyncObj clusters. With `sync`, servers msync each journal entry before acknowledging it."""
 
     name: str
     sync: bool

@@ -1,4 +1,4 @@
-"""Runs raftsim agents like `raftsim cluster start`. Writes use HTTP (`PUT /v1/var/...`) or the client protocol."""
+"""Run raftsim agents as `raftsim cluster start` does. Writes use HTTP (`PUT /v1/var/...`) or the client protocol."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ DEFAULTS = ClusterSpec(http_port=0, rpc_port=0)
 
 @dataclass(frozen=True, slots=True)
 class Raftsim:
-    """Starts clusters of raftsim agents. `extra` adds keys to the `raftsim` block of their configuration."""
+    """A launcher for raftsim clusters. `extra` adds keys to the `raftsim` block of each agent's configuration."""
 
     name: str = "raftsim HTTP"
     spec: ClusterSpec = DEFAULTS

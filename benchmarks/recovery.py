@@ -1,9 +1,9 @@
-"""Measures the restart of a server with a long log, and the join of an empty one: python -m benchmarks.recovery -help
+"""Measure restarting with a long log and joining with an empty disk: python -m benchmarks.recovery -help
 
-For the restart, the benchmark writes the data directory of a cluster of one with the storage code of the server. It
-writes no snapshots, so the server must read and apply every entry. The figures are the time until the server answers,
-the time until it has committed a write, which needs every earlier entry, and its resident memory. For the join, see
-install.py.
+For the restart, the benchmark uses the server's storage code to write the data directory of a single-server cluster.
+There are no snapshots, so the server has to read and apply every entry. The benchmark reports the time until the server
+responds, the time until it commits a write (which requires all earlier entries), and its resident memory. For the join,
+see install.py.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ from raftsim.raft.log import COMMAND, Entry, HardState
 from raftsim.raft.output import Write
 
 PARTS = ["log", "snapshot"]
-PATHS = 1000  # different variables; the log is long, but the state is small
-_BATCH = 1000  # entries in one write
+PATHS = 1000  # the number of distinct variables, so the log is long but the state is small
+_BATCH = 1000  # entries per write
 
 
 def main(args: Sequence[str]) -> None:
@@ -77,7 +77,7 @@ def _recover(entries: int) -> Row:
 
 
 def _write_log(config_path: Path, entries: int) -> None:
-    """Write a log of `entries` for the server with this configuration."""
+    """Write a log with `entries` entries for the server with this configuration file."""
     with fresh(config_path) as (data, identity):
         for seq, start in enumerate(range(0, entries, _BATCH), start=1):
             numbers = range(start, min(start + _BATCH, entries))

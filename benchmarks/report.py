@@ -1,4 +1,4 @@
-"""Output of all benchmarks: progress on stderr, the machine and the tables on stdout, and optional files."""
+"""Report benchmark results. Progress goes to stderr, and the machine description and tables go to stdout or files."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from typing import Any
 import raftsim
 
 Row = dict[str, Any]  # one measurement
-Cells = list[list[str]]  # a table; the first row is the head
+Cells = list[list[str]]  # a table whose first row is the header
 
-_LOAD_BEFORE = os.getloadavg()[0]  # load average of the machine before the benchmark
+_LOAD_BEFORE = os.getloadavg()[0]  # the load average before the benchmark started
 
 
 def progress(line: str) -> None:
@@ -32,7 +32,7 @@ def say(line: str = "") -> None:
 
 
 def machine() -> str:
-    """Describe the hardware, the load average and the versions of the measured software."""
+    """Describe the hardware, the load average, and the versions of the software being measured."""
     cpu = next((line.partition(":")[2].strip() for line in _lines("/proc/cpuinfo") if "model name" in line), "?")
     memory_kb = next((int(line.split()[1]) for line in _lines("/proc/meminfo") if line.startswith("MemTotal")), 0)
     packages = [f"{name} {_version(name)}" for name in ("uvloop", "aiohttp", "msgpack", "PySyncObj")]
@@ -45,7 +45,7 @@ def machine() -> str:
 
 
 def table(rows: Sequence[Sequence[str]]) -> str:
-    """Format a Markdown table. The first row is the head."""
+    """Format a Markdown table. The first row is the header."""
     widths = [max(len(cell) for cell in column) for column in zip(*rows, strict=True)]
     lines = [" | ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)) for row in rows]
     lines.insert(1, " | ".join("-" * width for width in widths))
@@ -53,7 +53,10 @@ def table(rows: Sequence[Sequence[str]]) -> str:
 
 
 def publish(files: Namespace, benchmark: str, args: Sequence[str], rows: list[Row], tables: Sequence[Cells]) -> None:
-    """Print the tables. Write the measurements to the -json file, the command line and tables to the -markdown file."""
+    """Print the tables and write any requested files.
+
+    The -json file receives the measurements, and the -markdown file receives the command line and tables.
+    """
     shown = "\n\n".join(table(cells) for cells in tables)
     say(f"{machine()}\n\n{shown}")
     if files.json:

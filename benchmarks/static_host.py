@@ -1,4 +1,4 @@
-"""A plain web server for folders of static files."""
+"""Serve a directory of static files over HTTP."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from threading import Thread
 
 
 class Quiet(SimpleHTTPRequestHandler):
-    """Serves files, and notes their paths in place of printing them."""
+    """A file handler that records request paths instead of logging them."""
 
     asked: list[str] = []  # noqa: RUF012 - one list for all requests
 
@@ -21,7 +21,7 @@ class Quiet(SimpleHTTPRequestHandler):
 
 @contextmanager
 def served(folder: Path) -> Iterator[str]:
-    """The URL of the folder, without a slash at its end."""
+    """Serve a directory and yield its URL, without a trailing slash."""
     with ThreadingHTTPServer(("127.0.0.1", 0), partial(Quiet, directory=folder)) as server:
         thread = Thread(target=server.serve_forever)
         thread.start()

@@ -1,4 +1,4 @@
-"""Measures complete runs of the swarm for benchmarks.simulation, with all checkers and the start of the processes."""
+"""Measure complete swarm runs for benchmarks.simulation, including all checkers and process startup."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from raftsim.bughunt.sweep.subjects import Swarm
 
 @dataclass(frozen=True, slots=True)
 class Timed(Swarm):
-    """A swarm that stores the CPU time of a run in `Result.drawn`, in place of the random settings."""
+    """A swarm that stores each run's CPU time in `Result.drawn` instead of the random settings."""
 
     def run(self, seed: int) -> Result:
         began = time.process_time()
@@ -25,7 +25,7 @@ class Timed(Swarm):
 
 
 def sweep(workers: int, seeds: int, storm_s: float) -> Row:
-    """Run the seeds from 0 on in `workers` processes. Raises BenchmarkError if a seed fails."""
+    """Run `seeds` seeds, starting at 0, in `workers` processes. Raises BenchmarkError if a seed fails."""
     results: list[Result] = []
     began = time.perf_counter()
     with processes(workers) as executor:
@@ -50,7 +50,7 @@ def sweep(workers: int, seeds: int, storm_s: float) -> Row:
 
 
 def table(rows: Sequence[Row]) -> Cells:
-    """A table with one line for each number of processes. Efficiency is the speed per process relative to the first."""
+    """Return a table with one row per process count. Efficiency is the speed per process relative to the first row."""
     cells = [["swarm in pure Python, processes", "seeds/h", "efficiency", "CPU s a seed, mean", "median"]]
     first = rows[0]["seeds_per_hour"] / rows[0]["workers"]
     for row in rows:

@@ -1,4 +1,4 @@
-"""The interface between a benchmark and a measured system: a cluster of servers that accept writes."""
+"""Define the interface between a benchmark and the system under test, which is a cluster that accepts writes."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ VALUE_BYTES = 256
 HTTP = "http"
 FRAMES = "frames"
 GRPC = "grpc"
-ETCD_PUT = "/etcdserverpb.KV/Put"  # the method that GRPC clients call
+ETCD_PUT = "/etcdserverpb.KV/Put"  # the method that gRPC clients call
 START_TIMEOUT_S = 30.0
 
 
 class BenchmarkError(Exception):
-    """A measurement is impossible. The message is one sentence."""
+    """A measurement couldn't be taken. The message is a single sentence."""
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
     name: str
-    port: int  # for writes, on 127.0.0.1
+    port: int  # the port on 127.0.0.1 that accepts writes
 
 
 class Cluster(Protocol):
@@ -37,7 +37,7 @@ class Cluster(Protocol):
 
     @property
     def protocol(self) -> str:
-        """HTTP, FRAMES for raftsim's client protocol, or GRPC for puts to etcd."""
+        """The write protocol: HTTP, FRAMES for raftsim's client protocol, or GRPC for etcd."""
 
     @property
     def servers(self) -> list[Server]: ...
@@ -46,19 +46,19 @@ class Cluster(Protocol):
         """Wait for a leader and return it."""
 
     def put_request(self, server: Server, number: int) -> bytes:
-        """The request that writes VALUE_BYTES to the key `number`: all its bytes, or with GRPC only the message.
+        """Return an encoded request that writes VALUE_BYTES bytes to the key `number`.
 
-        The server answers after the write is committed.
+        For GRPC, this is only the protobuf message. The server responds once the write is committed.
         """
 
     def pid(self, server: Server) -> int:
-        """The process id of the server."""
+        """Return the server's process ID."""
 
     def kill(self, server: Server) -> None:
-        """Send SIGKILL and return at once."""
+        """Send SIGKILL and return immediately."""
 
     def restart(self, server: Server) -> None:
-        """Start a killed server again on its data."""
+        """Restart a killed server with its existing data."""
 
     def stop(self) -> None:
         """Stop all servers."""
@@ -69,10 +69,10 @@ class System(Protocol):
     def name(self) -> str: ...
 
     def missing(self) -> str | None:
-        """The reason why the system cannot start on this machine, or None."""
+        """Return the reason that the system can't run on this machine, or None if it can."""
 
     def start(self, directory: Path, servers: int = SERVERS) -> Cluster:
-        """Start new servers with their data below `directory` and wait until they accept writes.
+        """Start new servers with their data under `directory`, and wait until they accept writes.
 
         Raises BenchmarkError.
         """
@@ -97,13 +97,13 @@ def http_request(method: str, path: str, port: int, body: bytes) -> bytes:
 
 
 def value(number: int) -> str:
-    """A text of VALUE_BYTES, made from `number`."""
+    """Return a string of VALUE_BYTES characters, derived from `number`."""
     seed = f"{number:08}".encode()
     return base64.b64encode((seed * VALUE_BYTES)[: VALUE_BYTES * 3 // 4]).decode()
 
 
 def wait_for(look: Callable[[], T | None], what: str) -> T:
-    """Call `look` until it returns a result. Raises BenchmarkError after START_TIMEOUT_S."""
+    """Call `poll` until it returns a result. Raises BenchmarkError after START_TIMEOUT_S."""
     deadline = time.monotonic() + START_TIMEOUT_S
     while True:
         found = look()

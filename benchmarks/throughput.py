@@ -1,7 +1,7 @@
-"""Measures committed 256-byte writes per second on loopback: python -m benchmarks.throughput -help
+"""Measure committed 256-byte writes per second on loopback: python -m benchmarks.throughput -help
 
-Every round starts each system anew and loads it with each number of clients. Only one system runs at a time. The
-clients write through the leader. Figures are medians of the rounds. Compare only figures of the same run.
+Each round starts a fresh cluster of each system and loads it at each client count. Only one system runs at a time, and
+clients write through the leader. Results are medians across the rounds. Only compare results from the same run.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ def main(args: Sequence[str]) -> None:
 
 
 def _drive(system: System, servers: int, round: int, clients: Sequence[int], seconds: float) -> list[Row]:
-    """Load one system. Returns a row for each number of clients, with the result or the error."""
+    """Load one system, and return a row with the result or error for each client count."""
     rows = []
     with running(system, servers) as cluster:
         for number in clients:
@@ -77,14 +77,14 @@ def _line(row: Row) -> str:
 
 
 def _tables(rows: Sequence[Row], sizes: Sequence[int], clients: Sequence[int]) -> list[Cells]:
-    """Tables of the writes per second and CPU time per write, or, for several cluster sizes, of writes by size."""
+    """Return tables of throughput and CPU time per write, or of throughput by cluster size if there are several."""
     if len(sizes) > 1:
         return [_growth(rows, sizes, number) for number in clients]
     return [_writes(rows, clients), _costs(rows, clients)]
 
 
 def _median(rows: Sequence[Row], key: str, **place: object) -> float:
-    """The median of `key` over the rounds, or NaN if every round failed."""
+    """Return the median of `key` across the rounds, or NaN if every round failed."""
     figures = [row[key] for row in rows if place.items() <= row.items() and "error" not in row]
     return median(figures) if figures else nan
 
@@ -106,7 +106,7 @@ def _writes(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
 
 
 def _costs(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
-    """Medians of the CPU time per write. The figure for followers is their mean."""
+    """Return a table of the median CPU time per write. The follower value is the mean across followers."""
     cells = [["CPU us a write (leader/follower/load)", *map(_clients, clients)]]
     for name in _names(rows):
         row = [name]
@@ -120,7 +120,7 @@ def _costs(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
 
 
 def _growth(rows: Sequence[Row], sizes: Sequence[int], clients: int) -> Cells:
-    """Writes per second for each cluster size, and the ratio of the last size to the first."""
+    """Return a table of writes per second by cluster size, with the ratio of the last size to the first."""
     head = [f"writes/s, {_clients(clients)}", *(f"{size} servers" for size in sizes), f"{sizes[-1]} to {sizes[0]}"]
     cells = [head]
     for name in _names(rows):

@@ -1,7 +1,7 @@
-"""Measures how many seeds `raftsim test` plays: python -m benchmarks.user_raft -help
+"""Measure how many seeds per minute `raftsim test` runs: python -m benchmarks.user_raft -help
 
-One process plays the seeds of two right implementations of the tests, one after the other: a class in Python, and the
-same algorithm in JavaScript, which answers over stdin and stdout.
+A single process runs two correct implementations from the test suite, one at a time. The first is a Python class. The
+second is the same algorithm in JavaScript, communicating over stdin and stdout.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def main(args: Sequence[str]) -> None:
 
 
 def _measure(name: str, user: Implementation, seeds: int) -> Row:
-    """Play the seeds from 0 on. Raises BenchmarkError if one breaks a rule."""
+    """Run `seeds` seeds, starting at 0. Raises BenchmarkError if one violates an invariant."""
     began = time.perf_counter()
     for seed in range(seeds):
         violation = Run(user, seed).play().violation
