@@ -57,11 +57,13 @@ PARTS = (
 
 
 def main(args: Sequence[str]) -> None:
-    options = bare_parser("all", "Every benchmark, and one document.")
-    options.add_argument("-out", type=Path, metavar="DIR", required=True, help="where the results go")
+    options = bare_parser("all", "Run every benchmark and collect the results in one document.")
+    options.add_argument("-out", type=Path, metavar="DIR", required=True, help="directory for the results")
     names = [part.name for part in PARTS]
-    options.add_argument("-parts", type=some_of(names), default=names, help=f"of: {', '.join(names)} (all)")
-    options.add_argument("-page", type=Path, metavar="FILE", help="a document whose sections are replaced")
+    options.add_argument(
+        "-parts", type=some_of(names), default=names, help=f"benchmarks to run: {', '.join(names)} (default: all)"
+    )
+    options.add_argument("-page", type=Path, metavar="FILE", help="document to update with the new tables")
     chosen = options.parse_args(args)
     parts = [part for part in PARTS if part.name in chosen.parts]
     for title in (MACHINE, *(part.title for part in parts)) if chosen.page else ():
@@ -88,9 +90,9 @@ def main(args: Sequence[str]) -> None:
             progress(f"error: {part.title}: {error}")
             failed.append(part.title)
         (directory / "results.md").write_text("\n".join(sections))
-    progress(f"{(time.monotonic() - began) / 60:.1f} minutes; see {directory / 'results.md'}")
+    progress(f"Finished in {(time.monotonic() - began) / 60:.1f} minutes. Results are in {directory / 'results.md'}")
     if failed:
-        raise BenchmarkError(f"not measured: {', '.join(failed)}")
+        raise BenchmarkError(f"failed benchmarks: {', '.join(failed)}")
 
 
 def _measure(part: Part, directory: Path) -> str:

@@ -69,9 +69,11 @@ class Checkout:
 
 def main(args: Sequence[str]) -> None:
     parts = [*COMMANDS, DEMO]
-    options = parser("commands", "CPU time of commands, beside that of an older checkout.", ())
-    options.add_argument("-before", type=Path, required=True, metavar="FOLDER", help="the older checkout")
-    options.add_argument("-parts", type=some_of(parts), default=parts, help=f"of: {', '.join(parts)} (all)")
+    options = parser("commands", "Compare the CPU time of commands against an older checkout.", ())
+    options.add_argument("-before", type=Path, required=True, metavar="DIR", help="path to the older checkout")
+    options.add_argument(
+        "-parts", type=some_of(parts), default=parts, help=f"commands to measure: {', '.join(parts)} (default: all)"
+    )
     chosen = options.parse_args(args)
     rows: list[Row] = []
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
@@ -83,7 +85,7 @@ def main(args: Sequence[str]) -> None:
             before_s, now_s = _idle_demos(both) if part == DEMO else _in_turns(both, COMMANDS[part])
             rows.append({"command": part, "before_s": before_s, "now_s": now_s})
             progress(f"{part}: {before_s:.2f} s before, {now_s:.2f} s now")
-    cells = [["CPU seconds", "before", "now", "times as fast"]]
+    cells = [["CPU seconds", "before", "now", "speedup"]]
     for row in rows:
         before_s, now_s = row["before_s"], row["now_s"]
         cells.append([row["command"], f"{before_s:.2f}", f"{now_s:.2f}", f"{before_s / now_s:.1f}"])
@@ -105,7 +107,7 @@ def _in_turns(checkouts: Sequence[Checkout], words: Sequence[str]) -> list[float
                 if ended:
                     running.pop(checkout).returncode = status
                     if status:
-                        raise BenchmarkError(f"raftsim {words[0]} has failed in {checkout.folder.name}")
+                        raise BenchmarkError(f"raftsim {words[0]} failed in the {checkout.folder.name!r} checkout")
                     taken[checkout].append(usage.ru_utime + usage.ru_stime)
     finally:
         for process in running.values():
@@ -132,7 +134,7 @@ def _idle_demos(checkouts: Sequence[Checkout]) -> list[float]:
         time.sleep(IDLE_S)
         servers = [_server_pids(checkout) for checkout in checkouts]
         if not all(servers):
-            raise BenchmarkError("a demo has not started")
+            raise BenchmarkError("a demo failed to start")
         pids = [[demo.pid, *some] for demo, some in zip(demos, servers, strict=True)]
         began = [sum(map(cpu_s, some)) for some in pids]
         time.sleep(IDLE_S)

@@ -24,7 +24,7 @@ class Etcd:
     protocol: str = HTTP  # or GRPC
 
     def missing(self) -> str | None:
-        return None if shutil.which("etcd") else "there is no etcd in PATH (Debian: etcd-server)"
+        return None if shutil.which("etcd") else "etcd isn't on the PATH (Debian package: etcd-server)"
 
     def start(self, directory: Path, servers: int = SERVERS) -> EtcdCluster:
         ports = free_ports("127.0.0.1", 2 * servers)
@@ -54,7 +54,7 @@ class Etcd:
 
 class EtcdCluster(ProcessCluster):
     def leader(self) -> Server:
-        return wait_for(self._find_leader, "etcd: no leader")
+        return wait_for(self._find_leader, "etcd to elect a leader")
 
     def _find_leader(self) -> Server | None:
         for server in self.servers:

@@ -41,7 +41,7 @@ SYSTEMS: list[System] = [
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("failover", "Seconds until a write succeeds after kill -9 of the leader.", SYSTEMS)
+    options = parser("failover", "Measure the time until a write succeeds after kill -9 of the leader.", SYSTEMS)
     options.add_argument("-trials", type=count, default=30)
     chosen = options.parse_args(args)
     rows: list[Row] = []
@@ -116,7 +116,7 @@ async def _probe(port: int, request: bytes, done: asyncio.Event) -> None:
 
 
 def _summary(rows: Sequence[Row]) -> Cells:
-    cells = [["after kill -9 of the leader, seconds", "trials", "median", "least", "most"]]
+    cells = [["downtime after kill -9 of the leader, s", "trials", "median", "min", "max"]]
     for name in dict.fromkeys(row["system"] for row in rows):
         outages = [row["outage_s"] for row in rows if row["system"] == name]
         figures = (median(outages), min(outages), max(outages))

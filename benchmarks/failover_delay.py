@@ -28,10 +28,12 @@ LIMIT_S: Final = 300.0  # the time limit for one election
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("failover_delay", "Simulated failover by network delay, with and without fast failover.", [])
-    options.add_argument("-servers", type=sizes, default=[3, 5], help="cluster sizes (3,5)")
-    options.add_argument("-delays", type=_delays, default=DELAYS_MS, help="one-way delays in ms (0.1 to 150)")
-    options.add_argument("-seeds", type=count, default=200, help="trials for each figure (200)")
+    options = parser(
+        "failover_delay", "Measure simulated failover by network delay, with and without fast failover.", []
+    )
+    options.add_argument("-servers", type=sizes, default=[3, 5], help="cluster sizes (default: 3,5)")
+    options.add_argument("-delays", type=_delays, default=DELAYS_MS, help="one-way delays in ms (default: 0.1 to 150)")
+    options.add_argument("-seeds", type=count, default=200, help="trials per data point (default: 200)")
     chosen = options.parse_args(args)
     if min(chosen.servers) < 3:
         options.error("-servers: a cluster needs at least 3 servers to survive a failure")

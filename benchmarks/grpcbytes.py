@@ -64,7 +64,7 @@ class Calls:
             self._stream += 2
             self._block = _AGAIN
         if self._window < 0:
-            raise ValueError("more was sent than the server has room for")
+            raise ValueError("the requests exceed the server's flow-control window")
         return b"".join(frames)
 
     def feed(self, data: bytes) -> tuple[list[tuple[int, bool]], bytes]:
@@ -104,7 +104,7 @@ class Calls:
 
     def _control(self, kind: int, flags: int, stream: int, payload: bytes) -> bytes:
         if kind == _GOAWAY:
-            raise ValueError(f"the server ends the connection: {payload[8:].decode(errors='replace')}")
+            raise ValueError(f"the server closed the connection: {payload[8:].decode(errors='replace')}")
         if kind == _WINDOW_UPDATE and stream == 0:
             self._window += int.from_bytes(payload)
         if kind == _SETTINGS and not flags & _ACK:

@@ -49,7 +49,7 @@ class _State:
 
 def measure(megabytes: int) -> Row:
     """Install a snapshot of about `megabytes` MB and return the measurements. Raises BenchmarkError."""
-    progress(f"making a snapshot of {megabytes} MB")
+    progress(f"creating a {megabytes} MB snapshot")
     state = _state(megabytes << 20)
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         local = LocalCluster.create(Path(directory) / "cluster", DEFAULTS, tied=True)
@@ -82,7 +82,7 @@ def _state(wanted_bytes: int) -> _State:
 def _give(node: ClusterNode, state: _State) -> None:
     """Write `state` to the disk of a server that has never started, as if it had received the snapshot."""
     with fresh(node.directory / "agent.json") as (data, identity):
-        assert identity.first is not None, "it does not wait to be added"
+        assert identity.first is not None, "the agent must be an initial server"
         meta = SnapshotMeta(1 + state.variables, 1, identity.first, 1)
         offset = 0
         for number, part in enumerate(state.parts, start=1):
@@ -95,19 +95,19 @@ def _install(local: LocalCluster, first: Sequence[ClusterNode], third: ClusterNo
     _start(first)
     leader = local.await_leader(_TIMEOUT_S)
     if leader is None or leader.pid is None:
-        raise BenchmarkError("the two servers with the snapshot elect no leader")
+        raise BenchmarkError("the two servers with the snapshot didn't elect a leader")
     http_port = local.nodes[leader.name].plan.http_port
     with _Client(http_port) as client:
-        _await(client.has_answer, "the leader answers no write")  # It may still be restoring its snapshot.
+        _await(client.has_answer, "the leader didn't accept a write")  # It may still be restoring its snapshot.
         time.sleep(BEFORE_S)
         forget_peak(leader.pid)
         before_mb, _ = memory_mb(leader.pid)
         began = time.monotonic()
         _start([third])
         serves_s = time.monotonic() - began
-        _await(lambda: _has_snapshot(third), "the third server has no snapshot")
+        _await(lambda: _has_snapshot(third), "the third server didn't receive the snapshot")
         received_s = time.monotonic() - began
-        _await(lambda: _has_caught_up(local.nodes[leader.name], third), "the third server does not catch up")
+        _await(lambda: _has_caught_up(local.nodes[leader.name], third), "the third server didn't catch up")
         caught_up_s = time.monotonic() - began
     process = third.process()
     assert process is not None
@@ -200,12 +200,12 @@ def cells(row: Row) -> Cells:
     """Return a table with one row per measurement, because a single row would be too wide."""
     return [
         ["snapshot install", f"{row['snapshot_mb']:.0f} MB, {row['variables']:,} variables"],
-        ["the empty server serves after", f"{row['serves_s']:.2f} s"],
-        ["has the whole snapshot on its disk after", f"{row['received_s']:.2f} s ({row['mb_per_s']:.0f} MB/s)"],
-        ["has caught up after", f"{row['caught_up_s']:.2f} s"],
-        ["a client's longest gap between two writes meanwhile", f"{row['gap_ms']:.0f} ms"],
-        [f"the same in {BEFORE_S:g} s before", f"{row['gap_before_ms']:.0f} ms"],
+        ["time until the empty server is serving", f"{row['serves_s']:.2f} s"],
+        ["time until the snapshot is on its disk", f"{row['received_s']:.2f} s ({row['mb_per_s']:.0f} MB/s)"],
+        ["time until it has caught up", f"{row['caught_up_s']:.2f} s"],
+        ["longest write gap during the install", f"{row['gap_ms']:.0f} ms"],
+        [f"longest write gap in the {BEFORE_S:g} s before", f"{row['gap_before_ms']:.0f} ms"],
         ["elections", f"{row['elections']}"],
-        ["leader's memory before, at most", f"{row['leader_before_mb']:.0f} MB, {row['leader_peak_mb']:.0f} MB"],
-        ["follower's memory after, at most", f"{row['follower_mb']:.0f} MB, {row['follower_peak_mb']:.0f} MB"],
+        ["leader memory (before, peak)", f"{row['leader_before_mb']:.0f} MB, {row['leader_peak_mb']:.0f} MB"],
+        ["follower memory (after, peak)", f"{row['follower_mb']:.0f} MB, {row['follower_peak_mb']:.0f} MB"],
     ]

@@ -74,7 +74,7 @@ class _Connection(asyncio.Protocol):
         self.begun = asyncio.Event()  # set once every client on this connection has received a response
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = transport  # type: ignore[assignment]  # uvloop's is no subclass
+        self._transport = transport  # type: ignore[assignment]  # uvloop's transport isn't a subclass
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         self._run.lost()
@@ -205,7 +205,7 @@ class _Run:
                     await client.begun.wait()
         except TimeoutError:
             silent = sum(not client.begun.is_set() for client in clients)
-            raise BenchmarkError(f"{silent} clients had no answer within {FIRST_ANSWER_S:g} s") from None
+            raise BenchmarkError(f"{silent} clients received no response within {FIRST_ANSWER_S:g} s") from None
         await asyncio.sleep(self._spec.warm_up_s)
         self._measuring = True
         began, cpu = time.perf_counter(), self._cpu_s()

@@ -20,7 +20,7 @@ class Nomad:
     name: str = "Nomad"
 
     def missing(self) -> str | None:
-        return None if shutil.which("nomad") else "there is no nomad in PATH"
+        return None if shutil.which("nomad") else "nomad isn't on the PATH"
 
     def start(self, directory: Path, servers: int = SERVERS) -> NomadCluster:
         free = iter(free_ports(_HOST, 3 * servers))
@@ -46,7 +46,7 @@ class Nomad:
 
 class NomadCluster(ProcessCluster):
     def leader(self) -> Server:
-        return wait_for(self._find_leader, "Nomad: no leader that takes writes")
+        return wait_for(self._find_leader, "Nomad to elect a leader that accepts writes")
 
     def _find_leader(self) -> Server | None:
         """Return the leader if it accepts writes. A new leader can't store variables until it has generated its key."""

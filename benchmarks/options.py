@@ -21,20 +21,23 @@ MAX_SERVERS = 9  # per cluster, because they all run on this machine
 def bare_parser(module: str, purpose: str) -> argparse.ArgumentParser:
     """Return a parser that supports -help, which argparse would otherwise read as -h with a value."""
     made = argparse.ArgumentParser(prog=f"python -m benchmarks.{module}", description=purpose, add_help=False)
-    made.add_argument("-h", "-help", action="help", help="show this and exit")
+    made.add_argument("-h", "-help", action="help", help="show this help and exit")
     return made
 
 
 def parser(module: str, purpose: str, systems: Sequence[System]) -> argparse.ArgumentParser:
     """Return a parser with -json and -markdown, plus -systems if `systems` isn't empty."""
     made = bare_parser(module, purpose)
-    made.add_argument("-json", type=_new_file, metavar="FILE", help="write everything measured there")
-    made.add_argument(
-        "-markdown", type=_new_file, metavar="FILE", help="write the tables there, under the command line"
-    )
+    made.add_argument("-json", type=_new_file, metavar="FILE", help="write all measurements to FILE")
+    made.add_argument("-markdown", type=_new_file, metavar="FILE", help="write the command line and tables to FILE")
     if systems:
         names = [system.name for system in systems]
-        made.add_argument("-systems", type=some_of(names), default=names, help=f"of: {', '.join(names)} (all)")
+        made.add_argument(
+            "-systems",
+            type=some_of(names),
+            default=names,
+            help=f"systems to measure: {', '.join(names)} (default: all)",
+        )
     return made
 
 
@@ -42,7 +45,7 @@ def _new_file(text: str) -> Path:
     """Parse an output path, rejecting an invalid one before the long measurement starts."""
     path = Path(text)
     if path.is_dir() or not path.parent.is_dir():
-        raise argparse.ArgumentTypeError(f"no file can be written at {text}")
+        raise argparse.ArgumentTypeError(f"can't write a file at {text}")
     return path
 
 
@@ -50,7 +53,7 @@ def duration(text: str) -> float:
     """Parse a number of seconds. Raises ValueError or ArgumentTypeError."""
     number = float(text)
     if not 0 < number <= MAX_SECONDS:
-        raise argparse.ArgumentTypeError(f"must be more than 0 and at most {MAX_SECONDS}, got {text}")
+        raise argparse.ArgumentTypeError(f"must be greater than 0 and at most {MAX_SECONDS}, got {text}")
     return number
 
 
@@ -58,7 +61,7 @@ def sizes(text: str) -> list[int]:
     """Parse a list of cluster sizes, such as 3,5,7."""
     found = counts(text)
     if max(found) > MAX_SERVERS:
-        raise argparse.ArgumentTypeError(f"at most {MAX_SERVERS} servers, got {text}")
+        raise argparse.ArgumentTypeError(f"a cluster can have at most {MAX_SERVERS} servers, got {text}")
     return found
 
 
@@ -71,7 +74,7 @@ def count(text: str) -> int:
     """Parse a positive integer. Raises ValueError or ArgumentTypeError."""
     number = int(text)
     if not 0 < number <= MAX_COUNT:
-        raise argparse.ArgumentTypeError(f"must be a whole number from 1 to {MAX_COUNT}, got {text}")
+        raise argparse.ArgumentTypeError(f"must be an integer from 1 to {MAX_COUNT}, got {text}")
     return number
 
 
@@ -82,7 +85,7 @@ def some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
         names = text.split(",")
         unknown = [name for name in names if name not in known]
         if unknown:
-            raise argparse.ArgumentTypeError(f"{unknown[0]!r} is none of: {', '.join(known)}")
+            raise argparse.ArgumentTypeError(f"invalid choice {unknown[0]!r} (choose from {', '.join(known)})")
         return names
 
     return parse

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, CDPSession, Page
 
 PYODIDE: Final = Path("tests/web/node_modules/pyodide")  # the tests' copy, if npm has installed it
-SEEN: Final = {"tour": "a server can be touched after", "live": "the cluster is seen after"}
+SEEN: Final = {"tour": "time until a server is clickable", "live": "time until the cluster is shown"}
 PARTS: Final = ("open", "frames", "kill", "site")
 FLAGS: Final = ("--disable-background-networking", "--disable-component-update", "--disable-gpu")
 PATIENCE_MS: Final = 600_000
@@ -173,16 +173,31 @@ def _ours_s(session: CDPSession) -> float:
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("page", "The web page, in Chromium.", ())
-    options.add_argument("-parts", type=some_of(PARTS), default=list(PARTS), help=f"of: {', '.join(PARTS)} (all)")
-    options.add_argument("-events", type=counts, default=[100_000], help="of the traces that are opened (100000)")
-    options.add_argument("-trials", type=count, default=10, help="kills of a leader (10)")
-    options.add_argument("-pyodide", type=Path, metavar="DIR", help=f"for a site with a live cluster ({PYODIDE})")
-    options.add_argument("-rounds", type=count, default=3, help="of all else; the median counts (3)")
+    options = parser("page", "Measure the web UI in Chromium.", ())
+    options.add_argument(
+        "-parts",
+        type=some_of(PARTS),
+        default=list(PARTS),
+        help=f"measurements to run: {', '.join(PARTS)} (default: all)",
+    )
+    options.add_argument("-events", type=counts, default=[100_000], help="trace sizes, in events (default: 100000)")
+    options.add_argument("-trials", type=count, default=10, help="number of times to kill the leader (default: 10)")
+    options.add_argument(
+        "-pyodide",
+        type=Path,
+        metavar="DIR",
+        help=f"Pyodide package for the site's simulated cluster (default: {PYODIDE})",
+    )
+    options.add_argument(
+        "-rounds",
+        type=count,
+        default=3,
+        help="repetitions of the other measurements; the median is reported (default: 3)",
+    )
     chosen = options.parse_args(args)
     path = shutil.which("chromium")
     if path is None or find_spec("playwright") is None:
-        raise BenchmarkError("this needs chromium on PATH, and playwright from PyPI")
+        raise BenchmarkError("this benchmark requires chromium on the PATH and playwright from PyPI")
     from playwright.sync_api import sync_playwright
 
     rows: list[Row] = []
@@ -203,7 +218,7 @@ def main(args: Sequence[str]) -> None:
 def _measured(browser: Browser, directory: Path, chosen: Namespace) -> Iterator[Row]:
     trace = directory / "run.jsonl.gz"
     for events in chosen.events if "open" in chosen.parts else ():
-        progress(f"making a trace of {events:,} events")
+        progress(f"generating a trace with {events:,} events")
         long(trace, events)
         if parts_file(trace).exists():
             yield from jumping(browser, trace, events)
@@ -229,30 +244,30 @@ def _cells(rows: Sequence[Row]) -> Cells:
     def middle(key: str, **of: int | str) -> float:
         return float(median(row[key] for row in rows if key in row and of.items() <= row.items()))
 
-    cells = [["the page", "median"]]
+    cells = [["web UI", "median"]]
     for events in dict.fromkeys(row["events"] for row in rows if "events" in row):
         cells += [
-            [f"{events:,} events: something is seen after", f"{middle('shown_s', events=events):.2f} s"],
-            ["CPU time until then", f"{middle('shown_cpu_s', events=events):.2f} s"],
-            ["all of them are read after", f"{middle('read_s', events=events):.2f} s"],
-            ["CPU time until then", f"{middle('cpu_s', events=events):.2f} s"],
+            [f"{events:,} events: time to first display", f"{middle('shown_s', events=events):.2f} s"],
+            ["CPU time to first display", f"{middle('shown_cpu_s', events=events):.2f} s"],
+            ["time to load all events", f"{middle('read_s', events=events):.2f} s"],
+            ["CPU time to load all events", f"{middle('cpu_s', events=events):.2f} s"],
         ]
         if any("moment_s" in row and row["events"] == events for row in rows):
-            cells.append(["with its parts: any moment is seen after", f"{middle('moment_s', events=events):.2f} s"])
+            cells.append(["time to seek, with the .parts file", f"{middle('moment_s', events=events):.2f} s"])
     if any("messages" in row for row in rows):
         cells += [
-            [f"9 servers, {middle('messages'):.0f} messages: frames", f"{middle('frames_per_s'):.0f}/s"],
-            ["CPU time a frame", f"{middle('cpu_ms_a_frame'):.1f} ms"],
-            ["of it for script, style and layout", f"{middle('ours_ms_a_frame'):.1f} ms"],
+            [f"9 servers, {middle('messages'):.0f} messages: frame rate", f"{middle('frames_per_s'):.0f}/s"],
+            ["CPU time per frame", f"{middle('cpu_ms_a_frame'):.1f} ms"],
+            ["script, style, and layout time per frame", f"{middle('ours_ms_a_frame'):.1f} ms"],
         ]
     if any("seen_s" in row for row in rows):
-        cells.append(["a killed leader is seen after", f"{1000 * middle('seen_s'):.0f} ms"])
+        cells.append(["time to show a killed leader", f"{1000 * middle('seen_s'):.0f} ms"])
     for site in dict.fromkeys(row["site"] for row in rows if "site" in row):
         cells += [
-            [f"static files, {site}: compressed", f"{middle('megabytes', site=site):.1f} MB"],
+            [f"static site, {site}: compressed size", f"{middle('megabytes', site=site):.1f} MB"],
             [SEEN[site], f"{middle('cold_s', site=site):.2f} s"],
             ["with a warm cache", f"{middle('warm_s', site=site):.2f} s"],
-            ["frames", f"{middle('site_frames_per_s', site=site):.0f}/s"],
+            ["frame rate", f"{middle('site_frames_per_s', site=site):.0f}/s"],
         ]
     return cells
 

@@ -34,7 +34,7 @@ def write_site(folder: Path, pyodide: Path | None) -> None:
     live = [f"-pyodide={pyodide}"] if pyodide else []
     written = subprocess.run([sys.executable, "-m", "raftsim", "site", str(folder), *live], check=False)
     if written.returncode:
-        raise BenchmarkError("the site could not be written")
+        raise BenchmarkError("failed to build the site")
 
 
 def starting(browser: Browser, site: Path, name: str) -> Row:

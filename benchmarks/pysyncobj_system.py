@@ -20,7 +20,7 @@ class PySyncObj:
     sync: bool
 
     def missing(self) -> str | None:
-        return None if importlib.util.find_spec("pysyncobj") else "pysyncobj is not installed (pip install pysyncobj)"
+        return None if importlib.util.find_spec("pysyncobj") else "pysyncobj isn't installed (pip install pysyncobj)"
 
     def start(self, directory: Path, servers: int = SERVERS) -> PySyncObjCluster:
         ports = free_ports("127.0.0.1", 2 * servers)
@@ -37,7 +37,7 @@ class PySyncObj:
 
 class PySyncObjCluster(ProcessCluster):
     def leader(self) -> Server:
-        return wait_for(self._find_leader, "PySyncObj: no leader that is ready")
+        return wait_for(self._find_leader, "PySyncObj to elect a leader and become ready")
 
     def _find_leader(self) -> Server | None:
         states = {server: ask(server.port, "GET", "/") for server in self.servers}

@@ -75,7 +75,7 @@ class RaftsimCluster:
     def leader(self) -> Server:
         found = self.local.await_leader(START_TIMEOUT_S)
         if found is None or found.role != LEADER:
-            raise BenchmarkError("raftsim: no leader")
+            raise BenchmarkError("raftsim didn't elect a leader")
         return next(server for server in self.servers if server.name == found.name)
 
     def put_request(self, server: Server, number: int) -> bytes:

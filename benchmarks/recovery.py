@@ -34,10 +34,14 @@ _BATCH = 1000  # entries per write
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("recovery", "Start with a long log, and start with none beside servers with a snapshot.", [])
-    options.add_argument("-parts", type=some_of(PARTS), default=PARTS, help="of: log,snapshot (both)")
-    options.add_argument("-entries", type=counts, default=[100_000, 1_000_000], help="100000,1000000")
-    options.add_argument("-megabytes", type=count, default=100, help="of the snapshot (100)")
+    options = parser("recovery", "Measure startup with a long log, and snapshot installation on an empty server.", [])
+    options.add_argument(
+        "-parts", type=some_of(PARTS), default=PARTS, help="measurements to run: log, snapshot (default: both)"
+    )
+    options.add_argument(
+        "-entries", type=counts, default=[100_000, 1_000_000], help="log lengths (default: 100000,1000000)"
+    )
+    options.add_argument("-megabytes", type=count, default=100, help="snapshot size (default: 100)")
     chosen = options.parse_args(args)
     rows: list[Row] = []
     tables: list[Cells] = []
@@ -92,7 +96,7 @@ def _await_write(port: int) -> None:
         if status == 200:
             return
         if time.monotonic() > deadline:
-            raise BenchmarkError(f"the server takes no write: it answers {status}")
+            raise BenchmarkError(f"the server isn't accepting writes: the last status was {status}")
         time.sleep(0.02)
 
 
@@ -109,7 +113,7 @@ def _answers(port: int) -> Iterator[int]:
 
 
 def _cells(rows: Sequence[Row]) -> Cells:
-    cells = [["entries", "log, MB", "serves after, s", "writes after, s", "memory, MB", "at most, MB"]]
+    cells = [["entries", "log, MB", "time to serve, s", "time to first write, s", "memory, MB", "peak memory, MB"]]
     for row in rows:
         figures = [f"{row[key]:.2f}" for key in ("serves_s", "writes_s")]
         sizes = [f"{row[key]:.0f}" for key in ("log_mb", "rss_mb", "peak_mb")]

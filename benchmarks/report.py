@@ -38,7 +38,7 @@ def machine() -> str:
     packages = [f"{name} {_version(name)}" for name in ("uvloop", "aiohttp", "msgpack", "PySyncObj")]
     return (
         f"{os.cpu_count()} x {cpu}, {memory_kb / 2**20:.0f} GB, {platform.system()} {platform.release()}, "
-        f"load average {_LOAD_BEFORE:.1f} at the beginning.\n"
+        f"load average {_LOAD_BEFORE:.1f} at the start.\n"
         f"raftsim {raftsim.__version__}, {platform.python_implementation()} {platform.python_version()}, "
         f"{', '.join(packages)}, etcd {_etcd_version()}."
     )

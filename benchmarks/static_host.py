@@ -13,7 +13,7 @@ from threading import Thread
 class Quiet(SimpleHTTPRequestHandler):
     """A file handler that records request paths instead of logging them."""
 
-    asked: list[str] = []  # noqa: RUF012 - one list for all requests
+    asked: list[str] = []  # noqa: RUF012 - shared by all requests
 
     def log_message(self, *_: object) -> None:
         self.asked.append(self.path)

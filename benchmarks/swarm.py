@@ -33,7 +33,7 @@ def sweep(workers: int, seeds: int, storm_s: float) -> Row:
     took = time.perf_counter() - began
     failed = [result for result in results if result.verdict == FAILED]
     if failed:
-        raise BenchmarkError(f"seed {failed[0].seed} of the swarm failed: {failed[0].text}")
+        raise BenchmarkError(f"swarm seed {failed[0].seed} failed: {failed[0].text}")
     cpu_s = [result.drawn["cpu_s"] for result in results]
     row: Row = {
         "workers": workers,
@@ -45,13 +45,13 @@ def sweep(workers: int, seeds: int, storm_s: float) -> Row:
         "mean_cpu_s": mean(cpu_s),
         "median_cpu_s": median(cpu_s),
     }
-    progress(f"swarm on {workers}: {row['seeds_per_hour']:,.0f} seeds/h, {row['mean_cpu_s']:.2f} CPU s a seed")
+    progress(f"swarm with -j={workers}: {row['seeds_per_hour']:,.0f} seeds/h, {row['mean_cpu_s']:.2f} CPU s per seed")
     return row
 
 
 def table(rows: Sequence[Row]) -> Cells:
     """Return a table with one row per process count. Efficiency is the speed per process relative to the first row."""
-    cells = [["swarm in pure Python, processes", "seeds/h", "efficiency", "CPU s a seed, mean", "median"]]
+    cells = [["swarm in pure Python, processes", "seeds/h", "efficiency", "mean CPU s per seed", "median"]]
     first = rows[0]["seeds_per_hour"] / rows[0]["workers"]
     for row in rows:
         efficiency = row["seeds_per_hour"] / row["workers"] / first

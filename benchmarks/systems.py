@@ -110,5 +110,5 @@ def wait_for(look: Callable[[], T | None], what: str) -> T:
         if found is not None:
             return found
         if time.monotonic() > deadline:
-            raise BenchmarkError(f"{what}: nothing in {START_TIMEOUT_S:g} s")
+            raise BenchmarkError(f"timed out after {START_TIMEOUT_S:g} s waiting for {what}")
         time.sleep(0.02)

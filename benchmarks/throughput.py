@@ -33,10 +33,10 @@ SYSTEMS: list[System] = [
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("throughput", "Committed writes per second.", SYSTEMS)
-    options.add_argument("-clients", type=counts, default=[1, 16, 64, 256], help="1,16,64,256")
-    options.add_argument("-servers", type=sizes, default=[SERVERS], help="sizes of the clusters (3)")
-    options.add_argument("-seconds", type=duration, default=5.0, help="measured, for each number of clients (5)")
+    options = parser("throughput", "Measure committed writes per second.", SYSTEMS)
+    options.add_argument("-clients", type=counts, default=[1, 16, 64, 256], help="client counts (default: 1,16,64,256)")
+    options.add_argument("-servers", type=sizes, default=[SERVERS], help="cluster sizes (default: 3)")
+    options.add_argument("-seconds", type=duration, default=5.0, help="measurement time per client count (default: 5)")
     options.add_argument("-rounds", type=count, default=3)
     chosen = options.parse_args(args)
     systems = present(SYSTEMS, chosen.systems)
@@ -107,13 +107,13 @@ def _writes(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
 
 def _costs(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
     """Return a table of the median CPU time per write. The follower value is the mean across followers."""
-    cells = [["CPU us a write (leader/follower/load)", *map(_clients, clients)]]
+    cells = [["CPU us per write (leader/follower/load)", *map(_clients, clients)]]
     for name in _names(rows):
         row = [name]
         for number in clients:
             place = {"system": name, "clients": number}
-            found = [found["cpu_us"] for found in rows if place.items() <= found.items() and "error" not in found]
-            parts = [(leader, mean(followers), load) for leader, *followers, load in found]
+            costs = [result["cpu_us"] for result in rows if place.items() <= result.items() and "error" not in result]
+            parts = [(leader, mean(followers), load) for leader, *followers, load in costs]
             row.append("/".join(f"{median(part):.1f}" for part in zip(*parts, strict=True)) or "-")
         cells.append(row)
     return cells
@@ -121,7 +121,11 @@ def _costs(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
 
 def _growth(rows: Sequence[Row], sizes: Sequence[int], clients: int) -> Cells:
     """Return a table of writes per second by cluster size, with the ratio of the last size to the first."""
-    head = [f"writes/s, {_clients(clients)}", *(f"{size} servers" for size in sizes), f"{sizes[-1]} to {sizes[0]}"]
+    head = [
+        f"writes/s, {_clients(clients)}",
+        *("1 server" if size == 1 else f"{size} servers" for size in sizes),
+        f"{sizes[-1]} vs. {sizes[0]}",
+    ]
     cells = [head]
     for name in _names(rows):
         per_s = [_median(rows, "per_s", system=name, servers=size, clients=clients) for size in sizes]

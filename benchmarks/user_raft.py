@@ -24,17 +24,17 @@ from tests.grader.planted_bugs import MY_RAFT
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("user_raft", "Seeds that raftsim test plays in a minute.", ())
-    options.add_argument("-seeds", type=count, default=200, help="of each implementation (200)")
+    options = parser("user_raft", "Measure how many seeds per minute 'raftsim test' runs.", ())
+    options.add_argument("-seeds", type=count, default=200, help="seeds per implementation (default: 200)")
     chosen = options.parse_args(args)
     rows = [_measure("Python", UserRaft(str(MY_RAFT), Options()).load(), chosen.seeds)]
     if shutil.which("node") is None:
-        progress("JavaScript: skipped: node is not installed")
+        progress("JavaScript: skipped: node isn't installed")
     else:
         with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
             program = UserRaft(javascript_program(Path(directory)), Options(), is_program=True)
             rows.append(_measure("JavaScript, over pipes", program.load(), chosen.seeds))
-    cells = [["a Raft in", "seeds a minute"], *([row["raft"], f"{row['seeds_per_min']:,.0f}"] for row in rows)]
+    cells = [["implementation", "seeds per minute"], *([row["raft"], f"{row['seeds_per_min']:,.0f}"] for row in rows)]
     publish(chosen, "user_raft", args, rows, [cells])
 
 
