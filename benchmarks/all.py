@@ -64,33 +64,33 @@ def main(args: Sequence[str]) -> None:
         "-parts", type=some_of(names), default=names, help=f"benchmarks to run: {', '.join(names)} (default: all)"
     )
     options.add_argument("-page", type=Path, metavar="FILE", help="document to update with the new tables")
-    chosen = options.parse_args(args)
-    parts = [part for part in PARTS if part.name in chosen.parts]
-    for title in (MACHINE, *(part.title for part in parts)) if chosen.page else ():
-        _find(chosen.page, title)  # Fail early if a section is missing.
-    directory: Path = chosen.out
+    arguments = options.parse_args(args)
+    parts = [part for part in PARTS if part.name in arguments.parts]
+    for title in (MACHINE, *(part.title for part in parts)) if arguments.page else ():
+        _find(arguments.page, title)  # Fail early if a section is missing.
+    directory: Path = arguments.out
     try:
         directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise BenchmarkError(f"{directory}: {error.strerror}") from None
-    began = time.monotonic()
+    started = time.monotonic()
     sections = [f"## Results\n\n{machine()}\n"]
     failed = []
-    if chosen.page and parts == list(PARTS):
-        _replace(chosen.page, MACHINE, f"{machine()}\n")
+    if arguments.page and parts == list(PARTS):
+        _replace(arguments.page, MACHINE, f"{machine()}\n")
     for part in parts:
         progress(f"== {part.title}")
         try:
             tables = _measure(part, directory)
             sections.append(f"### {part.title}\n\n{tables}")
-            if chosen.page:
-                known = machine() in _find(chosen.page, MACHINE)[0]
-                _replace(chosen.page, part.title, tables if known else f"{machine()}\n\n{tables}")
+            if arguments.page:
+                same_machine = machine() in _find(arguments.page, MACHINE)[0]
+                _replace(arguments.page, part.title, tables if same_machine else f"{machine()}\n\n{tables}")
         except BenchmarkError as error:
             progress(f"error: {part.title}: {error}")
             failed.append(part.title)
         (directory / "results.md").write_text("\n".join(sections))
-    progress(f"Finished in {(time.monotonic() - began) / 60:.1f} minutes. Results are in {directory / 'results.md'}")
+    progress(f"Finished in {(time.monotonic() - started) / 60:.1f} minutes. Results are in {directory / 'results.md'}")
     if failed:
         raise BenchmarkError(f"failed benchmarks: {', '.join(failed)}")
 
@@ -108,16 +108,16 @@ def _find(page: Path, title: str) -> tuple[str, int, int]:
         text = page.read_text()
     except OSError as error:
         raise BenchmarkError(f"{page}: {error.strerror}") from None
-    found = re.search(rf"^### {re.escape(title)}\n\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
-    if found is None:
+    match = re.search(rf"^### {re.escape(title)}\n\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
+    if match is None:
         raise BenchmarkError(f"{page} has no section ### {title}")
-    return text, *found.span(1)
+    return text, *match.span(1)
 
 
 def _replace(page: Path, title: str, body: str) -> None:
-    text, begin, end = _find(page, title)
+    text, start, end = _find(page, title)
     rest = text[end:]
-    page.write_text(text[:begin] + body + ("\n" if rest else "") + rest)
+    page.write_text(text[:start] + body + ("\n" if rest else "") + rest)
 
 
 if __name__ == "__main__":

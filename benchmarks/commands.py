@@ -60,8 +60,8 @@ class Checkout:
         self._environment = {**os.environ, "PYTHONPATH": str(source), "RAFTSIM_HOME": str(folder)}
         subprocess.run([sys.executable, "-m", "compileall", "-q", source / "raftsim"], check=True)
 
-    def start(self, words: Sequence[str]) -> subprocess.Popen[bytes]:
-        command = [sys.executable, "-m", "raftsim", *words]
+    def start(self, command_args: Sequence[str]) -> subprocess.Popen[bytes]:
+        command = [sys.executable, "-m", "raftsim", *command_args]
         return subprocess.Popen(
             command, cwd=self.folder, env=self._environment, stdout=subprocess.DEVNULL, start_new_session=True
         )
@@ -74,47 +74,49 @@ def main(args: Sequence[str]) -> None:
     options.add_argument(
         "-parts", type=some_of(parts), default=parts, help=f"commands to measure: {', '.join(parts)} (default: all)"
     )
-    chosen = options.parse_args(args)
+    arguments = options.parse_args(args)
     rows: list[Row] = []
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
-        sources = {"before": chosen.before.absolute(), "now": Path(__file__).parents[1]}
-        both = [Checkout(source, Path(directory, name)) for name, source in sources.items()]
-        if any("../trace.jsonl.gz" in COMMANDS.get(part, ()) for part in chosen.parts):
-            both[1].start([*COMMANDS["run"], "-trace=../trace.jsonl.gz"]).wait()
-        for part in chosen.parts:
-            before_s, now_s = _idle_demos(both) if part == DEMO else _in_turns(both, COMMANDS[part])
+        sources = {"before": arguments.before.absolute(), "now": Path(__file__).parents[1]}
+        checkouts = [Checkout(source, Path(directory, name)) for name, source in sources.items()]
+        if any("../trace.jsonl.gz" in COMMANDS.get(part, ()) for part in arguments.parts):
+            checkouts[1].start([*COMMANDS["run"], "-trace=../trace.jsonl.gz"]).wait()
+        for part in arguments.parts:
+            before_s, now_s = _idle_demos(checkouts) if part == DEMO else _in_turns(checkouts, COMMANDS[part])
             rows.append({"command": part, "before_s": before_s, "now_s": now_s})
             progress(f"{part}: {before_s:.2f} s before, {now_s:.2f} s now")
     cells = [["CPU seconds", "before", "now", "speedup"]]
     for row in rows:
         before_s, now_s = row["before_s"], row["now_s"]
         cells.append([row["command"], f"{before_s:.2f}", f"{now_s:.2f}", f"{before_s / now_s:.1f}"])
-    publish(chosen, "commands", args, rows, [cells])
+    publish(arguments, "commands", args, rows, [cells])
 
 
-def _in_turns(checkouts: Sequence[Checkout], words: Sequence[str]) -> list[float]:
+def _in_turns(checkouts: Sequence[Checkout], command_args: Sequence[str]) -> list[float]:
     """Return the command's mean CPU time in each checkout, including child processes. Raises BenchmarkError."""
-    taken: dict[Checkout, list[float]] = {checkout: [] for checkout in checkouts}
+    cpu_times: dict[Checkout, list[float]] = {checkout: [] for checkout in checkouts}
     running: dict[Checkout, subprocess.Popen[bytes]] = {}
     try:
-        while not all(taken.values()):
+        while not all(cpu_times.values()):
             for checkout in checkouts:
-                process = running[checkout] = running.get(checkout) or checkout.start(words)
+                process = running[checkout] = running.get(checkout) or checkout.start(command_args)
                 os.killpg(process.pid, signal.SIGCONT)
                 time.sleep(TURN_S)
                 os.killpg(process.pid, signal.SIGSTOP)
-                ended, status, usage = os.wait4(process.pid, os.WNOHANG)
-                if ended:
+                exited, status, usage = os.wait4(process.pid, os.WNOHANG)
+                if exited:
                     running.pop(checkout).returncode = status
                     if status:
-                        raise BenchmarkError(f"raftsim {words[0]} failed in the {checkout.folder.name!r} checkout")
-                    taken[checkout].append(usage.ru_utime + usage.ru_stime)
+                        raise BenchmarkError(
+                            f"raftsim {command_args[0]} failed in the {checkout.folder.name!r} checkout"
+                        )
+                    cpu_times[checkout].append(usage.ru_utime + usage.ru_stime)
     finally:
         for process in running.values():
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
-    return [mean(times) for times in taken.values()]
+    return [mean(times) for times in cpu_times.values()]
 
 
 def _server_pids(checkout: Checkout) -> list[int]:
@@ -135,10 +137,12 @@ def _idle_demos(checkouts: Sequence[Checkout]) -> list[float]:
         servers = [_server_pids(checkout) for checkout in checkouts]
         if not all(servers):
             raise BenchmarkError("a demo failed to start")
-        pids = [[demo.pid, *some] for demo, some in zip(demos, servers, strict=True)]
-        began = [sum(map(cpu_s, some)) for some in pids]
+        pids = [[demo.pid, *group] for demo, group in zip(demos, servers, strict=True)]
+        initial_cpu = [sum(map(cpu_s, group)) for group in pids]
         time.sleep(IDLE_S)
-        return [(sum(map(cpu_s, some)) - first) * 60 / IDLE_S for some, first in zip(pids, began, strict=True)]
+        return [
+            (sum(map(cpu_s, group)) - initial) * 60 / IDLE_S for group, initial in zip(pids, initial_cpu, strict=True)
+        ]
 
 
 if __name__ == "__main__":

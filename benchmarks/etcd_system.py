@@ -28,10 +28,10 @@ class Etcd:
 
     def start(self, directory: Path, servers: int = SERVERS) -> EtcdCluster:
         ports = free_ports("127.0.0.1", 2 * servers)
-        made = [Server(f"e{number}", port) for number, port in enumerate(ports[:servers], start=1)]
-        peer_urls = {server.name: _URL.format(port) for server, port in zip(made, ports[servers:], strict=True)}
-        commands = {server.name: self._command(server, peer_urls, directory) for server in made}
-        return EtcdCluster(made, Processes(directory, commands), self.protocol).start()
+        members = [Server(f"e{number}", port) for number, port in enumerate(ports[:servers], start=1)]
+        peer_urls = {server.name: _URL.format(port) for server, port in zip(members, ports[servers:], strict=True)}
+        commands = {server.name: self._command(server, peer_urls, directory) for server in members}
+        return EtcdCluster(members, Processes(directory, commands), self.protocol).start()
 
     def _command(self, server: Server, peer_urls: dict[str, str], directory: Path) -> list[str]:
         client_url = _URL.format(server.port)
@@ -58,8 +58,8 @@ class EtcdCluster(ProcessCluster):
 
     def _find_leader(self) -> Server | None:
         for server in self.servers:
-            said = ask(server.port, "POST", "/v3/maintenance/status", "{}")
-            if said and said.get("leader", "0") == said["header"]["member_id"]:
+            status = ask(server.port, "POST", "/v3/maintenance/status", "{}")
+            if status and status.get("leader", "0") == status["header"]["member_id"]:
                 return server
         return None
 

@@ -43,15 +43,15 @@ SYSTEMS: list[System] = [
 def main(args: Sequence[str]) -> None:
     options = parser("failover", "Measure the time until a write succeeds after kill -9 of the leader.", SYSTEMS)
     options.add_argument("-trials", type=count, default=30)
-    chosen = options.parse_args(args)
+    arguments = options.parse_args(args)
     rows: list[Row] = []
-    for system in present(SYSTEMS, chosen.systems):
+    for system in present(SYSTEMS, arguments.systems):
         with running(system) as cluster:
-            for trial in range(1, chosen.trials + 1):
+            for trial in range(1, arguments.trials + 1):
                 outage_s = _trial(cluster)
                 rows.append({"system": system.name, "trial": trial, "outage_s": outage_s})
                 progress(f"{system.name:<40} trial {trial:>2}  {outage_s:.3f} s")
-    publish(chosen, "failover", args, rows, [_summary(rows)])
+    publish(arguments, "failover", args, rows, [_summary(rows)])
 
 
 def _trial(cluster: Cluster) -> float:
@@ -74,12 +74,12 @@ async def _outage(cluster: Cluster, servers: Sequence[Server], kill: Callable[[]
     """Call `kill`, and return the number of seconds until a write to one of `servers` succeeds."""
     requests = [(server.port, cluster.put_request(server, 0)) for server in servers]
     done = asyncio.Event()
-    began = time.monotonic()
+    started = time.monotonic()
     kill()
     probes: set[asyncio.Task[None]] = set()
     number = 0
     while not done.is_set():
-        if time.monotonic() - began > GIVE_UP_S:
+        if time.monotonic() - started > GIVE_UP_S:
             raise BenchmarkError(f"no write succeeded within {GIVE_UP_S:g} s after the leader was killed")
         probe = asyncio.create_task(_probe(*requests[number % len(requests)], done))
         probes.add(probe)
@@ -89,7 +89,7 @@ async def _outage(cluster: Cluster, servers: Sequence[Server], kill: Callable[[]
             await asyncio.wait_for(done.wait(), PROBE_INTERVAL_S)
         except TimeoutError:
             continue
-    outage_s = time.monotonic() - began
+    outage_s = time.monotonic() - started
     for probe in probes:
         probe.cancel()
     await asyncio.gather(*probes, return_exceptions=True)

@@ -34,11 +34,13 @@ def main(args: Sequence[str]) -> None:
     options.add_argument("-servers", type=sizes, default=[3, 5], help="cluster sizes (default: 3,5)")
     options.add_argument("-delays", type=_delays, default=DELAYS_MS, help="one-way delays in ms (default: 0.1 to 150)")
     options.add_argument("-seeds", type=count, default=200, help="trials per data point (default: 200)")
-    chosen = options.parse_args(args)
-    if min(chosen.servers) < 3:
+    arguments = options.parse_args(args)
+    if min(arguments.servers) < 3:
         options.error("-servers: a cluster needs at least 3 servers to survive a failure")
-    rows = [_measure(servers, delay_ms, chosen.seeds) for servers in chosen.servers for delay_ms in chosen.delays]
-    publish(chosen, "failover_delay", args, rows, [_table(rows)])
+    rows = [
+        _measure(servers, delay_ms, arguments.seeds) for servers in arguments.servers for delay_ms in arguments.delays
+    ]
+    publish(arguments, "failover_delay", args, rows, [_table(rows)])
 
 
 def failover_s(servers: int, delay_s: float, seed: int, *, fast: bool) -> float:
@@ -83,7 +85,7 @@ def _p95(values: Sequence[float]) -> float:
 
 
 def _delays(text: str) -> list[float]:
-    return [duration(word) for word in text.split(",")]
+    return [duration(item) for item in text.split(",")]
 
 
 if __name__ == "__main__":

@@ -49,8 +49,8 @@ class Calls:
 
     def hello(self) -> bytes:
         """Return the connection preface. It opens the maximum window so that responses don't need window updates."""
-        more = struct.pack(">I", _MAX_WINDOW_BYTES - _FIRST_WINDOW_BYTES)
-        return _PREFACE + _frame(_SETTINGS, 0, 0, b"") + _frame(_WINDOW_UPDATE, 0, 0, more)
+        increment = struct.pack(">I", _MAX_WINDOW_BYTES - _FIRST_WINDOW_BYTES)
+        return _PREFACE + _frame(_SETTINGS, 0, 0, b"") + _frame(_WINDOW_UPDATE, 0, 0, increment)
 
     def begin(self, numbers: Iterable[int]) -> bytes:
         """Encode calls for the requests at `numbers`. Raises ValueError if they exceed the server's window."""
@@ -74,28 +74,28 @@ class Calls:
         ValueError if the server closes the connection.
         """
         data = self._data + data
-        over: list[tuple[int, bool]] = []
-        back = b""
-        at = 0
-        while len(data) >= at + _HEAD_BYTES:
-            length = int.from_bytes(data[at : at + 3])
-            end = at + _HEAD_BYTES + length
+        completed: list[tuple[int, bool]] = []
+        reply = b""
+        offset = 0
+        while len(data) >= offset + _HEAD_BYTES:
+            length = int.from_bytes(data[offset : offset + 3])
+            end = offset + _HEAD_BYTES + length
             if len(data) < end:
                 break
-            kind, flags = data[at + 3], data[at + 4]
-            stream = int.from_bytes(data[at + 5 : at + _HEAD_BYTES])
+            kind, flags = data[offset + 3], data[offset + 4]
+            stream = int.from_bytes(data[offset + 5 : offset + _HEAD_BYTES])
             if kind in {_DATA, _HEADERS}:
                 if kind == _DATA and length:
                     self._with_message.add(stream)
                 if flags & _END_STREAM:
-                    over.append(self._end(stream))
+                    completed.append(self._end(stream))
             elif kind == _RST_STREAM and stream in self._running:
-                over.append((self._end(stream)[0], False))
+                completed.append((self._end(stream)[0], False))
             else:
-                back += self._control(kind, flags, stream, data[at + _HEAD_BYTES : end])
-            at = end
-        self._data = data[at:]
-        return over, back
+                reply += self._control(kind, flags, stream, data[offset + _HEAD_BYTES : end])
+            offset = end
+        self._data = data[offset:]
+        return completed, reply
 
     def _end(self, stream: int) -> tuple[int, bool]:
         succeeded = stream in self._with_message

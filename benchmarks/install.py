@@ -53,29 +53,29 @@ def measure(megabytes: int) -> Row:
     state = _state(megabytes << 20)
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         local = LocalCluster.create(Path(directory) / "cluster", DEFAULTS, tied=True)
-        *first, third = local.nodes.values()
+        *initial_nodes, third = local.nodes.values()
         try:
-            for node in first:
+            for node in initial_nodes:
                 _give(node, state)
-            found = _install(local, first, third, state)
+            results = _install(local, initial_nodes, third, state)
         except ClusterError as error:
             raise BenchmarkError(str(error)) from None
         finally:
             for node in local.nodes.values():
                 node.kill()
-    row = {"snapshot_mb": state.mb, "variables": state.variables, **found}
+    row = {"snapshot_mb": state.mb, "variables": state.variables, **results}
     progress("  ".join(f"{key} {value:,.2f}" for key, value in row.items()))
     return row
 
 
-def _state(wanted_bytes: int) -> _State:
+def _state(target_bytes: int) -> _State:
     """Create enough variables to make a snapshot of about `target_bytes`."""
     machine = standard_machine()
     machine.apply(2, put(0, 0))
-    empty, one = (sum(map(len, found.snapshot())) for found in (standard_machine(), machine))
-    number = max(1, wanted_bytes // (one - empty))
-    for place in range(1, number):
-        machine.apply(2 + place, put(place, place))
+    empty_size, single_size = (sum(map(len, sample.snapshot())) for sample in (standard_machine(), machine))
+    number = max(1, target_bytes // (single_size - empty_size))
+    for index in range(1, number):
+        machine.apply(2 + index, put(index, index))
     return _State(number, list(machine.snapshot()))
 
 
@@ -91,8 +91,8 @@ def _give(node: ClusterNode, state: _State) -> None:
             offset += len(part)
 
 
-def _install(local: LocalCluster, first: Sequence[ClusterNode], third: ClusterNode, state: _State) -> Row:
-    _start(first)
+def _install(local: LocalCluster, initial_nodes: Sequence[ClusterNode], third: ClusterNode, state: _State) -> Row:
+    _start(initial_nodes)
     leader = local.await_leader(_TIMEOUT_S)
     if leader is None or leader.pid is None:
         raise BenchmarkError("the two servers with the snapshot didn't elect a leader")
@@ -102,13 +102,13 @@ def _install(local: LocalCluster, first: Sequence[ClusterNode], third: ClusterNo
         time.sleep(BEFORE_S)
         forget_peak(leader.pid)
         before_mb, _ = memory_mb(leader.pid)
-        began = time.monotonic()
+        started = time.monotonic()
         _start([third])
-        serves_s = time.monotonic() - began
+        serves_s = time.monotonic() - started
         _await(lambda: _has_snapshot(third), "the third server didn't receive the snapshot")
-        received_s = time.monotonic() - began
+        received_s = time.monotonic() - started
         _await(lambda: _has_caught_up(local.nodes[leader.name], third), "the third server didn't catch up")
-        caught_up_s = time.monotonic() - began
+        caught_up_s = time.monotonic() - started
     process = third.process()
     assert process is not None
     return {
@@ -116,8 +116,8 @@ def _install(local: LocalCluster, first: Sequence[ClusterNode], third: ClusterNo
         "received_s": received_s,
         "caught_up_s": caught_up_s,
         "mb_per_s": state.mb / (received_s - serves_s),
-        "gap_before_ms": 1000 * client.longest_gap(began - BEFORE_S, began),
-        "gap_ms": 1000 * client.longest_gap(began, began + caught_up_s),
+        "gap_before_ms": 1000 * client.longest_gap(started - BEFORE_S, started),
+        "gap_ms": 1000 * client.longest_gap(started, started + caught_up_s),
         "elections": _term(local.status()) - leader.term,
         "leader_before_mb": before_mb,
         "leader_peak_mb": memory_mb(leader.pid)[1],
@@ -141,19 +141,19 @@ def _has_snapshot(node: ClusterNode) -> bool:
 
 def _has_caught_up(leader: ClusterNode, node: ClusterNode) -> bool:
     """Return whether the server has applied every entry that the leader has committed so far."""
-    leads, follows = leader.status(NO_CREDENTIALS), node.status(NO_CREDENTIALS)
-    return bool(leads and follows and follows["applied_index"] >= leads["commit_index"])
+    leader_status, follower_status = leader.status(NO_CREDENTIALS), node.status(NO_CREDENTIALS)
+    return bool(leader_status and follower_status and follower_status["applied_index"] >= leader_status["commit_index"])
 
 
 def _term(statuses: Sequence[NodeStatus]) -> int:
     return max(status.term for status in statuses)
 
 
-def _await(holds: Callable[[], bool], otherwise: str) -> None:
+def _await(condition: Callable[[], bool], failure: str) -> None:
     deadline = time.monotonic() + _TIMEOUT_S
-    while not holds():
+    while not condition():
         if time.monotonic() > deadline:
-            raise BenchmarkError(f"{otherwise} within {_TIMEOUT_S:g} s")
+            raise BenchmarkError(f"{failure} within {_TIMEOUT_S:g} s")
         time.sleep(_POLL_S)
 
 

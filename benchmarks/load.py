@@ -130,20 +130,20 @@ class _Callers(_Connection):
         payloads = self._frames.feed(data)
         if payloads and not self._welcome:
             self._welcome = isinstance(decode_hello(payloads.pop(0)), Welcome)
-        answers = [decode_answer(payload) for payload in payloads]
-        self._answered([(answer.number, answer.outcome.kind == OK) for answer in answers])
+        responses = [decode_answer(payload) for payload in payloads]
+        self._answered([(response.number, response.outcome.kind == OK) for response in responses])
 
     def _encode(self, numbers: Sequence[int]) -> bytes:
         return b"".join([self._requests[number] for number in numbers])
 
-    def _answered(self, answers: Sequence[tuple[int, bool]]) -> None:
+    def _answered(self, responses: Sequence[tuple[int, bool]]) -> None:
         """Record the (number, success) pairs of completed requests, and send those requests again."""
-        for number, ok in answers:
+        for number, ok in responses:
             self._run.answered(self._sent_at[number], ok=ok)
             self._silent.discard(number)
         if not self._silent:
             self.begun.set()
-        self._ask([number for number, _ in answers])
+        self._ask([number for number, _ in responses])
 
     def _ask(self, numbers: Sequence[int]) -> None:
         now = time.perf_counter()
@@ -167,9 +167,9 @@ class _GrpcCallers(_Callers):
         self._ask(range(len(self._requests)))
 
     def data_received(self, data: bytes) -> None:
-        answers, back = self._calls.feed(data)
-        self._transport.write(back)
-        self._answered(answers)
+        responses, reply = self._calls.feed(data)
+        self._transport.write(reply)
+        self._answered(responses)
 
     def _encode(self, numbers: Sequence[int]) -> bytes:
         return self._calls.begin(numbers)
@@ -208,10 +208,10 @@ class _Run:
             raise BenchmarkError(f"{silent} clients received no response within {FIRST_ANSWER_S:g} s") from None
         await asyncio.sleep(self._spec.warm_up_s)
         self._measuring = True
-        began, cpu = time.perf_counter(), self._cpu_s()
+        started, cpu = time.perf_counter(), self._cpu_s()
         await asyncio.sleep(self._spec.seconds)
         self._measuring = False
-        elapsed = time.perf_counter() - began
+        elapsed = time.perf_counter() - started
         return self._result(elapsed, [after - before for before, after in zip(cpu, self._cpu_s(), strict=True)])
 
     def _cpu_s(self) -> list[float]:
@@ -253,7 +253,7 @@ class _Run:
         ordered = sorted(self._latencies)
         if not ordered:
             raise BenchmarkError(f"no write succeeded, {self._errors} failed")
-        p50, p99 = (1000 * ordered[int(len(ordered) * share)] for share in (0.5, 0.99))
+        p50, p99 = (1000 * ordered[int(len(ordered) * quantile)] for quantile in (0.5, 0.99))
         cpu_us = [1e6 * used / len(ordered) for used in cpu]
         return Result(len(ordered) / elapsed, p50, p99, self._errors, cpu_us)
 

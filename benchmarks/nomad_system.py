@@ -25,14 +25,14 @@ class Nomad:
     def start(self, directory: Path, servers: int = SERVERS) -> NomadCluster:
         free = iter(free_ports(_HOST, 3 * servers))
         ports = {f"n{n + 1}": {kind: next(free) for kind in ("http", "rpc", "serf")} for n in range(servers)}
-        join = {"retry_join": [f"{_HOST}:{its['serf']}" for its in ports.values()], "retry_interval": "1s"}
-        for name, its in ports.items():
+        join = {"retry_join": [f"{_HOST}:{own_ports['serf']}" for own_ports in ports.values()], "retry_interval": "1s"}
+        for name, own_ports in ports.items():
             config = {
                 "name": name,
                 "data_dir": str(directory / name),
                 "bind_addr": _HOST,
-                "advertise": dict.fromkeys(its, _HOST),
-                "ports": its,
+                "advertise": dict.fromkeys(own_ports, _HOST),
+                "ports": own_ports,
                 "log_level": "ERROR",
                 "disable_update_check": True,
                 "consul": {"auto_advertise": False, "server_auto_join": False, "client_auto_join": False},
@@ -40,8 +40,8 @@ class Nomad:
             }
             (directory / f"{name}.json").write_text(json.dumps(config))
         commands = {name: ["nomad", "agent", f"-config={directory / name}.json"] for name in ports}
-        made = [Server(name, its["http"]) for name, its in ports.items()]
-        return NomadCluster(made, Processes(directory, commands)).start()
+        members = [Server(name, own_ports["http"]) for name, own_ports in ports.items()]
+        return NomadCluster(members, Processes(directory, commands)).start()
 
 
 class NomadCluster(ProcessCluster):
@@ -51,9 +51,9 @@ class NomadCluster(ProcessCluster):
     def _find_leader(self) -> Server | None:
         """Return the leader if it accepts writes. A new leader can't store variables until it has generated its key."""
         for server in self.servers:
-            said = ask(server.port, "GET", "/v1/agent/self")
-            leads = said and said["stats"]["nomad"]["leader"] == "true"
-            if leads and ask(server.port, "PUT", "/v1/var/ready", '{"Items": {"k": "v"}}'):
+            agent = ask(server.port, "GET", "/v1/agent/self")
+            is_leader = agent and agent["stats"]["nomad"]["leader"] == "true"
+            if is_leader and ask(server.port, "PUT", "/v1/var/ready", '{"Items": {"k": "v"}}'):
                 return server
         return None
 

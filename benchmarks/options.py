@@ -20,25 +20,25 @@ MAX_SERVERS = 9  # per cluster, because they all run on this machine
 
 def bare_parser(module: str, purpose: str) -> argparse.ArgumentParser:
     """Return a parser that supports -help, which argparse would otherwise read as -h with a value."""
-    made = argparse.ArgumentParser(prog=f"python -m benchmarks.{module}", description=purpose, add_help=False)
-    made.add_argument("-h", "-help", action="help", help="show this help and exit")
-    return made
+    options = argparse.ArgumentParser(prog=f"python -m benchmarks.{module}", description=purpose, add_help=False)
+    options.add_argument("-h", "-help", action="help", help="show this help and exit")
+    return options
 
 
 def parser(module: str, purpose: str, systems: Sequence[System]) -> argparse.ArgumentParser:
     """Return a parser with -json and -markdown, plus -systems if `systems` isn't empty."""
-    made = bare_parser(module, purpose)
-    made.add_argument("-json", type=_new_file, metavar="FILE", help="write all measurements to FILE")
-    made.add_argument("-markdown", type=_new_file, metavar="FILE", help="write the command line and tables to FILE")
+    options = bare_parser(module, purpose)
+    options.add_argument("-json", type=_new_file, metavar="FILE", help="write all measurements to FILE")
+    options.add_argument("-markdown", type=_new_file, metavar="FILE", help="write the command line and tables to FILE")
     if systems:
         names = [system.name for system in systems]
-        made.add_argument(
+        options.add_argument(
             "-systems",
             type=some_of(names),
             default=names,
             help=f"systems to measure: {', '.join(names)} (default: all)",
         )
-    return made
+    return options
 
 
 def _new_file(text: str) -> Path:
@@ -59,15 +59,15 @@ def duration(text: str) -> float:
 
 def sizes(text: str) -> list[int]:
     """Parse a list of cluster sizes, such as 3,5,7."""
-    found = counts(text)
-    if max(found) > MAX_SERVERS:
+    values = counts(text)
+    if max(values) > MAX_SERVERS:
         raise argparse.ArgumentTypeError(f"a cluster can have at most {MAX_SERVERS} servers, got {text}")
-    return found
+    return values
 
 
 def counts(text: str) -> list[int]:
     """Parse a list of positive integers, such as 1,16,64."""
-    return [count(word) for word in text.split(",")]
+    return [count(item) for item in text.split(",")]
 
 
 def count(text: str) -> int:
@@ -93,12 +93,12 @@ def some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
 
 def present(systems: Sequence[System], names: Sequence[str]) -> list[System]:
     """Return the systems in `names` that can run on this machine, and print why any others are skipped."""
-    chosen = [system for system in systems if system.name in names]
-    for system in chosen:
-        why = system.missing()
-        if why:
-            progress(f"{system.name}: skipped: {why}")
-    return [system for system in chosen if not system.missing()]
+    selected = [system for system in systems if system.name in names]
+    for system in selected:
+        reason = system.missing()
+        if reason:
+            progress(f"{system.name}: skipped: {reason}")
+    return [system for system in selected if not system.missing()]
 
 
 @contextmanager

@@ -113,13 +113,13 @@ def playing(browser: Browser, trace: Path, messages: int) -> Row:
         page.evaluate(FRAMES, FRAMES_DRAWN // 4)  # Let the browser compile the drawing code.
         session = page.context.new_cdp_session(page)
         session.send("Performance.enable", {"timeDomain": "threadTicks"})
-        before_s, ours_before_s = _cpu_s(browser), _ours_s(session)
-        took_s = page.evaluate(FRAMES, FRAMES_DRAWN)
+        before_s, script_before_s = _cpu_s(browser), _ours_s(session)
+        elapsed_s = page.evaluate(FRAMES, FRAMES_DRAWN)
         return {
             "messages": messages,
-            "frames_per_s": FRAMES_DRAWN / took_s,
+            "frames_per_s": FRAMES_DRAWN / elapsed_s,
             "cpu_ms_a_frame": 1000 * (_cpu_s(browser) - before_s) / FRAMES_DRAWN,
-            "ours_ms_a_frame": 1000 * (_ours_s(session) - ours_before_s) / FRAMES_DRAWN,
+            "ours_ms_a_frame": 1000 * (_ours_s(session) - script_before_s) / FRAMES_DRAWN,
         }
 
 
@@ -161,9 +161,9 @@ def _visited(browser: Browser, address: str, script: str = "") -> Iterator[Page]
 def _cpu_s(browser: Browser) -> float:
     """Return the total CPU time used by the browser's renderer processes."""
     session = browser.new_browser_cdp_session()
-    found = session.send("SystemInfo.getProcessInfo")["processInfo"]
+    processes = session.send("SystemInfo.getProcessInfo")["processInfo"]
     session.detach()
-    return sum(float(process["cpuTime"]) for process in found if process["type"] == "renderer")
+    return sum(float(process["cpuTime"]) for process in processes if process["type"] == "renderer")
 
 
 def _ours_s(session: CDPSession) -> float:
@@ -194,7 +194,7 @@ def main(args: Sequence[str]) -> None:
         default=3,
         help="repetitions of the other measurements; the median is reported (default: 3)",
     )
-    chosen = options.parse_args(args)
+    arguments = options.parse_args(args)
     path = shutil.which("chromium")
     if path is None or find_spec("playwright") is None:
         raise BenchmarkError("this benchmark requires chromium on the PATH and playwright from PyPI")
@@ -203,7 +203,7 @@ def main(args: Sequence[str]) -> None:
     rows: list[Row] = []
     with sync_playwright() as playwright, tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         browser = playwright.chromium.launch(executable_path=path, args=FLAGS)
-        for row in _measured(browser, Path(directory), chosen):
+        for row in _measured(browser, Path(directory), arguments):
             progress(
                 "  ".join(
                     f"{key} {value:,.2f}" if isinstance(value, float | int) else str(value)
@@ -212,62 +212,62 @@ def main(args: Sequence[str]) -> None:
             )
             rows.append(row)
         browser.close()
-    publish(chosen, "page", args, rows, [_cells(rows)])
+    publish(arguments, "page", args, rows, [_cells(rows)])
 
 
-def _measured(browser: Browser, directory: Path, chosen: Namespace) -> Iterator[Row]:
+def _measured(browser: Browser, directory: Path, arguments: Namespace) -> Iterator[Row]:
     trace = directory / "run.jsonl.gz"
-    for events in chosen.events if "open" in chosen.parts else ():
+    for events in arguments.events if "open" in arguments.parts else ():
         progress(f"generating a trace with {events:,} events")
         long(trace, events)
         if parts_file(trace).exists():
             yield from jumping(browser, trace, events)
             parts_file(trace).unlink()  # Force the web UI to load the whole trace.
-        for _ in range(chosen.rounds):
+        for _ in range(arguments.rounds):
             yield opening(browser, trace, events)
-    if "frames" in chosen.parts:
+    if "frames" in arguments.parts:
         messages = crowded(trace)
-        for _ in range(chosen.rounds):
+        for _ in range(arguments.rounds):
             yield playing(browser, trace, messages)
-    if "kill" in chosen.parts:
-        yield from killing(browser, chosen.trials)
-    if "site" in chosen.parts:
-        pyodide = chosen.pyodide or (PYODIDE if PYODIDE.is_dir() else None)
+    if "kill" in arguments.parts:
+        yield from killing(browser, arguments.trials)
+    if "site" in arguments.parts:
+        pyodide = arguments.pyodide or (PYODIDE if PYODIDE.is_dir() else None)
         write_site(directory / "site", pyodide)
-        for _ in range(chosen.rounds):
+        for _ in range(arguments.rounds):
             yield starting(browser, directory / "site", "tour")
             if pyodide:
                 yield starting(browser, directory / "site", "live")
 
 
 def _cells(rows: Sequence[Row]) -> Cells:
-    def middle(key: str, **of: int | str) -> float:
-        return float(median(row[key] for row in rows if key in row and of.items() <= row.items()))
+    def median_of(key: str, **filters: int | str) -> float:
+        return float(median(row[key] for row in rows if key in row and filters.items() <= row.items()))
 
     cells = [["web UI", "median"]]
     for events in dict.fromkeys(row["events"] for row in rows if "events" in row):
         cells += [
-            [f"{events:,} events: time to first display", f"{middle('shown_s', events=events):.2f} s"],
-            ["CPU time to first display", f"{middle('shown_cpu_s', events=events):.2f} s"],
-            ["time to load all events", f"{middle('read_s', events=events):.2f} s"],
-            ["CPU time to load all events", f"{middle('cpu_s', events=events):.2f} s"],
+            [f"{events:,} events: time to first display", f"{median_of('shown_s', events=events):.2f} s"],
+            ["CPU time to first display", f"{median_of('shown_cpu_s', events=events):.2f} s"],
+            ["time to load all events", f"{median_of('read_s', events=events):.2f} s"],
+            ["CPU time to load all events", f"{median_of('cpu_s', events=events):.2f} s"],
         ]
         if any("moment_s" in row and row["events"] == events for row in rows):
-            cells.append(["time to seek, with the .parts file", f"{middle('moment_s', events=events):.2f} s"])
+            cells.append(["time to seek, with the .parts file", f"{median_of('moment_s', events=events):.2f} s"])
     if any("messages" in row for row in rows):
         cells += [
-            [f"9 servers, {middle('messages'):.0f} messages: frame rate", f"{middle('frames_per_s'):.0f}/s"],
-            ["CPU time per frame", f"{middle('cpu_ms_a_frame'):.1f} ms"],
-            ["script, style, and layout time per frame", f"{middle('ours_ms_a_frame'):.1f} ms"],
+            [f"9 servers, {median_of('messages'):.0f} messages: frame rate", f"{median_of('frames_per_s'):.0f}/s"],
+            ["CPU time per frame", f"{median_of('cpu_ms_a_frame'):.1f} ms"],
+            ["script, style, and layout time per frame", f"{median_of('ours_ms_a_frame'):.1f} ms"],
         ]
     if any("seen_s" in row for row in rows):
-        cells.append(["time to show a killed leader", f"{1000 * middle('seen_s'):.0f} ms"])
+        cells.append(["time to show a killed leader", f"{1000 * median_of('seen_s'):.0f} ms"])
     for site in dict.fromkeys(row["site"] for row in rows if "site" in row):
         cells += [
-            [f"static site, {site}: compressed size", f"{middle('megabytes', site=site):.1f} MB"],
-            [SEEN[site], f"{middle('cold_s', site=site):.2f} s"],
-            ["with a warm cache", f"{middle('warm_s', site=site):.2f} s"],
-            ["frame rate", f"{middle('site_frames_per_s', site=site):.0f}/s"],
+            [f"static site, {site}: compressed size", f"{median_of('megabytes', site=site):.1f} MB"],
+            [SEEN[site], f"{median_of('cold_s', site=site):.2f} s"],
+            ["with a warm cache", f"{median_of('warm_s', site=site):.2f} s"],
+            ["frame rate", f"{median_of('site_frames_per_s', site=site):.0f}/s"],
         ]
     return cells
 

@@ -29,11 +29,11 @@ FRAMES: Final = """(frames) => new Promise((done) => {
 })"""
 
 
-def write_site(folder: Path, pyodide: Path | None) -> None:
+def write_site(directory: Path, pyodide: Path | None) -> None:
     """Build the static site. `pyodide` is the npm package, which a simulated cluster needs. Raises BenchmarkError."""
     live = [f"-pyodide={pyodide}"] if pyodide else []
-    written = subprocess.run([sys.executable, "-m", "raftsim", "site", str(folder), *live], check=False)
-    if written.returncode:
+    result = subprocess.run([sys.executable, "-m", "raftsim", "site", str(directory), *live], check=False)
+    if result.returncode:
         raise BenchmarkError("failed to build the site")
 
 

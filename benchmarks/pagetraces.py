@@ -33,10 +33,10 @@ def long(path: Path, events: int) -> None:
 
 def crowded(path: Path) -> int:
     """Write a trace of servers with slow links, and return the number of messages in flight at event `CROWDED`."""
-    played = _played(PATIENT, FAR, FEW)
-    _write(path, played, PLAYED)
-    arrived = {id(event.subject) for event in played[:CROWDED] if event.kind == DELIVER}
-    return sum(event.kind == SEND and id(event.subject) not in arrived for event in played[:CROWDED])
+    simulated = _played(PATIENT, FAR, FEW)
+    _write(path, simulated, PLAYED)
+    arrived = {id(event.subject) for event in simulated[:CROWDED] if event.kind == DELIVER}
+    return sum(event.kind == SEND and id(event.subject) not in arrived for event in simulated[:CROWDED])
 
 
 def _played(settings: Settings, network: NetworkModel, load: Load) -> list[Event]:
@@ -48,12 +48,12 @@ def _played(settings: Settings, network: NetworkModel, load: Load) -> list[Event
     return events[:PLAYED]
 
 
-def _write(path: Path, played: list[Event], events: int) -> None:
+def _write(path: Path, simulated: list[Event], events: int) -> None:
     members = Members(1, 2)
     servers = {f"n{number}": members.add(f"n{number}").id for number in range(1, SERVERS + 1)}
     with TraceWriter(str(path), Header("benchmark.yaml", "name: benchmark", 1, servers, __version__)) as write:
         for number in range(events):
-            again, place = divmod(number, len(played))
-            event = played[place]
-            write(replace(event, time=event.time + again * played[-1].time))
+            repetition, index = divmod(number, len(simulated))
+            event = simulated[index]
+            write(replace(event, time=event.time + repetition * simulated[-1].time))
         write.end("pass", "")

@@ -105,19 +105,19 @@ def ask(port: int, method: str, path: str, body: str | None = None) -> dict[str,
     try:
         connection.request(method, path, body)
         response = connection.getresponse()
-        found = json.loads(response.read()) if response.status == 200 else None
+        document = json.loads(response.read()) if response.status == 200 else None
     except (OSError, HTTPException, ValueError):
         return None
     finally:
         connection.close()
-    return found if isinstance(found, dict) else None
+    return document if isinstance(document, dict) else None
 
 
 def memory_mb(pid: int) -> tuple[float, float]:
     """Return a process's current and peak resident memory."""
     fields = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines() if ":" in line)
-    now, most = (int(fields[key].split()[0]) / 1024 for key in ("VmRSS", "VmHWM"))
-    return now, most
+    current, peak = (int(fields[key].split()[0]) / 1024 for key in ("VmRSS", "VmHWM"))
+    return current, peak
 
 
 def forget_peak(pid: int) -> None:

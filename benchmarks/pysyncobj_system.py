@@ -24,15 +24,15 @@ class PySyncObj:
 
     def start(self, directory: Path, servers: int = SERVERS) -> PySyncObjCluster:
         ports = free_ports("127.0.0.1", 2 * servers)
-        made = [Server(f"p{number}", port) for number, port in enumerate(ports[:servers], start=1)]
+        members = [Server(f"p{number}", port) for number, port in enumerate(ports[:servers], start=1)]
         addresses = [f"127.0.0.1:{port}" for port in ports[servers:]]
         commands = {}
-        for server, address in zip(made, addresses, strict=True):
+        for server, address in zip(members, addresses, strict=True):
             peers = ",".join(other for other in addresses if other != address)
             journal = directory / f"{server.name}.journal"
             command = [sys.executable, "-m", "benchmarks.pysyncobj_server", str(server.port), address, peers]
             commands[server.name] = [*command, str(journal), "sync" if self.sync else "nosync"]
-        return PySyncObjCluster(made, Processes(directory, commands)).start()
+        return PySyncObjCluster(members, Processes(directory, commands)).start()
 
 
 class PySyncObjCluster(ProcessCluster):
@@ -41,9 +41,9 @@ class PySyncObjCluster(ProcessCluster):
 
     def _find_leader(self) -> Server | None:
         states = {server: ask(server.port, "GET", "/") for server in self.servers}
-        if not all(said and said["ready"] for said in states.values()):
+        if not all(state and state["ready"] for state in states.values()):
             return None
-        return next((server for server, said in states.items() if said and said["leader"]), None)
+        return next((server for server, state in states.items() if state and state["leader"]), None)
 
     def put_request(self, server: Server, number: int) -> bytes:
         return http_request("PUT", f"/{number}", server.port, value(number).encode())

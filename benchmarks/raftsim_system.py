@@ -73,10 +73,10 @@ class RaftsimCluster:
         return node.http_port if self.protocol == HTTP else node.rpc_port
 
     def leader(self) -> Server:
-        found = self.local.await_leader(START_TIMEOUT_S)
-        if found is None or found.role != LEADER:
+        leader = self.local.await_leader(START_TIMEOUT_S)
+        if leader is None or leader.role != LEADER:
             raise BenchmarkError("raftsim didn't elect a leader")
-        return next(server for server in self.servers if server.name == found.name)
+        return next(server for server in self.servers if server.name == leader.name)
 
     def put_request(self, server: Server, number: int) -> bytes:
         if self.protocol == FRAMES:

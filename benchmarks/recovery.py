@@ -42,16 +42,16 @@ def main(args: Sequence[str]) -> None:
         "-entries", type=counts, default=[100_000, 1_000_000], help="log lengths (default: 100000,1000000)"
     )
     options.add_argument("-megabytes", type=count, default=100, help="snapshot size (default: 100)")
-    chosen = options.parse_args(args)
+    arguments = options.parse_args(args)
     rows: list[Row] = []
     tables: list[Cells] = []
-    if "log" in chosen.parts:
-        rows += [_recover(entries) for entries in chosen.entries]
+    if "log" in arguments.parts:
+        rows += [_recover(entries) for entries in arguments.entries]
         tables.append(_cells(rows))
-    if "snapshot" in chosen.parts:
-        rows.append(install.measure(chosen.megabytes))
+    if "snapshot" in arguments.parts:
+        rows.append(install.measure(arguments.megabytes))
         tables.append(install.cells(rows[-1]))
-    publish(chosen, "recovery", args, rows, tables)
+    publish(arguments, "recovery", args, rows, tables)
 
 
 def _recover(entries: int) -> Row:
@@ -61,21 +61,21 @@ def _recover(entries: int) -> Row:
         progress(f"writing {entries:,} entries")
         _write_log(node.directory / "agent.json", entries)
         log_bytes = sum(path.stat().st_size for path in (raft_dir(node.plan.data_dir) / "wal").iterdir())
-        began = time.monotonic()
+        started = time.monotonic()
         try:
             local.start()
-            serves_s = time.monotonic() - began
+            serves_s = time.monotonic() - started
             _await_write(node.plan.http_port)
-            writes_s = time.monotonic() - began
+            writes_s = time.monotonic() - started
             process = node.process()
             assert process is not None
-            now_mb, most_mb = memory_mb(process.pid)
+            rss_mb, peak_mb = memory_mb(process.pid)
         except ClusterError as error:
             raise BenchmarkError(str(error)) from None
         finally:
             node.kill()
     row = {"entries": entries, "log_mb": log_bytes / 2**20, "serves_s": serves_s, "writes_s": writes_s}
-    row |= {"rss_mb": now_mb, "peak_mb": most_mb}
+    row |= {"rss_mb": rss_mb, "peak_mb": peak_mb}
     progress("  ".join(f"{key} {value:,.2f}" for key, value in row.items()))
     return row
 

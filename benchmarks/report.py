@@ -57,14 +57,14 @@ def publish(files: Namespace, benchmark: str, args: Sequence[str], rows: list[Ro
 
     The -json file receives the measurements, and the -markdown file receives the command line and tables.
     """
-    shown = "\n\n".join(table(cells) for cells in tables)
-    say(f"{machine()}\n\n{shown}")
+    formatted = "\n\n".join(table(cells) for cells in tables)
+    say(f"{machine()}\n\n{formatted}")
     if files.json:
         document = {"benchmark": benchmark, "machine": machine(), "arguments": list(args), "rows": rows}
         files.json.write_text(json.dumps(document, indent=2) + "\n")
     if files.markdown:
-        given = shlex.join(arg for arg in args if not arg.startswith(("-json=", "-markdown=")))
-        files.markdown.write_text(f"`{f'python -m benchmarks.{benchmark} {given}'.rstrip()}`\n\n{shown}\n")
+        command_args = shlex.join(arg for arg in args if not arg.startswith(("-json=", "-markdown=")))
+        files.markdown.write_text(f"`{f'python -m benchmarks.{benchmark} {command_args}'.rstrip()}`\n\n{formatted}\n")
 
 
 def _version(package: str) -> str:
@@ -76,10 +76,10 @@ def _version(package: str) -> str:
 
 def _etcd_version() -> str:
     try:
-        said = subprocess.run(["etcd", "--version"], capture_output=True, text=True, timeout=10, check=True).stdout
+        output = subprocess.run(["etcd", "--version"], capture_output=True, text=True, timeout=10, check=True).stdout
     except (OSError, subprocess.SubprocessError):
         return "absent"
-    return said.partition("\n")[0].rpartition(" ")[2]
+    return output.partition("\n")[0].rpartition(" ")[2]
 
 
 def _lines(path: str) -> list[str]:

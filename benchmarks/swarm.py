@@ -19,18 +19,18 @@ class Timed(Swarm):
     """A swarm that stores each run's CPU time in `Result.drawn` instead of the random settings."""
 
     def run(self, seed: int) -> Result:
-        began = time.process_time()
+        started = time.process_time()
         result = Swarm.run(self, seed)
-        return replace(result, drawn={"cpu_s": time.process_time() - began})
+        return replace(result, drawn={"cpu_s": time.process_time() - started})
 
 
 def sweep(workers: int, seeds: int, storm_s: float) -> Row:
     """Run `seeds` seeds, starting at 0, in `workers` processes. Raises BenchmarkError if a seed fails."""
     results: list[Result] = []
-    began = time.perf_counter()
+    started = time.perf_counter()
     with processes(workers) as executor:
         spread(Timed(storm_s), range(seeds), executor, workers, results.append)
-    took = time.perf_counter() - began
+    elapsed_s = time.perf_counter() - started
     failed = [result for result in results if result.verdict == FAILED]
     if failed:
         raise BenchmarkError(f"swarm seed {failed[0].seed} failed: {failed[0].text}")
@@ -39,8 +39,8 @@ def sweep(workers: int, seeds: int, storm_s: float) -> Row:
         "workers": workers,
         "seeds": seeds,
         "storm_s": storm_s,
-        "seconds": took,
-        "seeds_per_hour": 3600 * seeds / took,
+        "seconds": elapsed_s,
+        "seeds_per_hour": 3600 * seeds / elapsed_s,
         "cpu_s": cpu_s,
         "mean_cpu_s": mean(cpu_s),
         "median_cpu_s": median(cpu_s),

@@ -102,13 +102,13 @@ def value(number: int) -> str:
     return base64.b64encode((seed * VALUE_BYTES)[: VALUE_BYTES * 3 // 4]).decode()
 
 
-def wait_for(look: Callable[[], T | None], what: str) -> T:
+def wait_for(poll: Callable[[], T | None], description: str) -> T:
     """Call `poll` until it returns a result. Raises BenchmarkError after START_TIMEOUT_S."""
     deadline = time.monotonic() + START_TIMEOUT_S
     while True:
-        found = look()
-        if found is not None:
-            return found
+        result = poll()
+        if result is not None:
+            return result
         if time.monotonic() > deadline:
-            raise BenchmarkError(f"timed out after {START_TIMEOUT_S:g} s waiting for {what}")
+            raise BenchmarkError(f"timed out after {START_TIMEOUT_S:g} s waiting for {description}")
         time.sleep(0.02)

@@ -38,14 +38,14 @@ def main(args: Sequence[str]) -> None:
     options.add_argument("-servers", type=sizes, default=[SERVERS], help="cluster sizes (default: 3)")
     options.add_argument("-seconds", type=duration, default=5.0, help="measurement time per client count (default: 5)")
     options.add_argument("-rounds", type=count, default=3)
-    chosen = options.parse_args(args)
-    systems = present(SYSTEMS, chosen.systems)
+    arguments = options.parse_args(args)
+    systems = present(SYSTEMS, arguments.systems)
     rows: list[Row] = []
-    for round in range(1, chosen.rounds + 1):
-        for servers in chosen.servers:
+    for round in range(1, arguments.rounds + 1):
+        for servers in arguments.servers:
             for system in systems:
-                rows += _drive(system, servers, round, chosen.clients, chosen.seconds)
-    publish(chosen, "throughput", args, rows, _tables(rows, chosen.servers, chosen.clients))
+                rows += _drive(system, servers, round, arguments.clients, arguments.seconds)
+    publish(arguments, "throughput", args, rows, _tables(rows, arguments.servers, arguments.clients))
 
 
 def _drive(system: System, servers: int, round: int, clients: Sequence[int], seconds: float) -> list[Row]:
@@ -68,12 +68,12 @@ def _drive(system: System, servers: int, round: int, clients: Sequence[int], sec
 
 
 def _line(row: Row) -> str:
-    place = f"round {row['round']}  {row['system']:<18} {row['servers']} servers {row['clients']:>3} clients  "
+    prefix = f"round {row['round']}  {row['system']:<18} {row['servers']} servers {row['clients']:>3} clients  "
     if "error" in row:
-        return f"{place}{row['error']}"
+        return f"{prefix}{row['error']}"
     figures = f"{row['per_s']:>8,.0f}/s  p50 {row['p50_ms']:.2f} ms  p99 {row['p99_ms']:.2f} ms"
     failed = f"  {row['errors']} failed" if row["errors"] else ""
-    return f"{place}{figures}{failed}"
+    return f"{prefix}{figures}{failed}"
 
 
 def _tables(rows: Sequence[Row], sizes: Sequence[int], clients: Sequence[int]) -> list[Cells]:
@@ -83,9 +83,9 @@ def _tables(rows: Sequence[Row], sizes: Sequence[int], clients: Sequence[int]) -
     return [_writes(rows, clients), _costs(rows, clients)]
 
 
-def _median(rows: Sequence[Row], key: str, **place: object) -> float:
+def _median(rows: Sequence[Row], key: str, **filters: object) -> float:
     """Return the median of `key` across the rounds, or NaN if every round failed."""
-    figures = [row[key] for row in rows if place.items() <= row.items() and "error" not in row]
+    figures = [row[key] for row in rows if filters.items() <= row.items() and "error" not in row]
     return median(figures) if figures else nan
 
 
@@ -111,8 +111,8 @@ def _costs(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
     for name in _names(rows):
         row = [name]
         for number in clients:
-            place = {"system": name, "clients": number}
-            costs = [result["cpu_us"] for result in rows if place.items() <= result.items() and "error" not in result]
+            filters = {"system": name, "clients": number}
+            costs = [result["cpu_us"] for result in rows if filters.items() <= result.items() and "error" not in result]
             parts = [(leader, mean(followers), load) for leader, *followers, load in costs]
             row.append("/".join(f"{median(part):.1f}" for part in zip(*parts, strict=True)) or "-")
         cells.append(row)
@@ -121,16 +121,16 @@ def _costs(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
 
 def _growth(rows: Sequence[Row], sizes: Sequence[int], clients: int) -> Cells:
     """Return a table of writes per second by cluster size, with the ratio of the last size to the first."""
-    head = [
+    header = [
         f"writes/s, {_clients(clients)}",
         *("1 server" if size == 1 else f"{size} servers" for size in sizes),
         f"{sizes[-1]} vs. {sizes[0]}",
     ]
-    cells = [head]
+    cells = [header]
     for name in _names(rows):
         per_s = [_median(rows, "per_s", system=name, servers=size, clients=clients) for size in sizes]
-        left = per_s[-1] / per_s[0]
-        cells.append([name, *(_cell(figure, f"{figure:,.0f}") for figure in per_s), _cell(left, f"{left:.2f}")])
+        ratio = per_s[-1] / per_s[0]
+        cells.append([name, *(_cell(figure, f"{figure:,.0f}") for figure in per_s), _cell(ratio, f"{ratio:.2f}")])
     return cells
 
 

@@ -26,28 +26,28 @@ from tests.grader.planted_bugs import MY_RAFT
 def main(args: Sequence[str]) -> None:
     options = parser("user_raft", "Measure how many seeds per minute 'raftsim test' runs.", ())
     options.add_argument("-seeds", type=count, default=200, help="seeds per implementation (default: 200)")
-    chosen = options.parse_args(args)
-    rows = [_measure("Python", UserRaft(str(MY_RAFT), Options()).load(), chosen.seeds)]
+    arguments = options.parse_args(args)
+    rows = [_measure("Python", UserRaft(str(MY_RAFT), Options()).load(), arguments.seeds)]
     if shutil.which("node") is None:
         progress("JavaScript: skipped: node isn't installed")
     else:
         with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
             program = UserRaft(javascript_program(Path(directory)), Options(), is_program=True)
-            rows.append(_measure("JavaScript, over pipes", program.load(), chosen.seeds))
+            rows.append(_measure("JavaScript, over pipes", program.load(), arguments.seeds))
     cells = [["implementation", "seeds per minute"], *([row["raft"], f"{row['seeds_per_min']:,.0f}"] for row in rows)]
-    publish(chosen, "user_raft", args, rows, [cells])
+    publish(arguments, "user_raft", args, rows, [cells])
 
 
 def _measure(name: str, user: Implementation, seeds: int) -> Row:
     """Run `seeds` seeds, starting at 0. Raises BenchmarkError if one violates an invariant."""
-    began = time.perf_counter()
+    started = time.perf_counter()
     for seed in range(seeds):
         violation = Run(user, seed).play().violation
         if violation is not None:
             raise BenchmarkError(f"{name}, seed {seed}: {violation.sentence}")
-    took = time.perf_counter() - began
-    progress(f"{name}: {seeds} seeds in {took:.1f} s")
-    return {"raft": name, "seeds": seeds, "seconds": took, "seeds_per_min": 60 * seeds / took}
+    elapsed_s = time.perf_counter() - started
+    progress(f"{name}: {seeds} seeds in {elapsed_s:.1f} s")
+    return {"raft": name, "seeds": seeds, "seconds": elapsed_s, "seeds_per_min": 60 * seeds / elapsed_s}
 
 
 if __name__ == "__main__":
