@@ -69,12 +69,12 @@ def test_a_window_that_is_full() -> None:
     made.begin([0, 0])
     made.feed(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 30_000)))
     made.begin([0])
-    with pytest.raises(ValueError, match="more was sent than the server has room for"):
+    with pytest.raises(ValueError, match="exceed the server's flow-control window"):
         made.begin([0])
 
 
 def test_a_server_that_leaves() -> None:
-    with pytest.raises(ValueError, match="the server ends the connection: tired"):
+    with pytest.raises(ValueError, match="the server closed the connection: tired"):
         calls(1).feed(frame(GOAWAY, 0, 0, bytes(8) + b"tired"))
 
 

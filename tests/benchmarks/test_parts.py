@@ -99,7 +99,7 @@ def test_a_server_that_does_not_answer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(load, "FIRST_ANSWER_S", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         spec = load.Spec(listener.getsockname()[1], ["x", "x"], 0.1, 0.1)
-        with pytest.raises(BenchmarkError, match="2 clients had no answer"):
+        with pytest.raises(BenchmarkError, match="2 clients received no response"):
             asyncio.run(load._Run(spec).go())
 
 
@@ -137,7 +137,7 @@ def test_what_is_not_installed_is_skipped_with_a_message(
     monkeypatch.setenv("PATH", "")
     assert Etcd().missing()
     throughput.main(["-systems=etcd JSON"])
-    assert "etcd JSON: skipped: there is no etcd in PATH" in capsys.readouterr().err
+    assert "etcd JSON: skipped: etcd isn't on the PATH" in capsys.readouterr().err
 
 
 def test_a_table_is_markdown() -> None:
@@ -186,5 +186,5 @@ def test_a_load_that_fails_is_a_row_and_leaves_the_others(
     assert bad["error"] == "no write succeeded, 0 failed"
     out, err = capsys.readouterr()
     assert "| slow                  | 5 (1.0/2.0) | -         |" in out
-    assert "| slow                                  | 30.0/10.0/20.0 | -         |" in out
+    assert "| slow                                    | 30.0/10.0/20.0 | -         |" in out
     assert "2 clients  no write succeeded" in err

@@ -147,9 +147,9 @@ def test_growth(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     head = next(line for line in capsys.readouterr().out.splitlines() if "writes/s" in line)
     assert [cell.strip() for cell in head.strip("|").split("|")] == [
         "writes/s, 2 clients",
-        "1 servers",
+        "1 server",
         "2 servers",
-        "2 to 1",
+        "2 vs. 1",
     ]
 
 
@@ -162,12 +162,12 @@ def test_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pyt
     rows = rows_of(file, "simulation")
     assert [row["servers"] for row in rows if "servers" in row] == [5, 5, 3, 5]
     assert all(row["events"] > 100 for row in rows if "servers" in row)
-    assert {row["judge"] for row in rows if "judge" in row} > {"election safety", "all together"}
+    assert {row["judge"] for row in rows if "judge" in row} > {"election safety", "all invariants"}
     sweeps = [row for row in rows if "workers" in row]
     assert [(row["workers"], len(row["cpu_s"])) for row in sweeps] == [(1, 3), (2, 3)]
     assert all(min(row["cpu_s"]) <= row["median_cpu_s"] <= max(row["cpu_s"]) for row in sweeps)
     shown = capsys.readouterr().out
-    assert all(f"| {head}" in shown for head in ("standard load", "servers, at rest", "judge", "swarm in pure Python"))
+    assert all(f"| {head}" in shown for head in ("standard load", "idle servers", "invariant", "swarm in pure Python"))
 
 
 def test_a_seed_that_fails_is_no_measure_of_speed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -176,7 +176,7 @@ def test_a_seed_that_fails_is_no_measure_of_speed(monkeypatch: pytest.MonkeyPatc
 
     monkeypatch.setattr("raftsim.bughunt.swarm.swarm_run.play", fail)
     monkeypatch.setattr(swarm, "processes", lambda _: Inline())  # others need not see what is patched here
-    with pytest.raises(BenchmarkError, match="seed 0 of the swarm failed: RuntimeError: the world broke"):
+    with pytest.raises(BenchmarkError, match="swarm seed 0 failed: RuntimeError: the world broke"):
         swarm.sweep(1, seeds=1, storm_s=1.0)
 
 
@@ -254,7 +254,7 @@ def test_all_of_them_make_one_document(
         everything.Part("log", "The last", recovery.main, ("-parts=log", "-entries=1000")),
     )
     monkeypatch.setattr(everything, "PARTS", parts)
-    with pytest.raises(BenchmarkError, match=r"^not measured: Another$"):
+    with pytest.raises(BenchmarkError, match=r"^failed benchmarks: Another$"):
         everything.main([f"-out={tmp_path / 'out'}"])
     assert "error: Another: no leader" in capsys.readouterr().err
     lines = (tmp_path / "out" / "results.md").read_text().splitlines()
