@@ -45,7 +45,7 @@ COMMANDS = {
     "plan": ["plan", "nine.yaml", f"-do={RESTARTS}", "-seeds=1", "-j=1"],
 }
 DEMO = "idle demo"
-TURN_S = 0.05
+SLICE_S = 0.05
 IDLE_S = 30.0  # used once for startup and settling, and again for the measurement
 
 
@@ -82,7 +82,9 @@ def main(args: Sequence[str]) -> None:
         if any("../trace.jsonl.gz" in COMMANDS.get(part, ()) for part in arguments.parts):
             checkouts[1].start([*COMMANDS["run"], "-trace=../trace.jsonl.gz"]).wait()
         for part in arguments.parts:
-            before_s, now_s = _idle_demos(checkouts) if part == DEMO else _in_turns(checkouts, COMMANDS[part])
+            before_s, now_s = (
+                _idle_demos(checkouts) if part == DEMO else _measure_interleaved(checkouts, COMMANDS[part])
+            )
             rows.append({"command": part, "before_s": before_s, "now_s": now_s})
             progress(f"{part}: {before_s:.2f} s before, {now_s:.2f} s now")
     cells = [["CPU seconds", "before", "now", "speedup"]]
@@ -92,7 +94,7 @@ def main(args: Sequence[str]) -> None:
     publish(arguments, "commands", args, rows, [cells])
 
 
-def _in_turns(checkouts: Sequence[Checkout], command_args: Sequence[str]) -> list[float]:
+def _measure_interleaved(checkouts: Sequence[Checkout], command_args: Sequence[str]) -> list[float]:
     """Return the command's mean CPU time in each checkout, including child processes. Raises BenchmarkError."""
     cpu_times: dict[Checkout, list[float]] = {checkout: [] for checkout in checkouts}
     running: dict[Checkout, subprocess.Popen[bytes]] = {}
@@ -101,7 +103,7 @@ def _in_turns(checkouts: Sequence[Checkout], command_args: Sequence[str]) -> lis
             for checkout in checkouts:
                 process = running[checkout] = running.get(checkout) or checkout.start(command_args)
                 os.killpg(process.pid, signal.SIGCONT)
-                time.sleep(TURN_S)
+                time.sleep(SLICE_S)
                 os.killpg(process.pid, signal.SIGSTOP)
                 exited, status, usage = os.wait4(process.pid, os.WNOHANG)
                 if exited:

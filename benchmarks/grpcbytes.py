@@ -28,7 +28,9 @@ _HEAD_BYTES = 9
 _FIRST_WINDOW_BYTES = 65_535
 _MAX_WINDOW_BYTES = (1 << 31) - 1
 _POST, _SCHEME_HTTP = b"\x83", b"\x86"  # indexes into the static table
-_AGAIN = _POST + _SCHEME_HTTP + b"\xc1\xc0\xbf\xbe"  # The first call adds the last four headers to the dynamic table.
+_INDEXED_HEADERS = (
+    _POST + _SCHEME_HTTP + b"\xc1\xc0\xbf\xbe"
+)  # The first call adds the last four headers to the dynamic table.
 
 
 class Calls:
@@ -62,7 +64,7 @@ class Calls:
             self._running[self._stream] = number
             self._window -= len(body)
             self._stream += 2
-            self._block = _AGAIN
+            self._block = _INDEXED_HEADERS
         if self._window < 0:
             raise ValueError("the requests exceed the server's flow-control window")
         return b"".join(frames)

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Self
 
 from benchmarks.datadirs import fresh, put, raft_dir
-from benchmarks.processes import forget_peak, memory_mb
+from benchmarks.processes import reset_peak_memory, memory_mb
 from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress
 from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
@@ -56,7 +56,7 @@ def measure(megabytes: int) -> Row:
         *initial_nodes, third = local.nodes.values()
         try:
             for node in initial_nodes:
-                _give(node, state)
+                _write_snapshot(node, state)
             results = _install(local, initial_nodes, third, state)
         except ClusterError as error:
             raise BenchmarkError(str(error)) from None
@@ -79,7 +79,7 @@ def _state(target_bytes: int) -> _State:
     return _State(number, list(machine.snapshot()))
 
 
-def _give(node: ClusterNode, state: _State) -> None:
+def _write_snapshot(node: ClusterNode, state: _State) -> None:
     """Write `state` to the disk of a server that has never started, as if it had received the snapshot."""
     with fresh(node.directory / "agent.json") as (data, identity):
         assert identity.first is not None, "the agent must be an initial server"
@@ -98,9 +98,9 @@ def _install(local: LocalCluster, initial_nodes: Sequence[ClusterNode], third: C
         raise BenchmarkError("the two servers with the snapshot didn't elect a leader")
     http_port = local.nodes[leader.name].plan.http_port
     with _Client(http_port) as client:
-        _await(client.has_answer, "the leader didn't accept a write")  # It may still be restoring its snapshot.
+        _await(client.has_succeeded, "the leader didn't accept a write")  # It may still be restoring its snapshot.
         time.sleep(BEFORE_S)
-        forget_peak(leader.pid)
+        reset_peak_memory(leader.pid)
         before_mb, _ = memory_mb(leader.pid)
         started = time.monotonic()
         _start([third])
@@ -162,8 +162,8 @@ class _Client:
 
     def __init__(self, port: int) -> None:
         self._port = port
-        self._answers: list[float] = []  # the times of successful writes
-        self._over = threading.Event()
+        self._success_times: list[float] = []  # the times of successful writes
+        self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write)
 
     def __enter__(self) -> Self:
@@ -171,26 +171,26 @@ class _Client:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._over.set()
+        self._stop.set()
         self._thread.join()
 
-    def has_answer(self) -> bool:
-        return bool(self._answers)
+    def has_succeeded(self) -> bool:
+        return bool(self._success_times)
 
     def longest_gap(self, since: float, until: float) -> float:
         """Return the longest time between successful writes from `since` to `until`, in seconds."""
-        times = [since, *(at for at in self._answers if since < at < until), until]
+        times = [since, *(at for at in self._success_times if since < at < until), until]
         return max(after - before for before, after in pairwise(times))
 
     def _write(self) -> None:
         connection = HTTPConnection("127.0.0.1", self._port, timeout=_TIMEOUT_S)
-        while not self._over.is_set():
+        while not self._stop.is_set():
             try:
                 connection.request("PUT", "/v1/var/gap", '{"Items": {"k": "v"}}')
                 response = connection.getresponse()
                 response.read()
                 if response.status == 200:
-                    self._answers.append(time.monotonic())
+                    self._success_times.append(time.monotonic())
             except (OSError, HTTPException):
                 connection.close()  # The next request reconnects.
         connection.close()

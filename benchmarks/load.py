@@ -71,14 +71,14 @@ class _Connection(asyncio.Protocol):
     def __init__(self, run: _Run) -> None:
         self._run = run
         self._transport: asyncio.Transport
-        self.begun = asyncio.Event()  # set once every client on this connection has received a response
+        self.active = asyncio.Event()  # set once every client on this connection has received a response
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = transport  # type: ignore[assignment]  # uvloop's transport isn't a subclass
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         self._run.lost()
-        self.begun.set()
+        self.active.set()
 
     def send(self) -> None:
         """Send each client's first request."""
@@ -100,7 +100,7 @@ class _HttpClient(_Connection):
     def data_received(self, data: bytes) -> None:
         for line, _ in self._reader.feed(data):
             self._run.answered(self._sent_at, ok=line.split()[1] == b"200")
-            self.begun.set()
+            self.active.set()
             self.send()
 
     def send(self) -> None:
@@ -120,11 +120,11 @@ class _Callers(_Connection):
         self._frames = FrameDecoder()
         self._welcome = False
         self._sent_at = [0.0] * len(requests)
-        self._silent = set(range(len(requests)))
+        self._awaiting_first = set(range(len(requests)))
 
     def send(self) -> None:
         self._transport.write(encode_hello(ClientHello("")))
-        self._ask(range(len(self._requests)))
+        self._send_requests(range(len(self._requests)))
 
     def data_received(self, data: bytes) -> None:
         payloads = self._frames.feed(data)
@@ -140,12 +140,12 @@ class _Callers(_Connection):
         """Record the (number, success) pairs of completed requests, and send those requests again."""
         for number, ok in responses:
             self._run.answered(self._sent_at[number], ok=ok)
-            self._silent.discard(number)
-        if not self._silent:
-            self.begun.set()
-        self._ask([number for number, _ in responses])
+            self._awaiting_first.discard(number)
+        if not self._awaiting_first:
+            self.active.set()
+        self._send_requests([number for number, _ in responses])
 
-    def _ask(self, numbers: Sequence[int]) -> None:
+    def _send_requests(self, numbers: Sequence[int]) -> None:
         now = time.perf_counter()
         for number in numbers:
             self._sent_at[number] = now
@@ -164,7 +164,7 @@ class _GrpcCallers(_Callers):
         self._transport.write(self._calls.hello())  # The preface must come before any reply to the server.
 
     def send(self) -> None:
-        self._ask(range(len(self._requests)))
+        self._send_requests(range(len(self._requests)))
 
     def data_received(self, data: bytes) -> None:
         responses, reply = self._calls.feed(data)
@@ -181,14 +181,14 @@ class _Run:
         self._latencies: list[float] = []
         self._errors = 0
         self._measuring = False
-        self._over = False
+        self._finished = False
 
     async def go(self) -> Result:
         clients: list[_Connection] = []
         try:
             return await self._measure(clients)
         finally:
-            self._over = True
+            self._finished = True
             for client in clients:
                 client.close()
             await asyncio.sleep(0)  # The event loop closes them on its next iteration.
@@ -202,9 +202,9 @@ class _Run:
         try:
             async with asyncio.timeout(FIRST_ANSWER_S):
                 for client in clients:
-                    await client.begun.wait()
+                    await client.active.wait()
         except TimeoutError:
-            silent = sum(not client.begun.is_set() for client in clients)
+            silent = sum(not client.active.is_set() for client in clients)
             raise BenchmarkError(f"{silent} clients received no response within {FIRST_ANSWER_S:g} s") from None
         await asyncio.sleep(self._spec.warm_up_s)
         self._measuring = True
@@ -246,7 +246,7 @@ class _Run:
             self._errors += 1
 
     def lost(self) -> None:
-        if not self._over:
+        if not self._finished:
             self._errors += 1
 
     def _result(self, elapsed: float, cpu: list[float]) -> Result:

@@ -20,7 +20,7 @@ from statistics import median
 from typing import TYPE_CHECKING, Final
 
 from benchmarks.options import count, counts, parser, run, some_of
-from benchmarks.pagesite import starting, write_site
+from benchmarks.pagesite import measure_startup, write_site
 from benchmarks.pagetraces import CROWDED, crowded, long
 from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress, publish
@@ -34,18 +34,18 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, CDPSession, Page
 
 PYODIDE: Final = Path("tests/web/node_modules/pyodide")  # the tests' copy, if npm has installed it
-SEEN: Final = {"tour": "time until a server is clickable", "live": "time until the cluster is shown"}
+SITE_LABELS: Final = {"tour": "time until a server is clickable", "live": "time until the cluster is shown"}
 PARTS: Final = ("open", "frames", "kill", "site")
 FLAGS: Final = ("--disable-background-networking", "--disable-component-update", "--disable-gpu")
-PATIENCE_MS: Final = 600_000
+TIMEOUT_MS: Final = 600_000
 FRAMES_DRAWN: Final = 120
-OURS: Final = ("ScriptDuration", "RecalcStyleDuration", "LayoutDuration")
+SCRIPT_METRICS: Final = ("ScriptDuration", "RecalcStyleDuration", "LayoutDuration")
 
 # Scripts that run in the browser. The web UI shows a verdict once it has loaded the whole trace.
 SHOWN: Final = "() => document.querySelector('#player[data-event]') && performance.now()"
 READ: Final = "() => document.querySelector('#facts .verdict') && performance.now()"
 # Move the slider for a long run, and return the number of milliseconds until that event is shown.
-MOMENT: Final = """async (event) => {
+SEEK: Final = """async (event) => {
     const [player, slider] = ["#player", "#long input"].map((place) => document.querySelector(place));
     const began = performance.now();
     slider.value = event;
@@ -53,7 +53,7 @@ MOMENT: Final = """async (event) => {
     while (Number(player.dataset.event) !== event) await new Promise(requestAnimationFrame);
     return performance.now() - began;
 }"""
-SLOWLY: Final = """() => {
+SLOW_PLAYBACK: Final = """() => {
     const speed = document.querySelector("#speed");
     speed.value = "0.005";
     speed.dispatchEvent(new Event("change"));
@@ -74,21 +74,21 @@ ask(function next() {
     ask(next);
 });
 """
-GONE: Final = "(name) => document.querySelector(`.server.down[aria-label^='${name},']`) && Date.now()"
+SHOWN_AS_DOWN: Final = "(name) => document.querySelector(`.server.down[aria-label^='${name},']`) && Date.now()"
 
 
-def jumping(browser: Browser, trace: Path, events: int) -> Iterator[Row]:
+def measure_seek(browser: Browser, trace: Path, events: int) -> Iterator[Row]:
     """Measure the time to jump to a distant point in a long run."""
-    with PageServer(0, trace) as server, _visited(browser, server.url) as page:
+    with PageServer(0, trace) as server, _open_page(browser, server.url) as page:
         page.wait_for_function(READ)
         for tenth in (9, 1, 5, 2, 8):
-            yield {"events": events, "moment_s": page.evaluate(MOMENT, events // 10 * tenth) / 1000}
+            yield {"events": events, "moment_s": page.evaluate(SEEK, events // 10 * tenth) / 1000}
 
 
-def opening(browser: Browser, trace: Path, events: int) -> Row:
+def measure_open(browser: Browser, trace: Path, events: int) -> Row:
     """Measure the time from the start of navigation until the run is shown, and until the trace is fully loaded."""
     before_s = _cpu_s(browser)
-    with PageServer(0, trace) as server, _visited(browser, server.url) as page:
+    with PageServer(0, trace) as server, _open_page(browser, server.url) as page:
         shown_ms = page.wait_for_function(SHOWN).json_value()
         shown_cpu_s = _cpu_s(browser) - before_s
         read_ms = page.wait_for_function(READ, polling=100).json_value()  # Polling on every frame would use CPU time.
@@ -101,29 +101,29 @@ def opening(browser: Browser, trace: Path, events: int) -> Row:
         }
 
 
-def playing(browser: Browser, trace: Path, messages: int) -> Row:
+def measure_playback(browser: Browser, trace: Path, messages: int) -> Row:
     """Measure the frame rate with hundreds of messages in flight.
 
     Playback is slowed down so that the cost of drawing dominates the cost of reading events.
     """
-    with PageServer(0, trace) as server, _visited(browser, f"{server.url}#event={CROWDED}", CLOCK) as page:
+    with PageServer(0, trace) as server, _open_page(browser, f"{server.url}#event={CROWDED}", CLOCK) as page:
         page.wait_for_function(READ)
-        page.evaluate(SLOWLY)
+        page.evaluate(SLOW_PLAYBACK)
         page.keyboard.press("Space")
         page.evaluate(FRAMES, FRAMES_DRAWN // 4)  # Let the browser compile the drawing code.
         session = page.context.new_cdp_session(page)
         session.send("Performance.enable", {"timeDomain": "threadTicks"})
-        before_s, script_before_s = _cpu_s(browser), _ours_s(session)
+        before_s, script_before_s = _cpu_s(browser), _script_cpu_s(session)
         elapsed_s = page.evaluate(FRAMES, FRAMES_DRAWN)
         return {
             "messages": messages,
             "frames_per_s": FRAMES_DRAWN / elapsed_s,
             "cpu_ms_a_frame": 1000 * (_cpu_s(browser) - before_s) / FRAMES_DRAWN,
-            "ours_ms_a_frame": 1000 * (_ours_s(session) - script_before_s) / FRAMES_DRAWN,
+            "ours_ms_a_frame": 1000 * (_script_cpu_s(session) - script_before_s) / FRAMES_DRAWN,
         }
 
 
-def killing(browser: Browser, trials: int) -> Iterator[Row]:
+def measure_kill(browser: Browser, trials: int) -> Iterator[Row]:
     """Measure the time from `kill -9` of the leader until the live view shows that it's down."""
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         cluster = LocalCluster.create(Path(directory) / "cluster", DEFAULTS, tied=True)
@@ -132,26 +132,28 @@ def killing(browser: Browser, trials: int) -> Iterator[Row]:
             with (
                 MergedEvents(cluster) as events,
                 PageServer(0, feed=events.follow) as server,
-                _visited(browser, server.url) as page,
+                _open_page(browser, server.url) as page,
             ):
                 for _ in range(trials):
-                    leader = cluster.await_leader(PATIENCE_MS / 1000)
+                    leader = cluster.await_leader(TIMEOUT_MS / 1000)
                     if leader is None:
                         raise BenchmarkError("no leader was elected")
                     page.wait_for_selector(f".server.leader[aria-label^='{leader.name},']")
                     page.keyboard.press("l")  # The web UI may still be showing the last election in slow motion.
                     killed_at = time.time()
                     cluster.kill(leader.name)
-                    yield {"seen_s": page.wait_for_function(GONE, arg=leader.name).json_value() / 1000 - killed_at}
+                    yield {
+                        "seen_s": page.wait_for_function(SHOWN_AS_DOWN, arg=leader.name).json_value() / 1000 - killed_at
+                    }
                     cluster.restart(leader.name)
         finally:
             cluster.destroy()
 
 
 @contextmanager
-def _visited(browser: Browser, address: str, script: str = "") -> Iterator[Page]:
+def _open_page(browser: Browser, address: str, script: str = "") -> Iterator[Page]:
     page = browser.new_page(viewport={"width": 1440, "height": 900})
-    page.set_default_timeout(PATIENCE_MS)
+    page.set_default_timeout(TIMEOUT_MS)
     page.add_init_script(script)
     page.goto(address)
     yield page
@@ -166,10 +168,10 @@ def _cpu_s(browser: Browser) -> float:
     return sum(float(process["cpuTime"]) for process in processes if process["type"] == "renderer")
 
 
-def _ours_s(session: CDPSession) -> float:
+def _script_cpu_s(session: CDPSession) -> float:
     """Return the total CPU time used for scripts, styles, and layout, excluding painting."""
     metrics = session.send("Performance.getMetrics")["metrics"]
-    return sum(float(metric["value"]) for metric in metrics if metric["name"] in OURS)
+    return sum(float(metric["value"]) for metric in metrics if metric["name"] in SCRIPT_METRICS)
 
 
 def main(args: Sequence[str]) -> None:
@@ -203,7 +205,7 @@ def main(args: Sequence[str]) -> None:
     rows: list[Row] = []
     with sync_playwright() as playwright, tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         browser = playwright.chromium.launch(executable_path=path, args=FLAGS)
-        for row in _measured(browser, Path(directory), arguments):
+        for row in _run_measurements(browser, Path(directory), arguments):
             progress(
                 "  ".join(
                     f"{key} {value:,.2f}" if isinstance(value, float | int) else str(value)
@@ -215,29 +217,29 @@ def main(args: Sequence[str]) -> None:
     publish(arguments, "page", args, rows, [_cells(rows)])
 
 
-def _measured(browser: Browser, directory: Path, arguments: Namespace) -> Iterator[Row]:
+def _run_measurements(browser: Browser, directory: Path, arguments: Namespace) -> Iterator[Row]:
     trace = directory / "run.jsonl.gz"
     for events in arguments.events if "open" in arguments.parts else ():
         progress(f"generating a trace with {events:,} events")
         long(trace, events)
         if parts_file(trace).exists():
-            yield from jumping(browser, trace, events)
+            yield from measure_seek(browser, trace, events)
             parts_file(trace).unlink()  # Force the web UI to load the whole trace.
         for _ in range(arguments.rounds):
-            yield opening(browser, trace, events)
+            yield measure_open(browser, trace, events)
     if "frames" in arguments.parts:
         messages = crowded(trace)
         for _ in range(arguments.rounds):
-            yield playing(browser, trace, messages)
+            yield measure_playback(browser, trace, messages)
     if "kill" in arguments.parts:
-        yield from killing(browser, arguments.trials)
+        yield from measure_kill(browser, arguments.trials)
     if "site" in arguments.parts:
         pyodide = arguments.pyodide or (PYODIDE if PYODIDE.is_dir() else None)
         write_site(directory / "site", pyodide)
         for _ in range(arguments.rounds):
-            yield starting(browser, directory / "site", "tour")
+            yield measure_startup(browser, directory / "site", "tour")
             if pyodide:
-                yield starting(browser, directory / "site", "live")
+                yield measure_startup(browser, directory / "site", "live")
 
 
 def _cells(rows: Sequence[Row]) -> Cells:
@@ -265,7 +267,7 @@ def _cells(rows: Sequence[Row]) -> Cells:
     for site in dict.fromkeys(row["site"] for row in rows if "site" in row):
         cells += [
             [f"static site, {site}: compressed size", f"{median_of('megabytes', site=site):.1f} MB"],
-            [SEEN[site], f"{median_of('cold_s', site=site):.2f} s"],
+            [SITE_LABELS[site], f"{median_of('cold_s', site=site):.2f} s"],
             ["with a warm cache", f"{median_of('warm_s', site=site):.2f} s"],
             ["frame rate", f"{median_of('site_frames_per_s', site=site):.0f}/s"],
         ]

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
 
 FRAMES_DRAWN: Final = 300
-PATIENCE_MS: Final = 600_000
+TIMEOUT_MS: Final = 600_000
 # The site shows a recorded run until the simulated cluster has started.
 SHOWN: Final = {
     "tour": "() => document.querySelector('.server[data-touchable]') && performance.now()",
@@ -37,11 +37,11 @@ def write_site(directory: Path, pyodide: Path | None) -> None:
         raise BenchmarkError("failed to build the site")
 
 
-def starting(browser: Browser, site: Path, name: str) -> Row:
+def measure_startup(browser: Browser, site: Path, name: str) -> Row:
     """Load a page of the site twice, first with a cold cache and then with a warm one."""
     with served(site) as address:
         context = browser.new_context(viewport={"width": 1440, "height": 900})
-        context.set_default_timeout(PATIENCE_MS)
+        context.set_default_timeout(TIMEOUT_MS)
         page = context.new_page()
         Quiet.asked.clear()
         cold_s, warm_s = (_visit(page, f"{address}/?{name}", SHOWN[name]) for _ in range(2))

@@ -18,34 +18,36 @@ from raftsim.trace.events import DELIVER, SEND, Event
 from raftsim.trace.file import Header, TraceWriter
 
 SERVERS: Final = 9
-PLAYED: Final = 20_000  # The number of events to simulate. Longer traces repeat them, which is ten times faster.
+SIMULATED_EVENTS: Final = (
+    20_000  # The number of events to simulate. Longer traces repeat them, which is ten times faster.
+)
 STEP_S: Final = 0.1
-FAR: Final = NetworkModel(Exponential(0.5))
-PATIENT: Final = Settings(election_timeout_min_s=10, election_timeout_max_s=20)
-FEW: Final = Load(clients=10, open_loop_interval_s=0.2)
+SLOW_NETWORK: Final = NetworkModel(Exponential(0.5))
+LONG_TIMEOUTS: Final = Settings(election_timeout_min_s=10, election_timeout_max_s=20)
+LIGHT_LOAD: Final = Load(clients=10, open_loop_interval_s=0.2)
 CROWDED: Final = 12_000  # from this event on, about 500 messages are in flight
 
 
 def long(path: Path, events: int) -> None:
     """Write a trace of nine servers under the standard load from benchmarks.simulation."""
-    _write(path, _played(SETTINGS, NETWORK, LOAD), events)
+    _write(path, _simulate(SETTINGS, NETWORK, LOAD), events)
 
 
 def crowded(path: Path) -> int:
     """Write a trace of servers with slow links, and return the number of messages in flight at event `CROWDED`."""
-    simulated = _played(PATIENT, FAR, FEW)
-    _write(path, simulated, PLAYED)
+    simulated = _simulate(LONG_TIMEOUTS, SLOW_NETWORK, LIGHT_LOAD)
+    _write(path, simulated, SIMULATED_EVENTS)
     arrived = {id(event.subject) for event in simulated[:CROWDED] if event.kind == DELIVER}
     return sum(event.kind == SEND and id(event.subject) not in arrived for event in simulated[:CROWDED])
 
 
-def _played(settings: Settings, network: NetworkModel, load: Load) -> list[Event]:
+def _simulate(settings: Settings, network: NetworkModel, load: Load) -> list[Event]:
     events: list[Event] = []
     world = World(SERVERS, seed=1, settings=settings, network=network, judges=False, observers=[events.append])
     Clients(world, load, 1)
-    while len(events) < PLAYED:
+    while len(events) < SIMULATED_EVENTS:
         world.run(STEP_S)
-    return events[:PLAYED]
+    return events[:SIMULATED_EVENTS]
 
 
 def _write(path: Path, simulated: list[Event], events: int) -> None:

@@ -120,6 +120,6 @@ def memory_mb(pid: int) -> tuple[float, float]:
     return current, peak
 
 
-def forget_peak(pid: int) -> None:
+def reset_peak_memory(pid: int) -> None:
     """Reset the peak that `memory_mb` reports. See clear_refs in proc(5)."""
     Path(f"/proc/{pid}/clear_refs").write_text("5")

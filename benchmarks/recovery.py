@@ -92,7 +92,7 @@ def _write_log(config_path: Path, entries: int) -> None:
 def _await_write(port: int) -> None:
     """Wait until the server has committed and applied a new write."""
     deadline = time.monotonic() + 10 * START_TIMEOUT_S
-    for status in _answers(port):
+    for status in _write_statuses(port):
         if status == 200:
             return
         if time.monotonic() > deadline:
@@ -100,7 +100,7 @@ def _await_write(port: int) -> None:
         time.sleep(0.02)
 
 
-def _answers(port: int) -> Iterator[int]:
+def _write_statuses(port: int) -> Iterator[int]:
     while True:
         connection = HTTPConnection("127.0.0.1", port, timeout=10 * START_TIMEOUT_S)
         try:

@@ -202,7 +202,7 @@ def test_start_with_a_long_log(tmp_path: Path, temporary: Path) -> None:
 @pytest.mark.slow
 @HAS_CHROMIUM
 def test_the_page(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pagetraces, "PLAYED", 1000)
+    monkeypatch.setattr(pagetraces, "SIMULATED_EVENTS", 1000)
     monkeypatch.setattr(page, "CROWDED", 900)
     monkeypatch.setattr(page, "FRAMES_DRAWN", 8)
     file = tmp_path / "found.json"
