@@ -1,4 +1,4 @@
-"""gRPC as bytes: calls against a server of another make, and answers however they are cut."""
+"""Test the gRPC codec against an independent server, and with responses split at arbitrary points."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_fields_of_protobuf() -> None:
 
 @contextmanager
 def grpcio_server(answer: Callable[[bytes, Any], bytes]) -> Iterator[int]:
-    """A server with one method; its port."""
+    """Run a server with a single method, and yield its port."""
     grpc = importlib.import_module("grpc")
     service, method = ETCD_PUT.strip("/").split("/")
     server = grpc.server(ThreadPoolExecutor(4))

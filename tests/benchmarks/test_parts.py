@@ -1,4 +1,4 @@
-"""The parts of the benchmarks: messages out of bytes, the load generator, options and tables."""
+"""Test the benchmarks' building blocks: HTTP message parsing, the load generator, options, and tables."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_values_differ_and_have_their_size() -> None:
 
 @contextmanager
 def answering(status: bytes) -> Iterator[int]:
-    """A server that answers every request with `status`; its port."""
+    """Run a server that responds to every request with `status`, and yield its port."""
     listener = socket.create_server(("127.0.0.1", 0))
     connections: list[socket.socket] = []
 

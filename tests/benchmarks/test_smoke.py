@@ -1,4 +1,4 @@
-"""Every benchmark runs, with tiny numbers: its figures are there, and nothing of it is left behind."""
+"""Run every benchmark at a tiny scale, and check that it reports results and cleans up after itself."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ HAS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="there
 
 @pytest.fixture(autouse=True)
 def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Where the benchmarks keep their data."""
+    """Return the directory where the benchmarks store their data."""
     directory = tmp_path / "temporary"
     directory.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(directory))
@@ -61,7 +61,7 @@ def rows_of(path: Path, benchmark: str) -> list[dict[str, Any]]:
 
 
 def processes_with(directory: Path) -> list[str]:
-    """The command lines that speak of `directory`."""
+    """Return the command lines of all processes that mention `directory`."""
     lines = []
     for path in Path("/proc").glob("[0-9]*/cmdline"):
         try:
@@ -108,7 +108,7 @@ def test_failover(system: str, tmp_path: Path, temporary: Path) -> None:
     file = tmp_path / "found.json"
     failover.main([f"-systems={system}", "-trials=2", f"-json={file}"])
     rows = rows_of(file, "failover")
-    assert [row["trial"] for row in rows] == [1, 2]  # the second needs the killed server, or there is no majority
+    assert [row["trial"] for row in rows] == [1, 2]  # the second trial only has a quorum after the restart
     assert all(row["outage_s"] > 0 for row in rows)
     assert processes_with(temporary) == []
 
@@ -155,7 +155,7 @@ def test_growth(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
 
 @pytest.mark.slow
 def test_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))  # without the compiled form
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))  # hide the compiled build
     file = tmp_path / "found.json"
     seeds = ["-seeds=3", "-storm=2", "-workers=1,2"]
     simulation.main(["-seconds=1", "-rounds=1", "-servers=3,5", *seeds, f"-json={file}"])
@@ -175,7 +175,7 @@ def test_a_seed_that_fails_is_no_measure_of_speed(monkeypatch: pytest.MonkeyPatc
         raise RuntimeError("the world broke")
 
     monkeypatch.setattr("raftsim.bughunt.swarm.swarm_run.play", fail)
-    monkeypatch.setattr(swarm, "processes", lambda _: Inline())  # others need not see what is patched here
+    monkeypatch.setattr(swarm, "processes", lambda _: Inline())  # worker processes might not see the patch
     with pytest.raises(BenchmarkError, match="swarm seed 0 failed: RuntimeError: the world broke"):
         swarm.sweep(1, seeds=1, storm_s=1.0)
 
@@ -306,7 +306,7 @@ def test_the_log_that_is_recovered_holds_every_entry(tmp_path: Path) -> None:
         recovery._await_write(node.plan.http_port)
         (status,) = local.status()
         assert status.raft is not None
-        # the configuration, the entries, what opens the term, and the write
+        # The configuration, the entries, the first entry of the new term, and the write
         assert status.raft["applied_index"] == 1 + 1500 + 1 + 1
     finally:
         node.kill()

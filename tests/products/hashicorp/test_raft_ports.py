@@ -1,4 +1,4 @@
-"""The question to a Raft port. test_find_cluster.py has the answers of whole clusters."""
+"""Test probing a single Raft port. test_find_cluster.py covers whole clusters."""
 
 from __future__ import annotations
 
