@@ -51,7 +51,7 @@ def test_outcomes() -> None:
 
 
 @given(st.lists(st.integers(0, 300), max_size=8))
-def test_answers_are_found_however_the_bytes_are_cut(places: list[int]) -> None:
+def test_responses_are_parsed_however_the_bytes_are_split(places: list[int]) -> None:
     stream = frame(SETTINGS, 0, 0) + b"".join(map(success, (1, 3, 5))) + frame(PING, 0, 0, b"12345678")
     edges = [0, *sorted(min(place, len(stream)) for place in places), len(stream)]
     made = calls(3)
@@ -60,11 +60,11 @@ def test_answers_are_found_however_the_bytes_are_cut(places: list[int]) -> None:
     assert b"".join(back for _, back in pieces) == frame(SETTINGS, ACK, 0) + frame(PING, ACK, 0, b"12345678")
 
 
-def test_what_is_acknowledged_is_not_acknowledged_again() -> None:
+def test_acknowledgments_are_not_acknowledged() -> None:
     assert calls(0).feed(frame(SETTINGS, ACK, 0) + frame(PING, ACK, 0, bytes(8))) == ([], b"")
 
 
-def test_a_window_that_is_full() -> None:
+def test_a_full_window() -> None:
     made = Calls(ETCD_PUT, "localhost", [bytes(30_000)])
     made.begin([0, 0])
     made.feed(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 30_000)))
@@ -73,12 +73,12 @@ def test_a_window_that_is_full() -> None:
         made.begin([0])
 
 
-def test_a_server_that_leaves() -> None:
+def test_the_server_closes_the_connection() -> None:
     with pytest.raises(ValueError, match="the server closed the connection: tired"):
         calls(1).feed(frame(GOAWAY, 0, 0, bytes(8) + b"tired"))
 
 
-def test_fields_of_protobuf() -> None:
+def test_protobuf_fields() -> None:
     assert field(1, b"key") == b"\x0a\x03key"
     assert field(2, bytes(300)) == b"\x12\xac\x02" + bytes(300)
 
@@ -101,7 +101,7 @@ def grpcio_server(answer: Callable[[bytes, Any], bytes]) -> Iterator[int]:
 
 @pytest.mark.skipif(find_spec("grpc") is None, reason="there is no grpcio")
 class TestGrpcio:
-    def test_every_call_arrives_as_it_was_meant(self) -> None:
+    def test_every_call_arrives_intact(self) -> None:
         arrived = set()
 
         def answer(request: bytes, _: Any) -> bytes:
@@ -114,7 +114,7 @@ class TestGrpcio:
         assert result.errors == 0
         assert arrived == set(MESSAGES)  # on two connections
 
-    def test_a_status_that_is_not_ok_is_no_write(self) -> None:
+    def test_an_error_status_does_not_count_as_a_write(self) -> None:
         code = importlib.import_module("grpc").StatusCode.UNAVAILABLE
 
         def answer(_: bytes, context: Any) -> bytes:

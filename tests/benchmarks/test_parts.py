@@ -26,7 +26,7 @@ BODIES = st.lists(st.binary(max_size=30), max_size=5)
 
 
 @given(BODIES, st.lists(st.integers(0, 500), max_size=8))
-def test_messages_are_found_however_the_bytes_are_cut(bodies: list[bytes], places: list[int]) -> None:
+def test_messages_are_parsed_however_the_bytes_are_split(bodies: list[bytes], places: list[int]) -> None:
     stream = b"".join(http_request("PUT", f"/{number}", 80, body) for number, body in enumerate(bodies))
     edges = [0, *sorted(min(place, len(stream)) for place in places), len(stream)]
     reader = MessageReader()
@@ -38,7 +38,7 @@ def test_a_message_without_a_length_has_no_body() -> None:
     assert list(MessageReader().feed(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")) == [(b"GET / HTTP/1.1", b"")]
 
 
-def test_values_differ_and_have_their_size() -> None:
+def test_values_are_distinct_and_have_the_right_size() -> None:
     values = {value(number) for number in range(1000)}
     assert len(values) == 1000
     assert {len(text) for text in values} == {VALUE_BYTES}
@@ -87,7 +87,7 @@ def test_the_load_is_measured() -> None:
     assert result.errors == 0
 
 
-def test_failures_are_no_writes() -> None:
+def test_failures_do_not_count_as_writes() -> None:
     with (
         answering(b"503 Service Unavailable") as port,
         pytest.raises(BenchmarkError, match=r"no write succeeded, [1-9]"),
@@ -95,7 +95,7 @@ def test_failures_are_no_writes() -> None:
         generate(port, [http_request("PUT", "/", port, b"x")], seconds=0.2)
 
 
-def test_a_server_that_does_not_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(load, "FIRST_ANSWER_S", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         spec = load.Spec(listener.getsockname()[1], ["x", "x"], 0.1, 0.1)
@@ -103,7 +103,7 @@ def test_a_server_that_does_not_answer(monkeypatch: pytest.MonkeyPatch) -> None:
             asyncio.run(load._Run(spec).go())
 
 
-def test_a_server_that_is_not_there() -> None:
+def test_an_unreachable_server() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
     with pytest.raises(BenchmarkError, match=r"the load generator failed: .*refused"):
@@ -124,14 +124,14 @@ def test_a_server_that_is_not_there() -> None:
         "-markdown=/no/such/x",
     ],
 )
-def test_options_that_cannot_be(option: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_options(option: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as end:
         throughput.main([option])
     assert end.value.code == 2
     assert option.split("=", maxsplit=1)[0] in capsys.readouterr().err
 
 
-def test_what_is_not_installed_is_skipped_with_a_message(
+def test_a_missing_system_is_skipped_with_a_message(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("PATH", "")
@@ -144,7 +144,7 @@ def test_a_table_is_markdown() -> None:
     assert table([["a", "bb"], ["ccc", "d"]]) == "| a   | bb |\n| --- | -- |\n| ccc | d  |"
 
 
-def test_a_load_that_fails_is_a_row_and_leaves_the_others(
+def test_a_failed_load_is_recorded_and_the_others_continue(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     class Cluster:

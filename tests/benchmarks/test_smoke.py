@@ -38,9 +38,9 @@ from raftsim.local_cluster.cluster import LocalCluster
 
 pytestmark = [pytest.mark.live, pytest.mark.linux]
 
-HAS_ETCD = pytest.mark.skipif(shutil.which("etcd") is None, reason="there is no etcd")
-HAS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="there is no chromium")
-HAS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="there is no pysyncobj")
+HAS_ETCD = pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")
+HAS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")
+HAS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="pysyncobj is not installed")
 
 
 @pytest.fixture(autouse=True)
@@ -95,7 +95,7 @@ def test_throughput(system: str, tmp_path: Path, temporary: Path, capsys: pytest
 
 
 @pytest.mark.slow
-def test_more_clients_than_one_address_may_have(tmp_path: Path) -> None:
+def test_more_clients_than_the_per_address_limit(tmp_path: Path) -> None:
     file = tmp_path / "found.json"
     throughput.main(["-systems=raftsim HTTP", "-clients=120", "-seconds=0.5", "-rounds=1", f"-json={file}"])
     (row,) = rows_of(file, "throughput")
@@ -134,7 +134,7 @@ def test_settings_reach_the_agents(tmp_path: Path) -> None:
     assert config.settings.election_timeout_min_s == 1.0
 
 
-def test_an_unknown_setting_is_missing() -> None:
+def test_an_unknown_setting_is_reported() -> None:
     assert "raftsim.nonsense: unknown key" in str(Raftsim(extra=(("nonsense", 1),)).missing())
 
 
@@ -170,7 +170,7 @@ def test_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pyt
     assert all(f"| {head}" in shown for head in ("standard load", "idle servers", "invariant", "swarm in pure Python"))
 
 
-def test_a_seed_that_fails_is_no_measure_of_speed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failing_seed_aborts_the_benchmark(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object, **__: object) -> None:
         raise RuntimeError("the world broke")
 
@@ -201,7 +201,7 @@ def test_start_with_a_long_log(tmp_path: Path, temporary: Path) -> None:
 
 @pytest.mark.slow
 @HAS_CHROMIUM
-def test_the_page(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_web_ui(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pagetraces, "SIMULATED_EVENTS", 1000)
     monkeypatch.setattr(page, "CROWDED", 900)
     monkeypatch.setattr(page, "FRAMES_DRAWN", 8)
@@ -216,7 +216,7 @@ def test_the_page(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPat
 
 @HAS_CHROMIUM
 @pytest.mark.slow
-def test_the_page_as_static_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_static_site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pagesite, "FRAMES_DRAWN", 8)
     monkeypatch.setattr(page, "PYODIDE", tmp_path / "absent")
     file = tmp_path / "page.json"
@@ -241,7 +241,7 @@ def test_snapshot_install(tmp_path: Path, temporary: Path, monkeypatch: pytest.M
 
 
 @pytest.mark.slow
-def test_all_of_them_make_one_document(
+def test_all_writes_one_document(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def fails(_: Sequence[str]) -> None:
@@ -265,7 +265,7 @@ def test_all_of_them_make_one_document(
     assert rows_of(tmp_path / "out" / "tiny.json", "throughput")
 
 
-def test_new_tables_take_their_place_in_a_document(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_new_tables_replace_sections_of_a_document(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     page = tmp_path / "page.md"
     page.write_text("### The machine\n\nold\n\n### First\n\nold\n\n### Second\n\nold\n\nolder\n\n## More\n\nkept\n")
 
@@ -291,13 +291,13 @@ def test_new_tables_take_their_place_in_a_document(tmp_path: Path, monkeypatch: 
 
 
 @pytest.mark.parametrize("part", everything.PARTS, ids=lambda part: part.name)
-def test_all_of_them_give_options_there_are(part: everything.Part) -> None:
+def test_all_passes_valid_options(part: everything.Part) -> None:
     with pytest.raises(SystemExit) as end:
         part.main([*part.args, "-json=x", "-markdown=y", "-help"])
     assert end.value.code == 0
 
 
-def test_the_log_that_is_recovered_holds_every_entry(tmp_path: Path) -> None:
+def test_the_recovered_log_holds_every_entry(tmp_path: Path) -> None:
     local = LocalCluster.create(tmp_path / "cluster", replace(DEFAULTS, nodes=1), tied=True)
     (node,) = local.nodes.values()
     recovery._write_log(node.directory / "agent.json", 1500)

@@ -10,7 +10,7 @@ import pytest
 from raftsim.products.hashicorp import raft_ports
 
 
-def test_a_port_of_a_dead_a_working_and_a_frozen_server(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_probing_dead_running_and_paused_servers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(raft_ports, "_PROBE_TIMEOUT_S", 60)
     with socket.socket() as port, ThreadPoolExecutor() as pool:
         port.bind(("127.0.0.1", 0))
