@@ -18,8 +18,8 @@ _PROBE_TIMEOUT_S: Final = 2.0
 def with_port_states(members: Observed, heard: Mapping[str, bool], *, has_leader: bool) -> Observed:
     """Update the members' states. `heard` maps each follower's ID to whether the leader just heard from it.
 
-    `has_leader` is true if the member list came from a leader. If no port responds, or if that leader's port doesn't, then a
-    firewall is in the way and the probes prove nothing.
+    `has_leader` is true if the member list came from a leader. If no port responds, or if that leader's port doesn't,
+    then a firewall is in the way and the probes prove nothing.
     """
     probed = members.servers[:MAX_URLS]
     with ThreadPoolExecutor(max_workers=len(probed)) as pool:
