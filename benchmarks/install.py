@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Self
 
 from benchmarks.datadirs import fresh, put, raft_dir
-from benchmarks.processes import reset_peak_memory, memory_mb
+from benchmarks.processes import memory_mb, reset_peak_memory
 from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress
 from benchmarks.systems import START_TIMEOUT_S, BenchmarkError

@@ -47,11 +47,11 @@ READ: Final = "() => document.querySelector('#facts .verdict') && performance.no
 # Move the slider for a long run, and return the number of milliseconds until that event is shown.
 SEEK: Final = """async (event) => {
     const [player, slider] = ["#player", "#long input"].map((place) => document.querySelector(place));
-    const began = performance.now();
+    const started = performance.now();
     slider.value = event;
     slider.dispatchEvent(new Event("change"));
     while (Number(player.dataset.event) !== event) await new Promise(requestAnimationFrame);
-    return performance.now() - began;
+    return performance.now() - started;
 }"""
 SLOW_PLAYBACK: Final = """() => {
     const speed = document.querySelector("#speed");
@@ -59,8 +59,8 @@ SLOW_PLAYBACK: Final = """() => {
     speed.dispatchEvent(new Event("change"));
 }"""
 FRAMES: Final = """(frames) => new Promise((done) => {
-    const began = Date.now();
-    const next = () => (frames-- ? requestAnimationFrame(next) : done((Date.now() - began) / 1000));
+    const started = Date.now();
+    const next = () => (frames-- ? requestAnimationFrame(next) : done((Date.now() - started) / 1000));
     next();
 })"""
 # Advance the browser's clock by 1/60 s per frame, so that every run draws the same frames.

@@ -23,8 +23,8 @@ SHOWN: Final = {
     "live": "() => document.querySelector('#title').textContent === 'Simulation' && performance.now()",
 }
 FRAMES: Final = """(frames) => new Promise((done) => {
-    const began = performance.now();
-    const next = () => (frames-- ? requestAnimationFrame(next) : done((performance.now() - began) / 1000));
+    const started = performance.now();
+    const next = () => (frames-- ? requestAnimationFrame(next) : done((performance.now() - started) / 1000));
     next();
 })"""
 
