@@ -1,4 +1,4 @@
-"""The tables of the page on maintenances have the commands of the runbook, and the words of operators."""
+"""Check the tables in the maintenance guide against the runbook commands and the operator shorthand."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from tests.docs.tables import tables
 PAGE = DOCS / "how-to" / "check-a-maintenance-plan.md"
 
 
-def test_the_commands_are_those_of_the_runbook() -> None:
-    (commands,) = tables(PAGE, "Plans for Nomad, Consul, Vault and etcd")
+def test_commands_match_the_runbook() -> None:
+    (commands,) = tables(PAGE, "Commands for each product")
     products = {product.title: product.commands for product in PRODUCTS.values()}
     assert products.keys() == set(commands.heading[1:])
     shown = {
@@ -27,8 +27,8 @@ def test_the_commands_are_those_of_the_runbook() -> None:
     }
 
 
-def test_the_words_of_operators() -> None:
-    (words,) = tables(PAGE, "Check a plan")
+def test_shorthand_matches_its_expansion() -> None:
+    (words,) = tables(PAGE, "3. Check the plan")
     assert {row[0].strip("`"): row[1].strip("`") for row in words.rows} == {
         word: "; ".join(steps) for word, steps in STEPS.items()
     }
