@@ -30,8 +30,8 @@ RESET: Final = "reset"
 # These timings match Linux. A lost packet is retransmitted after the initial delay, which doubles with each attempt.
 _RETRANSMIT_S: Final = 0.2
 _CONNECT_RETRANSMIT_S: Final = 1.0
-_MAX_RETRANSMIT_S: Final = 120.0
-_MAX_ATTEMPTS: Final = 16
+_RETRANSMIT_CAP_S: Final = 120.0
+_ATTEMPT_LIMIT: Final = 16
 _CONNECT_TIMEOUT_S: Final = 127.0
 _LOOPBACK_S: Final = 0.00002  # loopback latency
 
@@ -267,11 +267,11 @@ class _Transit:
         """Schedule a retransmission if every copy of the packet has been lost."""
         if self._copies or (self._kind == CONNECT and self._sender.closed):
             return
-        if self._attempts == _MAX_ATTEMPTS:
+        if self._attempts == _ATTEMPT_LIMIT:
             self._sender.time_out()
             return
         first_s = _CONNECT_RETRANSMIT_S if self._kind == CONNECT else _RETRANSMIT_S
-        wait_s = min(first_s * 2 ** (self._attempts - 1), _MAX_RETRANSMIT_S)
+        wait_s = min(first_s * 2 ** (self._attempts - 1), _RETRANSMIT_CAP_S)
         self._connections.timeline.at(self._connections.timeline.now + wait_s, self.send, None)
 
 
