@@ -18,9 +18,8 @@ from raftsim.trace.events import DELIVER, SEND, Event
 from raftsim.trace.file import Header, TraceWriter
 
 SERVERS: Final = 9
-SIMULATED_EVENTS: Final = (
-    20_000  # The number of events to simulate. Longer traces repeat them, which is ten times faster.
-)
+# The number of events to simulate. Longer traces repeat them, which is ten times faster.
+SIMULATED_EVENTS: Final = 20_000
 STEP_S: Final = 0.1
 SLOW_NETWORK: Final = NetworkModel(Exponential(0.5))
 LONG_TIMEOUTS: Final = Settings(election_timeout_min_s=10, election_timeout_max_s=20)
