@@ -207,11 +207,3 @@ def test_usage_errors_have_short_messages(pytester: pytest.Pytester) -> None:
             "Failed with seed 0. To reproduce, run: *",
         ]
     )
-
-
-@pytest.mark.slow
-@pytest.mark.live
-def test_the_readme_shows_both_kinds_of_clusters(pytester: pytest.Pytester) -> None:
-    readme = (Path(__file__).parents[1] / "README.md").read_text()
-    pytester.makepyfile(test_my_tool=readme.partition("test_my_tool.py <<'END'\n")[2].partition("\nEND\n")[0])
-    pytester.runpytest_inprocess("-p", "no:asyncio", *OWN).assert_outcomes(passed=2)

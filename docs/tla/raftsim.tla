@@ -1,25 +1,28 @@
 ------------------------------- MODULE raftsim -------------------------------
-\* Judges a run of raftsim by etcd's specification of Raft (etcdraft.tla) and its trace validation (Traceetcdraft.tla),
-\* which are in the folder tla/ of github.com/etcd-io/raft.
+\* Checks a raftsim run against etcd's Raft specification (etcdraft.tla), using etcd's trace validation module
+\* (Traceetcdraft.tla). Both files are in the tla/ directory of github.com/etcd-io/raft.
 \*
-\* raftsim follows Ongaro's dissertation and his raft.tla where etcd decided otherwise. Each definition "Raftsim..."
-\* takes the place of etcd's definition with the rest of the name, as raftsim.cfg lists them. `raftsim export etcd-tla`
-\* writes the trace. Its events have a field `durable`: the state of the server that is synced to its disk. There,
-\* `current` is the length of the log without entries that are being replaced.
+\* Where etcd departs from Ongaro's dissertation and his raft.tla, raftsim follows Ongaro. Each definition named
+\* RaftsimX overrides etcd's definition X, as listed in raftsim.cfg.
+\*
+\* To create the trace, run `raftsim export etcd-tla`. Each event has an extra `durable` field, which holds the state
+\* that the server has synced to disk. Within that field, `current` is the length of the log, excluding any entries that
+\* are being replaced.
 EXTENDS Traceetcdraft
 
 -----------------------------------------------------------------------------
 \* Disks and restarts
 
-\* Only the synced state is durable. In etcd's validation it is all that a server has written by the end of a turn.
+\* Only synced state is durable. By contrast, etcd's validation treats everything that a server has written by the end
+\* of a turn as durable.
 RaftsimPersistState(i) ==
     LET synced == logline.event.durable IN
     durableState' = [durableState EXCEPT ![i] = [
         currentTerm |-> synced.term, votedFor |-> synced.vote, log |-> synced.log,
         commitIndex |-> commitIndex[i], config |-> config[i]]]
 
-\* A term, a vote or entries that were not synced are lost or not. The commit index is lost: raft.tla keeps "everything
-\* but", etcd stores it. The server applies its log again, beginning with a configuration that is in it.
+\* An unsynced term, vote, or entry may or may not survive a restart. The commit index is lost, as it is in raft.tla,
+\* whereas etcd persists it. The server reapplies its log, starting from one of the configurations in that log.
 RaftsimRestart(i) ==
     LET synced == durableState[i]
         VotesIn(term) ==
@@ -44,8 +47,8 @@ RaftsimRestart(i) ==
     /\ UNCHANGED <<messages, durableState, reconfigCount>>
 
 -----------------------------------------------------------------------------
-\* Followers: an AppendEntries may begin below the commit index. etcd answers such a request with its commit index and
-\* takes no entries from it.
+\* Followers accept an AppendEntries request that starts below their commit index. In etcd, a follower responds to such
+\* a request with its commit index and ignores the entries.
 
 RaftsimAppendEntriesAlreadyDone(i, j, index, m) ==
     LET last == m.mprevLogIndex + Len(m.mentries) IN
@@ -69,30 +72,30 @@ RaftsimNoConflictAppendEntriesRequest(i, index, m) ==
     /\ UNCHANGED <<messageVars, serverVars, commitIndex, durableState>>
 
 -----------------------------------------------------------------------------
-\* Membership: the last configuration in the log is in force, committed or not (dissertation, 4.1). In etcd it is the
-\* last one that was applied.
+\* For membership, a server uses the latest configuration in its log, whether or not it's committed (dissertation, 4.1).
+\* In etcd, a server uses the latest configuration that it has applied.
 
 Newest(i) == SelectLastInSeq(log[i], LAMBDA entry : entry.type = ConfigEntry)
 
 RaftsimGetJointConfig(i) ==
     IF Newest(i) = 0 THEN config[i].jointConfig ELSE <<log[i][Newest(i)].value.newconf, {}>>
 
-\* A removed server gets messages until the change is applied, like a server without a vote.
+\* A removed server is treated as a non-voter, and keeps receiving messages, until the change is applied.
 RaftsimGetLearners(i) ==
     LET applied == config[i].jointConfig[1] \union config[i].learners IN
     (IF Newest(i) = 0 THEN {} ELSE log[i][Newest(i)].value.learners) \union (applied \ GetConfig(i))
 
 -----------------------------------------------------------------------------
-\* The events of a trace
+\* Trace events
 
-\* Each turn of a server ends with a comparison of its state. etcd's validation compares nothing here.
+\* Compare the server's state with the trace at the end of every turn. etcd's validation doesn't compare them here.
 RaftsimReadyIfLogged(i) ==
     /\ LoglineIsNodeEvent("Ready", i)
     /\ Ready(i)
     /\ ValidatePostStates(i)
 
-\* A server also learns of a later term from pre-votes, which the specification does not have. Another server must have
-\* reached that term.
+\* A server can also learn of a higher term from a pre-vote, which the specification doesn't model. This is allowed only
+\* if another server has reached that term.
 RaftsimStepDownToFollowerIfLogged(i) ==
     LET term == logline.event.state.term IN
     /\ LoglineIsNodeEvent("BecomeFollower", i)
@@ -104,9 +107,9 @@ RaftsimStepDownToFollowerIfLogged(i) ==
           /\ UNCHANGED <<messageVars, candidateVars, leaderVars, logVars, configVars, durableState>>
     /\ ValidatePostStates(i)
 
-\* A response is one that the specification has given, and is sent when its promise is durable (paper, Figure 2:
-\* "Updated on stable storage before responding to RPCs"). A late response of an earlier term has no effect. etcd's
-\* validation skips these events.
+\* Every response in the trace must match a response that the specification produced. It may be sent only after the
+\* state that it promises is durable (paper, Figure 2: "Updated on stable storage before responding to RPCs"). A late
+\* response from an earlier term has no effect. etcd's validation skips these events.
 RaftsimSkipUnusedLogline ==
     LET message == logline.event.msg
         synced == logline.event.durable
@@ -123,7 +126,7 @@ RaftsimSkipUnusedLogline ==
        \/ LoglineIsBecomeFollowerInUpdateTermOrReturnToFollower
     /\ UNCHANGED vars
 
-\* The network delivers a message twice. The specification has this action, but etcd's validation does not use it.
+\* The network delivers a message twice. The specification defines this action, but etcd's validation doesn't use it.
 DuplicateIfLogged ==
     /\ l \notin BootstrapLogIndices
     /\ LoglineIsEvent("Duplicate")
@@ -138,7 +141,7 @@ DuplicateIfLogged ==
 RaftsimSpec == TraceInit /\ [][TraceNext \/ DuplicateIfLogged]_<<l, pl, vars>>
 
 -----------------------------------------------------------------------------
-\* The verdict: TLC's register 1 has the first line of the trace that no behaviour has matched yet.
+\* To report the result, TLC register 1 tracks the first line of the trace that no behavior has matched yet.
 
 ASSUME TLCSet(1, 1)
 Matched == TLCSet(1, Max({l, TLCGet(1)}))

@@ -14,6 +14,7 @@ from raftsim.bughunt.mutants.run_with_mutant import player, trap_file
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import play_traced
+from tests.docs.compare import agrees
 from tests.docs.pages import DOCS, blocks
 from tests.trace.tlc import difference, environment, lay_out, needs_tlc
 
@@ -110,7 +111,7 @@ def test_the_example_of_the_page(tmp_path: Path) -> None:
         done = subprocess.run(
             ["bash", "-c", command.text], cwd=tmp_path, env=variables, stdout=PIPE, text=True, check=False
         )
-        assert done.stdout.splitlines() == command.output
+        assert agrees(command.output, done.stdout, varies=False), done.stdout
 
 
 @pytest.mark.soak
