@@ -1,4 +1,4 @@
-# Build it in the root of the repository: docker build -t raftsim -f docs/deploy/Dockerfile .
+# Build from the repository root: docker build -t raftsim -f docs/deploy/Dockerfile .
 FROM python:3.12-slim
 COPY . /src
 RUN pip install --no-cache-dir "/src[speed]" && rm -r /src \

@@ -1,4 +1,4 @@
-# Three servers on one machine, whose operator API is on 127.0.0.1:4646, 4656 and 4666.
+# Runs three servers on one machine. Their operator APIs are published on 127.0.0.1, ports 4646, 4656, and 4666.
 x-server: &server
   image: raftsim
   restart: unless-stopped
@@ -37,7 +37,7 @@ configs:
       server:
         enabled: true
         bootstrap_expect: 3
-        server_join:  # a server that was removed while it was down returns here
+        server_join:  # lets a server rejoin if it was removed while it was down
           retry_join: ["n1:4647", "n2:4647", "n3:4647"]
       raftsim:
         servers:

@@ -1,4 +1,5 @@
-# Three servers with a disk each. Whoever can reach port 4646 can change the cluster: keep it within the namespace.
+# Runs three servers, each with its own volume.
+# Anyone who can reach port 4646 can modify the cluster, so don't expose it outside the namespace.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: raftsim}
@@ -9,7 +10,7 @@ data:
     server:
       enabled: true
       bootstrap_expect: 3
-      server_join:  # a server that was removed while it was down returns here
+      server_join:  # lets a server rejoin if it was removed while it was down
         retry_join: ["raftsim-0.raftsim:4647", "raftsim-1.raftsim:4647", "raftsim-2.raftsim:4647"]
     raftsim:
       servers:
@@ -22,7 +23,7 @@ kind: Service
 metadata: {name: raftsim}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true  # servers have to find each other before they are ready
+  publishNotReadyAddresses: true  # the servers must find each other before they can become ready
   selector: {app: raftsim}
   ports:
     - {name: http, port: 4646}
@@ -41,7 +42,7 @@ metadata: {name: raftsim}
 spec:
   serviceName: raftsim
   replicas: 3
-  podManagementPolicy: Parallel  # one alone is never ready: the first three begin together
+  podManagementPolicy: Parallel  # a server can't become ready alone, so start all three together
   selector: {matchLabels: {app: raftsim}}
   template:
     metadata: {labels: {app: raftsim}}
@@ -51,17 +52,17 @@ spec:
       containers:
         - name: raftsim
           image: raftsim
-          imagePullPolicy: IfNotPresent  # no registry has the image that you built and loaded into the nodes
+          imagePullPolicy: IfNotPresent  # you build the image and load it onto the nodes, so it isn't in a registry
           args: [agent, -config=/etc/raftsim/cluster.yaml, -node=$(POD_NAME)]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           ports:
             - {name: http, containerPort: 4646}
             - {name: rpc, containerPort: 4647}
-          readinessProbe:  # whether it finds a leader
+          readinessProbe:  # checks that the server can find a leader
             httpGet: {path: /v1/agent/health, port: http}
             timeoutSeconds: 6
-          livenessProbe:  # whether it answers at all: a server without a leader must not be restarted
+          livenessProbe:  # only checks for a response, so that a server isn't restarted for having no leader
             httpGet: {path: /v1/regions, port: http}
             failureThreshold: 6
           volumeMounts:

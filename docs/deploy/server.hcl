@@ -1,4 +1,4 @@
-# /etc/raftsim.d/server.hcl, the same on all three machines but for the name.
+# /etc/raftsim.d/server.hcl. Use the same file on all three machines, and change only the name.
 name     = "n1"
 data_dir = "/var/lib/raftsim"
 
@@ -8,7 +8,7 @@ server {
   enabled          = true
   bootstrap_expect = 3
 
-  server_join {  # a server that was removed while it was down returns here
+  server_join {  # lets a server rejoin if it was removed while it was down
     retry_join = ["10.0.0.1:4647", "10.0.0.2:4647", "10.0.0.3:4647"]
   }
 }

@@ -21,15 +21,15 @@ from tests.docs.tables import REFERENCE, marked, table
 PAGE = REFERENCE / "configuration.md"
 KEYS = table(PAGE, "Keys")
 NO_VALUE = {
-    "none",
-    "as bound",
-    "generated at bootstrap",
-    "unused",
-    "the host name",
-    "as `bind_addr`",
-    "all of them",
+    "None",
+    "The bound address",
+    "Generated at bootstrap",
+    "Unused",
+    "The hostname",
+    "Same as `bind_addr`",
+    "All supported suites",
 }
-RELATIVE = {"`server` in `data_dir`", "`1s`, or twice the shortest if that is given"}
+RELATIVE = {"`server` in `data_dir`", "`1s`, or twice the minimum if you set the minimum"}
 
 
 def defaults() -> AgentConfig:
@@ -49,7 +49,7 @@ def written(text: str) -> object:
 
 
 def test_every_key_is_there() -> None:
-    assert list(KEYS.column("Means")) == list(config_schema.KEYS)
+    assert list(KEYS.column("Description")) == list(config_schema.KEYS)
 
 
 @pytest.mark.parametrize(("key", "text"), KEYS.column("Default").items())
@@ -71,8 +71,8 @@ def test_defaults_are_those_of_what_is_configured() -> None:
 
 def test_what_a_reload_takes_over() -> None:
     page = PAGE.read_text()
-    section = page[page.index("## Reload") : page.index("## The first members")]
-    named = set(marked(section.partition("For every other")[0]))
+    section = page[page.index("## Reload") : page.index("## Initial servers")]
+    named = set(marked(section.partition("If any other key")[0]))
     live = {key for key, entry in config_schema.KEYS.items() if entry.live}
     assert {key for key in live if not key.startswith("tls.")} | {"tls", "tls.http", "tls.rpc"} == named
     assert {key for key in config_schema.KEYS if key.startswith("tls.")} - live == {"tls.http", "tls.rpc"}
@@ -81,11 +81,11 @@ def test_what_a_reload_takes_over() -> None:
 def test_addresses_are_by_default_the_bound_one() -> None:
     config = load([], {"server.enabled": True, "data_dir": "/tmp", "bind_addr": "127.0.0.2"}, dev=False)
     assert config.http_bind[0] == config.rpc_bind[0] == "127.0.0.2"
-    assert KEYS.column("Default")["addresses.http"] == KEYS.column("Default")["addresses.rpc"] == "as `bind_addr`"
+    assert KEYS.column("Default")["addresses.http"] == KEYS.column("Default")["addresses.rpc"] == "Same as `bind_addr`"
 
 
 def test_what_is_called_unused_changes_nothing() -> None:
-    unused = [key for key, text in KEYS.column("Default").items() if text == "unused"]
+    unused = [key for key, text in KEYS.column("Default").items() if text == "Unused"]
     samples = {
         "advertise.serf": "127.0.0.9",
         "disable_update_check": True,
@@ -120,11 +120,11 @@ def test_words_that_are_listed_are_those_that_are_taken() -> None:
     assert tuple(marked(KEYS.column("Value")["tls.tls_min_version"])) == VERSIONS
     assert re.findall(r"^- `(TLS_\w+)`$", PAGE.read_text(), re.MULTILINE) == list(CIPHER_SUITES)
     assert config_values.MAX_SERVERS == 25
-    assert KEYS.column("Value")["server.server_join.retry_join"] == f"up to {config_values.MAX_SERVERS} addresses"
+    assert KEYS.column("Value")["server.server_join.retry_join"] == f"Up to {config_values.MAX_SERVERS} addresses"
 
 
 def test_options_are_those_of_the_command() -> None:
-    documented = {key: marked(text)[0] for key, text in KEYS.column("Means").items() if text.startswith("`-")}
+    documented = {key: marked(text)[-1] for key, text in KEYS.column("Description").items() if " Flag: " in text}
     assert documented == {key: f"-{name.replace('_', '-')}" for name, key in OPTIONS.items()}
 
 

@@ -43,7 +43,7 @@ def errors() -> set[tuple[int, str]]:
 
 
 def test_every_endpoint_is_there_and_no_other() -> None:
-    paths = set(table(PAGE, "Endpoints").column("Right"))
+    paths = set(table(PAGE, "Endpoints").column("Permission"))
     absent = {path.rstrip("/") for path, _ in absent_routes()} - {"/v1/nodes"}  # described together
     exact = {"/".join(segment or "" for segment in segments) for segments in routes._EXACT} - absent
     trees = {"/".join(segment or "" for segment in segments) for segments in routes._SUBTREES} - absent
@@ -53,12 +53,12 @@ def test_every_endpoint_is_there_and_no_other() -> None:
 
 
 def test_what_each_endpoint_needs_is_there() -> None:
-    for path, right in table(PAGE, "Endpoints").column("Right").items():
+    for path, permission in table(PAGE, "Endpoints").column("Permission").items():
         trees = [key for key in routes.ROUTES if key.endswith("/") and path.startswith(key)]
         need = routes.ROUTES[path if path in routes.ROUTES else max(trees, key=len)].requirement
-        assert right, path
+        assert permission, path
         if need.allows is None or need == MANAGEMENT_ONLY:
-            assert right.partition(",")[0] == ("none" if need.allows is None else "management"), path
+            assert permission.partition(",")[0] == ("None" if need.allows is None else "Management"), path
 
 
 def test_every_parameter_that_is_read_is_there() -> None:
@@ -67,7 +67,7 @@ def test_every_parameter_that_is_read_is_there() -> None:
         text = source.read_text()
         read |= set(re.findall(r'(?:query|request\.query)\.(?:first|get)\("(\w+)"', text))
         read |= set(re.findall(r'"(\w+)" (?:not )?in (?:request\.)?query\b', text))
-    documented = set(table(PAGE, "Parameters").column("Means"))
+    documented = set(table(PAGE, "Parameters").column("Description"))
     assert documented == read
 
 
@@ -77,7 +77,9 @@ def test_every_header_that_is_sent_is_there() -> None:
         for source in SOURCES
         for name in re.findall(r'(?:"|\\n)((?:X-|Raftsim)[\w-]*)(?:"|: )', source.read_text())
     }
-    assert set(table(PAGE, "Headers").column("Means")) == {name for name in literals if name != "Raftsim"} | {"Raftsim"}
+    assert set(table(PAGE, "Headers").column("Description")) == {name for name in literals if name != "Raftsim"} | {
+        "Raftsim"
+    }
 
 
 def test_every_outcome_is_there_in_its_words() -> None:
@@ -97,11 +99,11 @@ def test_the_keys_of_a_status() -> None:
     node = World(1, seed=1).hosts["n1"].node
     assert node is not None
     status = node.view.status()
-    keys, why, _ = tables(PAGE, "raftsim")
-    assert sorted(keys.column("Means")) == sorted(status)
-    assert list(why.column("Means")) == list(status["why"])
+    keys, why = tables(PAGE, "Server status")
+    assert sorted(keys.column("Description")) == sorted(status)
+    assert list(why.column("Description")) == list(status["why"])
 
 
 async def test_the_parts_of_a_fault() -> None:
-    faults = tables(PAGE, "raftsim")[-1]
-    assert list(faults.column("Holds")) == list(Faults()._readers)
+    faults = table(PAGE, "Fault injection")
+    assert list(faults.column("Contents")) == list(Faults()._readers)

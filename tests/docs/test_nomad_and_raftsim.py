@@ -1,4 +1,4 @@
-"""The comparison with Nomad is correct: its faithful commands exist, its missing commands do not."""
+"""Check that the comparison with Nomad is right about which commands raftsim has."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from tests.docs.pages import DOCS
 from tests.docs.tables import marked, table
 
 PAGE = DOCS / "explanation" / "nomad-and-raftsim.md"
-FAITHFUL = " ".join(PAGE.read_text().partition("## Faithful")[2].partition("\n## ")[0].split())
+SUPPORTED = " ".join(PAGE.read_text().partition("## What follows Nomad")[2].partition("\n##")[0].split())
 
 
-def test_faithful_commands_exist() -> None:
+def test_supported_commands_exist() -> None:
     groups = re.findall(
-        r"`(operator (?:raft|autopilot|snapshot|scheduler)|var|server) ([\w-]+)`((?:(?:, | and )`[\w-]+`)*)", FAITHFUL
+        r"`(operator (?:raft|autopilot|snapshot|scheduler)|var|server) ([\w-]+)`((?:(?:, |,? and )`[\w-]+`)*)",
+        SUPPORTED,
     )
     named = {f"raftsim {group} {name}" for group, first, rest in groups for name in [first, *marked(rest)]}
     assert len(named) == 19
@@ -24,7 +25,7 @@ def test_faithful_commands_exist() -> None:
 
 
 def test_missing_commands_do_not_exist() -> None:
-    cells = " ".join(table(PAGE, "Not there yet").column("Here"))
+    cells = " ".join(table(PAGE, "Unsupported features").column("In raftsim"))
     missing = re.findall(r"(?:operator|server) [a-z-]+(?: [a-z-]+)?", cells)
     assert missing
     assert [name for name in missing if f"raftsim {name}" in helps()] == []
