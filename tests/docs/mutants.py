@@ -1,4 +1,4 @@
-"""Generates the list of planted bugs. `python -m tests.docs.mutants` writes it into the page."""
+"""Generate the list of mutants. Run `python -m tests.docs.mutants` to update the page."""
 
 from __future__ import annotations
 
@@ -6,23 +6,28 @@ import re
 from textwrap import fill
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.mutant import Mutant
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "mutants.md"
-LIST = re.compile(r"^- [a-z-]+: .*?\n\n", re.MULTILINE | re.DOTALL)
+LIST = re.compile(r"(?<=\n\n)- `(?!liveness`)[a-z-]+`: .*?\n\n", re.DOTALL)  # skips the list of checks
+MEAN_RUNS = re.compile(r"^- `([a-z-]+)`: .*( Mean runs: .*)$", re.MULTILINE)
 
 
 def text() -> str:
-    """The expected text of the page. The figures in brackets were measured, so they stay as the page has them."""
+    """Return the expected text of the page. The mean numbers of runs are measurements, so they're left unchanged."""
     page = PAGE.read_text()
-    (old,) = LIST.findall(page)
-    runs = dict(re.findall(r"^- ([a-z-]+): .*( \([^(]*\))$", old.replace("\n  ", " "), re.MULTILINE))
-    entries = (
-        f"- {bug.id}: {bug.title}; {', '.join(bug.needs) or 'no fault'}; *{bug.judge}*{runs.get(bug.id, '')}"
-        for bug in CATALOGUE.values()
-    )
-    filled = (fill(entry, 120, subsequent_indent="  ", break_on_hyphens=False) for entry in entries)
-    return page.replace(old, "\n".join(filled) + "\n\n")
+    (old_list,) = LIST.findall(page)
+    mean_runs = dict(MEAN_RUNS.findall(old_list.replace("\n  ", " ")))
+    entries = (_entry(mutant) + mean_runs.get(mutant.id, "") for mutant in CATALOGUE.values())
+    wrapped = (fill(entry, 120, subsequent_indent="  ", break_on_hyphens=False) for entry in entries)
+    return page.replace(old_list, "\n".join(wrapped) + "\n\n")
+
+
+def _entry(mutant: Mutant) -> str:
+    title = mutant.title[0].upper() + mutant.title[1:]
+    faults = ", ".join(f"`{fault}`" for fault in mutant.needs) or "none"
+    return f"- `{mutant.id}`: {title}. Faults: {faults}. Check: `{mutant.judge}`."
 
 
 if __name__ == "__main__":

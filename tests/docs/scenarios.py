@@ -1,4 +1,4 @@
-"""Generates the page of the bundled scenarios from their files. `python -m tests.docs.scenarios` writes it."""
+"""Generate the list of bundled scenarios. Run `python -m tests.docs.scenarios` to update the page."""
 
 from __future__ import annotations
 
@@ -14,11 +14,13 @@ from tests.scenario.planted import TRAPS
 
 PAGE = DOCS / "reference" / "scenarios.md"
 FOLDER = Path(__file__).parents[2] / "scenarios"
-BEGINNING = """# The scenarios
+BEGINNING = """# Bundled scenarios
 
-`raftsim run NAME` runs a scenario; those with a * cannot run with `-live`. Each file begins with a description. A
-[planted bug](mutants.md) in brackets is a mistake that the scenario finds: `raftsim run NAME -mutant=BUG` shows
-its effect. Behind an outage stand the options that prevent it.
+To run a scenario, use `raftsim run NAME`. You can also add `-live` to run it against live servers, unless it's marked
+as *simulator only*. Each scenario file starts with a longer description.
+
+Many scenarios catch specific [mutants](mutants.md), which are known bugs that you can inject. To see what a mutant
+does, run `raftsim run NAME -mutant=BUG`. Each of the famous outages lists the options that prevent it.
 """
 SECTIONS = {
     "For operators": """
@@ -53,19 +55,25 @@ HINT = re.compile(r"^# (Prevent it|See the outage): (raftsim run (\S+) (.*))$", 
 
 
 def entry(name: str) -> str:
+    """Return the list item for a scenario."""
     scenario = load(str(FOLDER / f"{name}.yaml"))
-    line = f"- [{name}](../../scenarios/{name}.yaml){'*' * bool(only_simulated(scenario))}: {titles.title(scenario)}"
-    if bugs := ", ".join(f"`{mutant}`" for story, mutant, _ in TRAPS if story == name):
-        line += f" ({bugs})"
+    mode = " (*simulator only*)" if only_simulated(scenario) else ""
+    line = f"- [{name}](../../scenarios/{name}.yaml){mode}: {titles.title(scenario)}."
+    if mutants := [f"`{mutant}`" for scenario_name, mutant, _ in TRAPS if scenario_name == name]:
+        listed = " and ".join(mutants) if len(mutants) < 3 else f"{', '.join(mutants[:-1])}, and {mutants[-1]}"
+        line += f" Catches {listed}."
     if name.startswith("outages/"):
         hint = HINT.search(scenario.text)
         assert hint is not None, name
-        line += f": `{hint[4]}`" if hint[1] == "Prevent it" else f". raftsim prevents it; to see it: `{hint[4]}`"
+        if hint[1] == "Prevent it":
+            line += f" To prevent the outage, add `{hint[4]}`."
+        else:
+            line += f" raftsim avoids this outage by default. To reproduce it, add `{hint[4]}`."
     return fill(line, 120, subsequent_indent="  ", break_on_hyphens=False, break_long_words=False)
 
 
 def text() -> str:
-    """The expected text of the page."""
+    """Return the expected text of the page."""
     parts = [BEGINNING]
     for heading, names in SECTIONS.items():
         entries = "\n".join(map(entry, names.split()))

@@ -1,4 +1,4 @@
-"""The table of steps in the reference of the scenario language, from the rows of the language itself."""
+"""Generate the table of steps in the scenario language reference from the step definitions."""
 
 from __future__ import annotations
 
@@ -9,24 +9,24 @@ from raftsim.scenario.language.read_steps import VERBS
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "scenario-language.md"
-HEADING = "| Verb | Value | Beside it | What it does |"
+HEADING = "| Verb | Value | Options | Description |"
 NAMES = {"name": "a name", "amount": "a number", "look": "a condition", "server": "a selector"}
-TYPES = {"object": "a mapping", "array": "a list", "string": "a text"}
+TYPES = {"object": "a mapping", "array": "a list", "string": "a string"}
 
 
 def rows() -> list[str]:
-    """The lines of the table below its heading."""
+    """Return the lines of the table that follow its heading."""
     lines = ["|---|---|---|---|"]
     for name, verb in VERBS.items():
-        beside = ", ".join(f"`{key}`" for key in sorted(verb.keys))
+        options = ", ".join(f"`{key}`" for key in sorted(verb.keys))
         forms = [form for form in verb.value.get("anyOf", [verb.value]) if form != {"$ref": "#/$defs/varies"}]
-        value = " or ".join(dict.fromkeys(map(_form, forms)))
-        lines.append(f"| `{name}` | {value} | {beside} | {verb.about} |".replace("|  |", "| |"))
+        value = _alternatives(list(dict.fromkeys(map(_form, forms))))
+        lines.append(f"| `{name}` | {value} | {options} | {verb.about} |".replace("|  |", "| |"))
     return lines
 
 
 def write(page: Path = PAGE) -> int:
-    """Replace the table if it differs. Returns the number of different lines."""
+    """Replace the table, and return the number of lines that changed."""
     lines = page.read_text().splitlines()
     first = lines.index(HEADING) + 1
     last = first + next(count for count, line in enumerate(lines[first:]) if not line.startswith("|"))
@@ -35,15 +35,20 @@ def write(page: Path = PAGE) -> int:
     return len(set(old) ^ set(new))
 
 
+def _alternatives(forms: list[str]) -> str:
+    text = " or ".join(forms) if len(forms) < 3 else f"{', '.join(forms[:-1])}, or {forms[-1]}"
+    return text[0].upper() + text[1:]
+
+
 def _form(schema: dict[str, Any]) -> str:
-    """One form of a value in words."""
+    """Describe one form that a step's value can take."""
     if "$ref" in schema:
         name = schema["$ref"].rpartition("/")[2]
         return NAMES.get(name, f"a {name}")
     if "const" in schema:
         return f"`{str(schema['const']).lower()}`"
     if "enum" in schema:
-        return f"`{schema['enum'][0]}`" if len(schema["enum"]) == 1 else "a word"
+        return f"`{schema['enum'][0]}`" if len(schema["enum"]) == 1 else "a keyword"
     if "anyOf" in schema:
         return _form(schema["anyOf"][0])
     return TYPES[schema["type"]]

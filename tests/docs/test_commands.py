@@ -15,11 +15,11 @@ from tests.docs.tables import table
 
 
 def test_the_page_is_made_from_the_help() -> None:
-    assert PAGE.read_text() == text(), "python -m tests.docs.commands makes it anew"
+    assert PAGE.read_text() == text(), "run python -m tests.docs.commands to regenerate the page"
 
 
 def test_the_exit_codes_are_those_of_the_command_line(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = {int(code) for code in table(PAGE, "Exit codes").column("Means")}
+    documented = {int(code) for code in table(PAGE, "Exit codes").column("Description")}
     assert documented == {int(code) for code in re.findall(r"(\d+) [a-zC]", main.__doc__ or "")}
     assert main.main(["version"]) == 0
     assert main.main(["version", "-x"]) == 1
@@ -34,7 +34,7 @@ def test_the_environment_is_what_the_commands_read(monkeypatch: pytest.MonkeyPat
         for source in sources
         for name in re.findall(r'"((?:NOMAD|RAFTSIM)_[A-Z_]+|[A-Z]+_PROXY)"', source.read_text())
     }
-    assert set(table(PAGE, "Environment").column("Means")) == read
+    assert set(table(PAGE, "Environment variables").column("Description")) == read
     monkeypatch.delenv("RAFTSIM_HOME", raising=False)
     monkeypatch.setenv("HOME", "/home/you")
     assert str(state_folder()) == "/home/you/.local/state/raftsim"

@@ -1,9 +1,9 @@
-"""The page of planted bugs lists the catalogue."""
+"""The mutants page lists every mutant in the catalog."""
 
 from __future__ import annotations
 
 from tests.docs.mutants import PAGE, text
 
 
-def test_every_planted_bug_is_there() -> None:
-    assert PAGE.read_text() == text(), "python -m tests.docs.mutants writes the list anew"
+def test_every_mutant_is_listed() -> None:
+    assert PAGE.read_text() == text(), "run python -m tests.docs.mutants to regenerate the list"

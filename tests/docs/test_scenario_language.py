@@ -1,4 +1,4 @@
-"""The reference of the scenario language lists all keys, steps, defaults and limits of the code."""
+"""The scenario language reference matches the keys, steps, defaults, and limits in the code."""
 
 from __future__ import annotations
 
@@ -41,10 +41,11 @@ from tests.docs.tables import REFERENCE, marked, table, tables
 
 PAGE = REFERENCE / "scenario-language.md"
 TEXT = PAGE.read_text()
+UNWRAPPED = " ".join(TEXT.split())
 
 
 def test_the_keys_of_a_file() -> None:
-    assert tuple(table(PAGE, "The file").column("Value")) == tuple(read_scenario.KEYS)
+    assert tuple(table(PAGE, "Top-level keys").column("Value")) == tuple(read_scenario.KEYS)
     cluster, nodes = tables(PAGE, "cluster")
     assert set(cluster.column("Value")) == set(read_cluster.KEYS)
     assert set(nodes.column("Value")) == set(read_cluster.NODE_KEYS)
@@ -54,50 +55,47 @@ def test_the_keys_of_a_file() -> None:
 
 def test_the_table_of_steps() -> None:
     _, _, table = TEXT.partition(f"{step_rows.HEADING}\n")
-    assert table.partition("\n\n")[0].splitlines() == step_rows.rows(), "python -m tests.docs.refresh writes it"
+    assert table.partition("\n\n")[0].splitlines() == step_rows.rows(), "run python -m tests.docs.refresh to update it"
 
 
 def test_the_faults() -> None:
-    assert set(table(PAGE, "Messages").column("Value")) == {"kind", "from", "to", "term", "index", "limit"}
-    assert sorted(marked(table(PAGE, "Messages").column("Value")["kind"])) == sorted(KINDS)
-    disks = table(PAGE, "Disks")
+    assert set(table(PAGE, "Message faults").column("Value")) == {"kind", "from", "to", "term", "index", "limit"}
+    assert sorted(marked(table(PAGE, "Message faults").column("Value")["kind"])) == sorted(KINDS)
+    disks = table(PAGE, "Disk faults")
     assert tuple(disks.column("Value")) == tuple(read_fault_steps.DISK)
     assert sorted(marked(disks.column("Value")["fail"])) == sorted(MUTATING)
     others = [key for key in read_fault_steps.DISK if key not in read_fault_steps.IN_BYTES]
-    assert f"With any of these but {', '.join(f'`{key}`' for key in others[:-1])} and `{others[-1]}`" in TEXT
+    assert f"in this table other than {', '.join(f'`{key}`' for key in others[:-1])}, and `{others[-1]}`" in UNWRAPPED
 
 
 def test_the_clients() -> None:
     rows = table(PAGE, "clients").column("Value")
     assert tuple(rows) == tuple(read_clients.KEYS)
     assert set(read_clients.MIX) <= set(marked(rows["mix"]))
-    assert f"1 to {read_clients.MAX_CLIENTS}" == rows["count"]
+    assert rows["count"].endswith(f" 1 to {read_clients.MAX_CLIENTS}")
 
 
 def test_the_background() -> None:
     keys, faults = tables(PAGE, "background")
     assert (*keys.column("Value"), *read_background.MENU) == tuple(read_background.BACKGROUND_KEYS)
     needed = {fault: [] if needs is None else [needs[0]] for fault, needs in read_background.MENU.items()}
-    assert {fault: marked(cell)[:1] for fault, cell in faults.column("Beside `for` and `node`").items()} == needed
+    assert {fault: marked(cell)[:1] for fault, cell in faults.column("Additional key").items()} == needed
 
 
 def test_the_settings() -> None:
     section = TEXT.partition("### settings")[2].partition("### network")[0]
-    assert set(marked(section.partition("There are")[2])) == set(SETTINGS)
-
-
-MEMBERS = "old.0`, `old.1`, ..."  # of a name for several servers
+    assert set(marked(section.partition("The available settings are")[2])) == set(SETTINGS)
 
 
 def test_the_selectors() -> None:
-    documented = set(table(PAGE, "Selectors").column("Means"))
+    documented = set(table(PAGE, "Selectors").column("Selects"))
     assert set(selectors.WORDS) <= documented
-    others = {"follower:2", "{others: X}", "{zone: eu}", "[X, Y]", "n1`, ...", "a name bound with `as", MEMBERS}
+    others = {"follower:2", "{others: X}", "{zone: eu}", "[X, Y]", "n1", "old", "old.0"}
     assert documented - set(selectors.WORDS) == others
 
 
 def test_the_shapes_of_partitions() -> None:
-    assert tuple(tables(PAGE, "Links")[0].column("Means")) == tuple(SHAPES)
+    assert tuple(tables(PAGE, "Link faults")[0].column("Description")) == tuple(SHAPES)
 
 
 def test_the_conditions() -> None:
@@ -105,15 +103,15 @@ def test_the_conditions() -> None:
     assert {row[0].strip("`") for row in rows} == set(read_conditions.KEYS)
     trials = tables(PAGE, "Conditions")[1].column("Value")
     assert set(trials) == {*read_final_checks.FINAL_CHECK_KEYS, "acked"} - {"status", "body"}
-    (roles,) = [marked(row[1])[:-1] for row in rows if row[0] == "`role`"]
+    (roles,) = [marked(row[1]) for row in rows if row[0] == "`role`"]
     assert sorted(roles) == sorted(read_conditions.ROLES)
 
 
 def test_the_units() -> None:
-    cells = table(PAGE, "Units").column("Written")
-    assert marked(cells["a duration"])[: len(reading.SECONDS)] == list(reading.SECONDS)
-    assert f"at most {reading.MAX_DURATION_S / 60:g}m" in cells["a duration"]
-    assert set(OPERATORS) <= set(marked(cells["a comparison"]))
+    cells = table(PAGE, "Units").column("Format")
+    assert marked(cells["Duration"])[: len(reading.SECONDS)] == list(reading.SECONDS)
+    assert f"at most {reading.MAX_DURATION_S / 60:g} minutes" in cells["Duration"]
+    assert set(OPERATORS) <= set(marked(cells["Comparison"]))
 
 
 def test_the_verdicts_and_their_exit_codes() -> None:
@@ -121,11 +119,11 @@ def test_the_verdicts_and_their_exit_codes() -> None:
     assert {row[0].strip("`"): (row[1], int(row[2])) for row in rows} == {
         verdict: (WORDS[verdict], code) for verdict, code in EXIT_CODES.items()
     }
-    assert f"`{WORST_FIRST[0]}`, then " + ", ".join(f"`{verdict}`" for verdict in WORST_FIRST[1:]) in TEXT
+    assert "the order is " + ", ".join(f"`{verdict}`" for verdict in WORST_FIRST) in UNWRAPPED
 
 
 def test_the_json_record() -> None:
-    assert list(table(PAGE, "The JSON record").column("Means")) == list(Report("", "", 0).plain())
+    assert list(table(PAGE, "JSON output").column("Value")) == list(Report("", "", 0).plain())
 
 
 def test_the_defaults() -> None:
@@ -141,29 +139,30 @@ def test_the_defaults() -> None:
     assert network.delay == Uniform(0.0005, 0.002)
     assert cells["delay"] == "`[0.5ms, 2ms]`"
     assert (network.loss, network.duplicate) == (0, 0)
-    assert f"by default `{DEFAULT_WITHIN_S:g}s`" in TEXT
+    assert f"timeout, which defaults to `{DEFAULT_WITHIN_S:g}s`" in UNWRAPPED
     assert [field.name for field in fields(NetworkModel)] == [name for name, *_ in read_network.LINK.values()]
 
 
 def test_the_limits() -> None:
-    assert f"at most {load.MAX_BYTES >> 10} KiB" in TEXT
-    assert f"nested more than {yaml_parser.MAX_DEPTH} deep" in TEXT
-    assert f"1 to {read_steps.MAX_STEPS} steps" in TEXT
-    assert f"1 to {read_cluster.MAX_NODES}; they" in TEXT
-    assert f"`count` (1 to {read_basic_steps.MAX_WRITES})" in TEXT
-    assert f"at most {read_basic_steps.MAX_CLIENTS} clients" in TEXT
-    assert f"up to {read_conditions.MAX_CONDITIONS}." in TEXT
-    assert "at most 64 characters" in TEXT
+    assert f"at most {load.MAX_BYTES >> 10} KiB" in UNWRAPPED
+    assert f"nested more than {yaml_parser.MAX_DEPTH} levels deep" in UNWRAPPED
+    assert f"1 to {read_steps.MAX_STEPS} [steps]" in UNWRAPPED
+    assert f"at most {read_steps.MAX_STEPS} steps" in UNWRAPPED
+    assert f"servers, from 1 to {read_cluster.MAX_NODES}." in UNWRAPPED
+    assert f"number of writes (1 to {read_basic_steps.MAX_WRITES})" in UNWRAPPED
+    assert f"at most {read_basic_steps.MAX_CLIENTS} clients" in UNWRAPPED
+    assert f"up to {read_conditions.MAX_CONDITIONS}." in UNWRAPPED
+    assert "at most 64 characters" in UNWRAPPED
     assert read_scenario.NAME.fullmatch("a" * 64)
     assert not read_scenario.NAME.fullmatch("a" * 65)
-    assert "at most 32 characters" in TEXT
+    assert "at most 32 characters" in UNWRAPPED
     assert bound_names.NAME.fullmatch("a" * 32)
     assert not bound_names.NAME.fullmatch("a" * 33)
 
 
 @pytest.mark.parametrize("key", ["name", "steps"])
 def test_what_is_required(key: str) -> None:
-    assert table(PAGE, "The file").column("Default")[key] == "required"
+    assert table(PAGE, "Top-level keys").column("Default")[key] == "Required"
     whole = {"name": "x", "steps": "[{run: 1s}]"}
     with pytest.raises(BadScenario, match=f"missing required key '{key}'"):
         parse("".join(f"{other}: {value}\n" for other, value in whole.items() if other != key), "x.yaml")

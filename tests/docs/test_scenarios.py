@@ -1,4 +1,4 @@
-"""The page of scenarios lists each scenario once and agrees with its file."""
+"""The page of bundled scenarios lists each scenario once and matches the files."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 from tests.docs.scenarios import FOLDER, PAGE, SECTIONS, text
 
 
-def test_every_scenario_is_for_somebody() -> None:
+def test_every_scenario_is_in_one_section() -> None:
     listed = [name for names in SECTIONS.values() for name in names.split()]
     assert sorted(listed) == sorted(
         path.relative_to(FOLDER).with_suffix("").as_posix() for path in FOLDER.rglob("*.yaml")
@@ -15,5 +15,5 @@ def test_every_scenario_is_for_somebody() -> None:
 
 
 @pytest.mark.slow
-def test_the_page_is_as_the_files_are() -> None:
-    assert PAGE.read_text() == text(), "python -m tests.docs.scenarios writes it anew"
+def test_the_page_matches_the_scenario_files() -> None:
+    assert PAGE.read_text() == text(), "run python -m tests.docs.scenarios to regenerate the page"

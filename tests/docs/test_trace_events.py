@@ -1,4 +1,4 @@
-"""The reference of trace events lists every kind of event and every invariant."""
+"""The trace reference lists every kind of event and every invariant."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ PAGE = REFERENCE / "trace-events.md"
 
 
 def test_the_kinds() -> None:
-    assert tuple(table(PAGE, "Told by a server").column("Subject")) == TOLD_BY_NODE
-    assert tuple(table(PAGE, "Told by the world").column("Subject")) == TOLD_BY_WORLD
+    assert tuple(table(PAGE, "Server events").column("Fields")) == TOLD_BY_NODE
+    assert tuple(table(PAGE, "Simulator events").column("Fields")) == TOLD_BY_WORLD
 
 
 def test_the_file() -> None:
-    first, event, last = tables(PAGE, "The file")
+    first, event, last = tables(PAGE, "File format")
     assert list(first.column("Value")) == list(_HEADER)
     assert first.column("Value")["schema"] == f"`{SCHEMA}`"
     assert tuple(event.column("Value")) == _RECORD
@@ -28,17 +28,17 @@ def test_the_file() -> None:
 
 
 def test_why_messages_are_lost() -> None:
-    cell = table(PAGE, "Told by the world").column("Happens when")["drop"]
+    cell = table(PAGE, "Simulator events").column("Description")["drop"]
     assert set(marked(cell)) == set(get_args(LossReason))
 
 
-def test_the_rules() -> None:
-    says = {invariant.name: invariant.says for invariant in INVARIANTS}
-    assert list(table(PAGE, "The rules").column("Says").items()) == list(says.items())
+def test_the_invariants() -> None:
+    expected = [(invariant.name, f"{invariant.says[0].upper()}{invariant.says[1:]}.") for invariant in INVARIANTS]
+    assert list(table(PAGE, "Invariants").column("Description").items()) == expected
 
 
 def test_the_objects() -> None:
     messages, objects = tables(PAGE, "Objects")
-    described = {name: {"src", "dst", *marked(keys)} for name, keys in messages.column("Further keys").items()}
+    described = {name: {"src", "dst", *marked(keys)} for name, keys in messages.column("Additional keys").items()}
     described |= {name: set(marked(keys)) for name, keys in objects.column("Keys").items()}
     assert described == {name: set(keys) for name, keys in OBJECTS.items()}

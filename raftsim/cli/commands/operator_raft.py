@@ -106,7 +106,7 @@ def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
 def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
     """Remove a server from the Raft configuration.
 
-    A server that was destroyed without leaving the cluster still counts as a member. Removing it shrinks the quorum, so
+    A server that is permanently lost without leaving the cluster is still a member. Removing it shrinks the quorum, so
     the cluster can tolerate another failure. This requires a leader, which means that a majority of the voters must be
     up.
     """
