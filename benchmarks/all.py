@@ -31,12 +31,12 @@ class Part:
     args: tuple[str, ...]
 
 
-MACHINE = "The machine"
+MACHINE = "Test machine"
 PARTS = (
     Part("throughput", "Throughput", throughput.main, ("-seconds=3", "-rounds=3")),
     Part(
         "servers",
-        "Number of servers",
+        "Throughput by cluster size",
         throughput.main,
         (
             "-systems=raftsim HTTP,raftsim client,etcd JSON,etcd gRPC",
@@ -48,11 +48,11 @@ PARTS = (
     ),
     Part("failover", "Failover", failover.main, ("-trials=30",)),
     Part("failover_delay", "Failover by network delay", failover_delay.main, ("-seeds=200",)),
-    Part("log", "Start with a long log", recovery.main, ("-parts=log", "-entries=100000,1000000")),
+    Part("log", "Startup with a long log", recovery.main, ("-parts=log", "-entries=100000,1000000")),
     Part("simulation", "Simulation", simulation.main, ("-seconds=20", "-rounds=3")),
-    Part("user_raft", "A Raft of your own", user_raft.main, ("-seeds=500",)),
+    Part("user_raft", "Custom Raft implementations", user_raft.main, ("-seeds=500",)),
     Part("snapshot", "Snapshot install", recovery.main, ("-parts=snapshot", "-megabytes=100")),
-    Part("page", "The page", page.main, ("-events=100000,1000000", "-trials=8")),
+    Part("page", "Web UI", page.main, ("-events=100000,1000000", "-trials=8")),
 )
 
 

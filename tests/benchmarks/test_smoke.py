@@ -267,7 +267,7 @@ def test_all_writes_one_document(
 
 def test_new_tables_replace_sections_of_a_document(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     page = tmp_path / "page.md"
-    page.write_text("### The machine\n\nold\n\n### First\n\nold\n\n### Second\n\nold\n\nolder\n\n## More\n\nkept\n")
+    page.write_text("### Test machine\n\nold\n\n### First\n\nold\n\n### Second\n\nold\n\nolder\n\n## More\n\nkept\n")
 
     def measure(args: Sequence[str]) -> None:
         report.publish(options.parser("x", "", ()).parse_args(args), "x", (), [], [[["figure"], ["1"]]])
@@ -278,7 +278,7 @@ def test_new_tables_replace_sections_of_a_document(tmp_path: Path, monkeypatch: 
     given = [f"-out={tmp_path}", f"-page={page}"]
     table = "`python -m benchmarks.x`\n\n| figure |\n| ------ |\n| 1      |\n\n"
     everything.main([*given, "-parts=second"])
-    first = "### The machine\n\nold\n\n### First\n\nold\n\n"
+    first = "### Test machine\n\nold\n\n### First\n\nold\n\n"
     text = f"{first}### Second\n\nanother machine\n\n{table}## More\n\nkept\n"
     assert page.read_text() == text
     with pytest.raises(BenchmarkError, match="has no section ### Third"):
@@ -286,7 +286,7 @@ def test_new_tables_replace_sections_of_a_document(tmp_path: Path, monkeypatch: 
     assert page.read_text() == text
     monkeypatch.setattr(everything, "PARTS", parts[:2])
     everything.main(given)
-    first = f"### The machine\n\nanother machine\n\n### First\n\n{table}"
+    first = f"### Test machine\n\nanother machine\n\n### First\n\n{table}"
     assert page.read_text() == f"{first}### Second\n\n{table}## More\n\nkept\n"
 
 
