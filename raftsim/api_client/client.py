@@ -1,7 +1,10 @@
-"""The HTTP client of the commands. It is synchronous and imports little, so that a command starts fast.
+"""The HTTP client that CLI commands use.
 
-The client reads Nomad's environment variables (NOMAD_ADDR, NOMAD_REGION, NOMAD_NAMESPACE, NOMAD_TOKEN, NOMAD_CACERT and
-so on), which may point at a production cluster. So it sends changes only to servers that say they are raftsim.
+It's synchronous and has few imports, so that commands start quickly.
+
+The client reads Nomad's environment variables (NOMAD_ADDR, NOMAD_REGION, NOMAD_NAMESPACE, NOMAD_TOKEN, NOMAD_CACERT,
+and so on), which may point at a production cluster. To be safe, it only sends writes to servers that identify
+themselves as raftsim.
 """
 
 from __future__ import annotations
@@ -25,8 +28,9 @@ if TYPE_CHECKING:
     import hashlib
 
 
-TIMEOUT_S = 30.0  # a working server answers sooner, after 5 s if there is no leader
-TRANSFER_TIMEOUT_S = 600.0  # for the next part of a snapshot: servers write it to disk before they answer
+TIMEOUT_S = 30.0  # a working server responds sooner, even without a leader (after 5 s)
+# Applies to each part of a snapshot transfer. Servers write the snapshot to disk before they respond.
+TRANSFER_TIMEOUT_S = 600.0
 TRANSFER_PART_BYTES = 64 << 10
 MAX_ANSWER_BYTES = 64 << 20
 _PROBE = "/v1/raftsim/status"
@@ -41,8 +45,9 @@ _NO_LEADER = (
     " 'raftsim operator raft list-peers -stale' asks one server alone."
     " See: raftsim guide lost-quorum"
 )
-_ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")  # the list of a single error: its reason belongs on the first line
-_HINTS = {  # by the error text of Nomad or of Go's HTTP server
+# Matches the header of a list with a single error. It's removed so that the reason appears on the first line.
+_ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")
+_HINTS = {  # keyed by the error text from Nomad or Go's HTTP server
     "No cluster leader": _NO_LEADER,
     "Client sent an HTTP request to an HTTPS server.": (
         "the server has TLS: its address begins with https. See: raftsim guide turn-on-tls"
@@ -51,7 +56,7 @@ _HINTS = {  # by the error text of Nomad or of Go's HTTP server
 
 
 class ApiError(Exception):
-    """A failed request. `status` and `body` are those of the response, 0 and "" without one."""
+    """Raised when a request fails. `status` and `body` come from the response, or are 0 and "" if there was none."""
 
     def __init__(self, message: str, *, status: int = 0, body: str = "", hint: str = "") -> None:
         super().__init__(message)
@@ -61,7 +66,10 @@ class ApiError(Exception):
 
 
 class Answer(NamedTuple):
-    """An answer of any status. `raftsim`: the server says that it is raftsim. `location`: of a redirect."""
+    """An HTTP response with any status code.
+
+    `raftsim` is true if the server identifies itself as raftsim. `location` is the target of a redirect.
+    """
 
     status: int
     text: str
@@ -69,7 +77,7 @@ class Answer(NamedTuple):
     location: str
 
     def document(self) -> Any:
-        """The decoded JSON; None if the answer is something else."""
+        """Return the body decoded as JSON, or None if it isn't valid JSON."""
         try:
             return json.loads(self.text)
         except (ValueError, RecursionError):
@@ -77,9 +85,10 @@ class Answer(NamedTuple):
 
 
 class Client:
-    """Sends requests to one server. Methods raise ApiError; a malformed address or token raises Failure at once.
+    """Sends requests to a single server.
 
-    `address` has no login, so that messages can show it.
+    Methods raise ApiError. The constructor raises Failure if the address or token is malformed. Credentials are
+    stripped from `address`, so it's safe to include in messages.
     """
 
     def __init__(
@@ -98,7 +107,7 @@ class Client:
         self.timeout_s = TIMEOUT_S
         self._connector, self._host, path, self._origin, self._proxy_headers = parse_address(self.address, tls)
         self._base = self._origin + path
-        self.common = {"region": region, "namespace": namespace}  # parameters of every request; empty: not given
+        self.common = {"region": region, "namespace": namespace}  # sent with every request, unless empty
         if not is_header_value(token):
             raise Failure("Error initializing client: the token has a character that an HTTP header cannot have")
         login = unquote(self.login) or os.environ.get("NOMAD_HTTP_AUTH", "").strip("\r\n")
@@ -106,27 +115,30 @@ class Client:
         self._allow_real_nomad = allow_real_nomad
 
     def without_nomad(self, headers: Mapping[str, str]) -> Client:
-        """A client of the same server with these headers, and without the token, login and region of Nomad."""
+        """Return a copy of this client that sends `headers` instead of the Nomad token, credentials, and region."""
         other = copy.copy(self)
         other.headers = {**_authorization(unquote(self.login)), **headers}
         other.common = {}
         return other
 
     def within(self, timeout_s: float) -> Client:
-        """The same client, which waits no longer than this."""
+        """Return a copy of this client whose timeout is at most `timeout_s`."""
         other = copy.copy(self)
         other.timeout_s = min(self.timeout_s, timeout_s)
         return other
 
     def at(self, address: str) -> Client:
-        """A client of another server of the same cluster, with the same headers. Raises Failure for a bad address."""
+        """Return a client for another server in the same cluster, with the same headers.
+
+        Raises Failure if the address is invalid.
+        """
         other = Client(address, tls=self.tls)
         other.headers = self.headers
         other.common = self.common
         return other
 
     def ask(self, path: str, document: object = None, **query: str) -> Answer:
-        """GET `path`, or POST a document to a call that only reads; the answer of any status."""
+        """GET `path`, or POST `document` to a read-only endpoint, and return the response regardless of its status."""
         method = "GET" if document is None else "POST"
         body = b"" if document is None else json.dumps(document).encode()
         with self._connected() as connection:
@@ -134,29 +146,32 @@ class Client:
             return Answer(answer.status, _body(answer), answer.header("Raftsim") == "1", answer.header("Location"))
 
     def read(self, path: str, **query: str) -> Any:
-        """GET `path`; the decoded answer."""
+        """GET `path` and return the decoded JSON body."""
         return self.page(path, **query)[0]
 
     def text(self, path: str, **query: str) -> str:
-        """GET `path`; the body of the answer as text."""
+        """GET `path` and return the body as text."""
         with self._connected() as connection:
             return self._successful(self._request(connection, "GET", path, query))
 
     def page(self, path: str, **query: str) -> tuple[Any, str]:
-        """GET `path`; the decoded answer, and the token of the next page, "" after the last one."""
+        """GET `path` and return the decoded JSON body and the next page's token, which is "" on the last page."""
         with self._connected() as connection:
             answer = self._request(connection, "GET", path, query)
             return self._decoded(answer), answer.header("X-Nomad-Nexttoken")
 
     def stream(self, path: str, **query: str) -> Iterator[str]:
-        """GET `path`; the answer as it comes, in pieces of ASCII, until it ends. Each piece has the whole time."""
+        """GET `path` and yield the body as ASCII chunks as they arrive. The timeout restarts after each chunk."""
         with self._connected() as connection:
             for piece in self._begun(connection, path, query).pieces():
                 yield piece.decode("ascii", "replace")
                 connection.limit.restart()
 
     def download(self, path: str, **query: str) -> Iterator[bytes]:
-        """GET `path`; the answer in pieces as it comes. Raises ApiError at its end if the Digest does not match."""
+        """GET `path` and yield the body in chunks as they arrive.
+
+        Raises ApiError after the last chunk if the body doesn't match the Digest header.
+        """
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
             answer = self._begun(connection, path, query)
             digest, expected = _digest(answer.header("Digest"))
@@ -178,13 +193,16 @@ class Client:
         return answer
 
     def write(self, method: str, path: str, document: object = None, **query: str | list[str]) -> Any:
-        """Send a change; the decoded answer, None when it is empty. Raises Failure for a server that is not raftsim."""
+        """Send a write request and return the decoded JSON body, or None if the body is empty.
+
+        Raises Failure if the server isn't raftsim.
+        """
         with self._connected() as connection:
             self._require_raftsim(connection)
             return self._decoded(self._request(connection, method, path, query, document))
 
     def upload(self, method: str, path: str, file: BinaryIO) -> None:
-        """Send a change with a file as its body. Raises Failure as `write` does."""
+        """Send a write request with `file` as the body. Raises Failure if the server isn't raftsim."""
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
             self._require_raftsim(connection)
             self._decoded(connection.request(method, self._target(path, {}), self.headers, file))
@@ -199,10 +217,10 @@ class Client:
         reads: bool,
         on_head: Callable[[HttpResponse], None],
     ) -> Iterator[bytes]:
-        """Send a request as it is; the body of the response, of any status, in pieces as it comes.
+        """Send a request unmodified, and yield the response body in chunks regardless of the status code.
 
-        `reads`: the request changes nothing. `on_head` is called before the body is read. Each piece has the whole
-        time, because the response may be an endless stream.
+        Set `reads` if the request is read-only. `on_head` is called before the body is read. The timeout restarts after
+        each chunk, because the response may be an endless stream.
         """
         with self._connected() as connection:
             if not reads:
@@ -225,7 +243,7 @@ class Client:
             reason, hint = self._connector.explain(error)
             hint = _NOT_RUNNING if isinstance(error, ConnectionRefusedError) else hint
             raise ApiError(f"cannot reach {self.address}: {reason}", hint=hint) from error
-        except ValueError as error:  # control characters, or a host name without an encoding
+        except ValueError as error:  # control characters, or a hostname that can't be encoded
             raise ApiError(f"the request cannot be sent: {error}") from error
         except IncompleteRead as error:
             raise ApiError(f"the connection to {self.address} was lost") from error
@@ -235,7 +253,10 @@ class Client:
             connection.close()
 
     def _require_raftsim(self, connection: HttpConnection) -> None:
-        """Check over the connection that the change will take, so that both reach the same server."""
+        """Raise Failure unless the server is raftsim.
+
+        The probe uses the same connection as the write, so both reach the same server.
+        """
         if self._allow_real_nomad:
             return
         answer = connection.request("GET", self._base + _PROBE, {})
@@ -246,7 +267,7 @@ class Client:
             )
 
     def _successful(self, answer: HttpResponse) -> str:
-        """The body of an answer that is no error."""
+        """Return the response body. Raises ApiError unless the status is 2xx."""
         text = _body(answer)
         if answer.status // 100 != HTTPStatus.OK // 100:
             raise _unexpected(answer.status, text)
@@ -270,7 +291,8 @@ class Client:
         body = b"" if document is None else json.dumps(document, ensure_ascii=False).encode()
         answer = connection.request(method, self._target(path, query), self.headers, body)
         location = answer.header("Location")
-        if answer.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):  # a path such as a//b is a/b
+        # The server redirects to normalize a path, such as a//b to a/b.
+        if answer.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):
             _body(answer)
             answer = connection.request(method, self._origin + location, self.headers, body)
         return answer
@@ -281,7 +303,7 @@ class Client:
 
 
 def _digest(header: str) -> tuple[hashlib._Hash, bytes]:
-    """The hash function and the expected hash of a Digest header. Raises ApiError."""
+    """Parse a Digest header into a new hash object and the expected digest. Raises ApiError."""
     import base64
     import hashlib
 
@@ -298,14 +320,14 @@ def _digest(header: str) -> tuple[hashlib._Hash, bytes]:
 
 
 def record(answer: Any) -> dict[str, Any]:
-    """`answer` as an object. Raises ApiError when it is something else."""
+    """Return `document` if it's a JSON object. Otherwise, raise ApiError."""
     if not isinstance(answer, dict):
         raise ApiError("the answer is not what Nomad's API says")
     return answer
 
 
 def records(answer: Any) -> list[dict[str, Any]]:
-    """`answer` as a list of objects; null is the empty one. Raises ApiError when it is something else."""
+    """Return `document` if it's a list of JSON objects, treating null as an empty list. Otherwise, raise ApiError."""
     if not isinstance(answer, list | None):
         raise ApiError("the answer is not what Nomad's API says")
     return [record(entry) for entry in answer or []]
@@ -313,7 +335,7 @@ def records(answer: Any) -> list[dict[str, Any]]:
 
 @contextmanager
 def reported(prefix: str) -> Iterator[None]:
-    """Turn an ApiError into the failure of the command: `<prefix>: <error>`."""
+    """Convert an ApiError into a Failure with the message `<prefix>: <error>`."""
     try:
         yield
     except ApiError as error:
@@ -321,12 +343,15 @@ def reported(prefix: str) -> Iterator[None]:
 
 
 def is_header_value(text: str) -> bool:
-    """Whether HTTP can send `text` in a header. Python's own error would show it, and it may be a secret."""
+    """Return whether `text` is a valid HTTP header value.
+
+    Check this before sending a secret, because Python's own error message would include the value.
+    """
     return all(char == "\t" or (char.isprintable() and char <= "\xff") or char == "\xa0" for char in text)
 
 
 def _authorization(login: str) -> dict[str, str]:
-    """The header of basic authentication for `user:password`, or `user`."""
+    """Return the basic authentication header for `user:password` or `user`."""
     if not login:
         return {}
     import base64

@@ -20,7 +20,10 @@ _CERTIFICATE_HINT: Final = "-client-cert and -client-key, or NOMAD_CLIENT_CERT a
 
 
 class TlsOptions(NamedTuple):
-    """The general options for https addresses: the CA to trust, the certificate to show. An empty path means none."""
+    """The general options for https addresses, such as the trusted CA and the client certificate.
+
+    An empty path means that the option isn't set.
+    """
 
     ca_cert: str = ""
     ca_path: str = ""
@@ -31,19 +34,19 @@ class TlsOptions(NamedTuple):
 
 
 class Connector:
-    """Connects to one server."""
+    """Opens connections to a single server."""
 
     def connect(self, timeout_s: float) -> socket.socket:
-        """A new connection. The time-out is that of every operation on it. Raises OSError."""
+        """Open a new connection. The timeout applies to every operation on it. Raises OSError."""
         raise NotImplementedError
 
     def explain(self, error: OSError) -> tuple[str, str]:
-        """The reason of a connection error, and a hint, which may be empty."""
+        """Return the reason for a connection error and a hint, which may be empty."""
         return error.strerror or str(error), ""
 
 
 class TcpConnector(Connector):
-    """Connects to a host and a port, or to the proxy that takes requests for them."""
+    """Connects to a host and port, either directly or through a proxy."""
 
     def __init__(self, host: str, port: int, proxy: HttpProxy | None = None) -> None:
         self._host = host
@@ -55,7 +58,7 @@ class TcpConnector(Connector):
             made = self._proxy.connect(timeout_s)
         else:
             made = socket.create_connection((self._host, self._port), timeout_s)
-        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # the last piece of an upload is sent at once
+        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # don't delay the last chunk of an upload
         return made
 
 
@@ -77,7 +80,7 @@ class UnixConnector(Connector):
 
 
 class TlsConnector(TcpConnector):
-    """Connects with TLS. Raises Failure for invalid options or files."""
+    """Connects over TLS. The constructor raises Failure if the options or files are invalid."""
 
     def __init__(self, host: str, port: int, options: TlsOptions, proxy: HttpProxy | None = None) -> None:
         from raftsim.network.tls import TlsError

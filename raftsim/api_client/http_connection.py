@@ -29,31 +29,34 @@ class HttpError(Exception):
 
 
 class BadStatusLine(HttpError):
-    """The first line of the response is no status line."""
+    """The response doesn't start with a valid status line."""
 
 
 class IncompleteRead(HttpError):
-    """The connection ended before the response did."""
+    """The connection closed before the response was complete."""
 
 
 class TimeLimit:
-    """The time that a server has for everything it is asked, however many small steps it makes."""
+    """An overall deadline that spans any number of socket operations."""
 
     def __init__(self, seconds: float) -> None:
         self.seconds = seconds
         self.restart()
 
     def restart(self) -> None:
-        """The server has made progress: it gets the whole time again."""
+        """Reset the deadline to the full duration. Call this when the server makes progress."""
         self._end = time.monotonic() + self.seconds
 
     def left_s(self) -> float:
-        """The time-out of the next operation. After the end only bytes that are already here are read."""
+        """Return the timeout for the next operation.
+
+        After the deadline, it's just long enough to read bytes that have already arrived.
+        """
         return max(self._end - time.monotonic(), 0.001)
 
 
 class _TimedReader(RawIOBase):
-    """Reads from a socket until a time limit ends."""
+    """Reads from a socket, subject to a `TimeLimit`."""
 
     def __init__(self, connected: socket.socket, limit: TimeLimit) -> None:
         self._socket = connected
@@ -68,10 +71,10 @@ class _TimedReader(RawIOBase):
 
 
 class HttpConnection:
-    """Sends requests to one server, one after the other. All of them together have the time of `limit`.
+    """Sends requests to a single server, one at a time. All of the requests share `limit`.
 
-    It connects for the first request, and again after a response with which the server closes the connection.
-    `connect` gets the time that is left for it. `headers` are sent with every request.
+    It connects on the first request, and reconnects if the server closed the connection after a response. `connect` is
+    called with the remaining time. `headers` are sent with every request.
     """
 
     def __init__(
@@ -86,15 +89,17 @@ class HttpConnection:
         self._headers = {"Host": host, "Accept-Encoding": "identity", **headers}
         self._socket: socket.socket | None = None
         self._reader: BufferedReader | None = None
-        self._closing = False  # the server closes the connection after the last response
+        self._closing = False  # the most recent response said that the server will close the connection
 
     def request(
         self, method: str, target: str, headers: Mapping[str, str], body: bytes | BinaryIO = b""
     ) -> HttpResponse:
-        """Send a request and read the head of its response. The previous response must have been read to its end.
+        """Send a request and read the response's status line and headers.
 
-        `headers` have names in title case. While a file is sent, every piece that the server takes restarts the time
-        limit. Raises ValueError for a request that cannot be sent, OSError and HttpError.
+        The previous response must have been read completely. Header names must be in title case. During a file upload,
+        the time limit restarts each time the server accepts a chunk.
+
+        Raises ValueError if the request can't be encoded. Also raises OSError and HttpError.
         """
         framing = {} if {"Content-Length", "Transfer-Encoding"} & headers.keys() else _framing(method, body)
         head = _head(method, target, {**self._headers, **framing, **headers})
@@ -103,7 +108,8 @@ class HttpConnection:
         if self._socket is None or self._reader is None:
             self._socket = self._connect(self.limit.left_s())
             self._reader = BufferedReader(_TimedReader(self._socket, self.limit))
-        with suppress(BrokenPipeError, ConnectionResetError):  # a server that refuses early sends its reason
+        # A server may reject the request before reading all of it. Its response still explains why.
+        with suppress(BrokenPipeError, ConnectionResetError):
             for piece in _sent(head, body, chunked="Transfer-Encoding" in framing):
                 self._send(self._socket, piece)
                 if not isinstance(body, bytes):
@@ -119,7 +125,7 @@ class HttpConnection:
             left = left[connected.send(left) :]
 
     def close(self) -> None:
-        """Close the connection. A further request opens a new one."""
+        """Close the connection. The next request opens a new one."""
         for part in (self._reader, self._socket):
             if part is not None:
                 part.close()
@@ -128,20 +134,20 @@ class HttpConnection:
 
 
 class HttpResponse:
-    """A response: the head, which is read at once, and the body, which is read with `pieces`.
+    """An HTTP response. The constructor reads the status line and headers, and `pieces` reads the body.
 
-    `closes`: the server closes the connection after it.
+    `closes` is true if the server closes the connection after this response.
     """
 
     def __init__(self, reader: BufferedReader, method: str) -> None:
         self._reader = reader
         version = ""
         self.status = 0
-        while self.status < _OK:  # lower ones belong to interim responses, which the real one follows
+        while self.status < _OK:  # skip interim (1xx) responses
             version, self.status, self.reason = self._status_line()
             self.headers = self._fields()
         length = self.header("Content-Length")
-        self._length = int(length) if length.isdecimal() else None  # None: the body ends with the connection
+        self._length = int(length) if length.isdecimal() else None  # None means read until the connection closes
         self._chunked = self.header("Transfer-Encoding").lower() == "chunked"
         if method == "HEAD" or self.status in _WITHOUT_BODY:
             self._length = 0
@@ -150,16 +156,16 @@ class HttpResponse:
         self.closes = endless or version == "HTTP/1.0" or "close" in self.header("Connection").lower()
 
     def header(self, name: str) -> str:
-        """The value of a header, "" without one. Several of the same name are joined with commas."""
+        """Return a header's value, or "" if it's missing. Repeated headers are joined with commas."""
         return ", ".join(value for field, value in self.headers if field.lower() == name.lower())
 
     def pieces(self) -> Iterator[bytes]:
-        """The body as it comes. Raises IncompleteRead if the connection ends before the body does."""
+        """Yield the body in chunks as they arrive. Raises IncompleteRead if the connection closes early."""
         if self._chunked:
             while size := self._chunk_size():
                 yield from self._exactly(size)
                 self._line()
-            self._fields()  # after the last chunk
+            self._fields()  # discard the trailers
         elif self._length is not None:
             yield from self._exactly(self._length)
         else:
@@ -182,7 +188,7 @@ class HttpResponse:
             raise HttpError(f"{digits!r} is not the size of a chunk") from None
 
     def _status_line(self) -> tuple[str, int, str]:
-        """HTTP version, status code and reason."""
+        """Read the status line and return the HTTP version, status code, and reason phrase."""
         line = self._reader.readline(_MAX_LINE_BYTES).decode("latin-1")
         if not line:
             raise ConnectionResetError("Remote end closed connection without response")
@@ -193,7 +199,7 @@ class HttpResponse:
         return version, int(code), reason.strip()
 
     def _fields(self) -> list[tuple[str, str]]:
-        """The headers up to the empty line after them."""
+        """Read header fields up to the next blank line."""
         fields: list[tuple[str, str]] = []
         while line := self._line():
             name, _, value = line.partition(":")
@@ -212,17 +218,17 @@ class HttpResponse:
 
 
 def _framing(method: str, body: bytes | BinaryIO) -> dict[str, str]:
-    """The header that tells the server where the body ends."""
+    """Return the header that tells the server where the body ends."""
     if isinstance(body, bytes):
         return {"Content-Length": str(len(body))} if body or method in _BODY_EXPECTED else {}
     file_status = os.fstat(body.fileno())
     if stat.S_ISREG(file_status.st_mode):
         return {"Content-Length": str(file_status.st_size)}
-    return {"Transfer-Encoding": "chunked"}  # of a pipe
+    return {"Transfer-Encoding": "chunked"}  # a pipe's length isn't known in advance
 
 
 def _head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
-    """The request up to the body. Raises ValueError."""
+    """Encode the request line and headers. Raises ValueError."""
     for word in (method, target, *headers):
         if not all("!" <= char <= "~" for char in word):
             raise ValueError(f"{word!r} has a character that HTTP does not allow")
@@ -231,7 +237,7 @@ def _head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
 
 
 def _sent(head: bytes, body: bytes | BinaryIO, *, chunked: bool) -> Iterator[bytes]:
-    """The bytes of a request, in pieces."""
+    """Yield the encoded request in chunks."""
     if isinstance(body, bytes):
         yield head + body
         return

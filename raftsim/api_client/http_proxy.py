@@ -1,6 +1,7 @@
-"""HTTP proxies from the environment, with the rules of Go's net/http, which Nomad's commands use.
+"""Reads HTTP proxy settings from the environment, following the rules of Go's net/http as Nomad's CLI does.
 
-HTTP_PROXY is for http addresses, HTTPS_PROXY for https; NO_PROXY lists exceptions. The names may also be in lower case.
+HTTP_PROXY applies to http addresses, HTTPS_PROXY applies to https addresses, and NO_PROXY lists exceptions. Lowercase
+variable names also work.
 """
 
 from __future__ import annotations
@@ -19,19 +20,19 @@ _MAX_HEAD_BYTES: Final = 64 << 10
 
 
 class ProxyError(OSError):
-    """The proxy cannot be reached, or refuses the connection."""
+    """The proxy is unreachable or rejected the connection."""
 
 
 @dataclass(frozen=True, slots=True)
 class HttpProxy:
-    """`headers`: the login for the proxy."""
+    """An HTTP proxy. `headers` holds the proxy's credentials."""
 
     host: str
     port: int
     headers: dict[str, str] = field(default_factory=dict, repr=False)
 
     def connect(self, timeout_s: float) -> socket.socket:
-        """A connection to the proxy. Raises ProxyError."""
+        """Open a connection to the proxy. Raises ProxyError."""
         try:
             return socket.create_connection((self.host, self.port), timeout_s)
         except TimeoutError:
@@ -40,12 +41,13 @@ class HttpProxy:
             raise ProxyError(f"the proxy {self.host}:{self.port}: {error.strerror or error}") from error
 
     def tunnel(self, connected: socket.socket, host: str, port: int) -> None:
-        """Ask the proxy to pass all bytes on to this server. Raises ProxyError."""
+        """Ask the proxy to open a tunnel to `host` and `port`. Raises ProxyError."""
         target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
         headers = "".join(f"{name}: {value}\r\n" for name, value in self.headers.items())
         connected.sendall(f"CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{headers}\r\n".encode())
         head = bytearray()
-        while not head.endswith(b"\r\n\r\n"):  # byte by byte: the next one belongs to the server
+        # Read one byte at a time, because anything after the headers comes from the server.
+        while not head.endswith(b"\r\n\r\n"):
             byte = connected.recv(1)
             if not byte or len(head) > _MAX_HEAD_BYTES:
                 raise ProxyError(f"the proxy {self.host}:{self.port} closed the connection")
@@ -56,9 +58,10 @@ class HttpProxy:
 
 
 def proxy_for(host: str, port: int, variable: str, address: str) -> HttpProxy | None:
-    """The proxy at `address`, the value of `variable`, or None if this server needs none.
+    """Return the proxy to use for `host` and `port`, or None to connect directly.
 
-    Raises Failure for a proxy that cannot be used.
+    `address` is the value of the environment variable named by `variable`. Raises Failure if it isn't a usable proxy
+    address.
     """
     if _is_local(host) or _is_exception(host.lower().rstrip("."), port):
         return None
@@ -83,9 +86,10 @@ def _is_exception(host: str, port: int) -> bool:
 
 
 def _matches(entry: str, host: str, port: int) -> bool:
-    """An entry is `*`, an address, a network such as 10.0.0.0/8, or a domain; all but a network may have a port.
+    """Return whether a NO_PROXY entry matches `host` and `port`.
 
-    `example.com` means its subdomains, too; `.example.com` and `*.example.com` mean only these.
+    An entry is `*`, an IP address, a network such as 10.0.0.0/8, or a domain. Any entry except a network may include a
+    port. `example.com` also matches its subdomains, while `.example.com` and `*.example.com` match only subdomains.
     """
     address = _ip(host)
     if entry == "*":

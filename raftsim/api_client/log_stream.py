@@ -10,13 +10,13 @@ from typing import Any, Final
 
 from raftsim.api_client.client import ApiError, record
 
-MAX_FRAME_BYTES: Final = 1 << 20  # of one JSON object
-# Until it is complete. A server without news sends an empty one every second or more rarely.
+MAX_FRAME_BYTES: Final = 1 << 20  # maximum size of one JSON object
+# How long to wait for a complete frame. An idle server sends empty frames, at most once per second.
 FRAME_TIMEOUT_S: Final = 30.0
 
 
 def frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:
-    """The JSON objects in `pieces`, which follow each other without a separator. Raises ApiError."""
+    """Yield the JSON objects in `pieces`, which are concatenated without separators. Raises ApiError."""
     decoder = json.JSONDecoder()
     text = ""
     began = time.monotonic()
@@ -28,7 +28,7 @@ def frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:
             except (json.JSONDecodeError, RecursionError) as error:
                 if len(text) > MAX_FRAME_BYTES or not text.startswith("{"):
                     raise ApiError("the answer is not what Nomad's API says") from error
-                break  # the rest is still to come
+                break  # wait for the rest of the frame
             text = text[end:]
             yield record(frame)
             began = time.monotonic()
@@ -39,7 +39,7 @@ def frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:
 
 
 def log_bytes(frame: dict[str, Any]) -> bytes:
-    """The log lines in a frame; a heartbeat has none. Raises ApiError."""
+    """Return the log lines in a frame, or b"" for a heartbeat. Raises ApiError."""
     try:
         return base64.b64decode(frame.get("Data") or "")
     except (ValueError, TypeError) as error:

@@ -29,9 +29,10 @@ _PROXIES: Final = {"http": "HTTP_PROXY", "https": "HTTPS_PROXY"}
 
 
 class ServerAddress(NamedTuple):
-    """`host` is the value of the Host header, `path` comes before the path of every request.
+    """A parsed server address.
 
-    A proxy needs whole URLs: `origin` is `http://host` then, and comes before `path`. `headers` are for the proxy.
+    `host` is the value of the Host header, and `path` is the prefix of every request path. A proxy requires absolute
+    URLs, so in that case `origin` is `http://host` and is prepended to `path`. `headers` are sent to the proxy.
     """
 
     connector: Connector
@@ -42,7 +43,7 @@ class ServerAddress(NamedTuple):
 
 
 def split_login(address: str) -> tuple[str, str]:
-    """The address without its login, and the login as it is written there: `user:password`, or ""."""
+    """Split an address into the address without credentials and the raw `user:password`, or "" if there is none."""
     scheme, slashes, rest = address.partition("://")
     authority, slash, path = rest.partition("/")
     login, _, host = authority.rpartition("@")
@@ -50,7 +51,7 @@ def split_login(address: str) -> tuple[str, str]:
 
 
 def parse_address(address: str, tls: TlsOptions) -> ServerAddress:
-    """Read an address without a login. Raises Failure."""
+    """Parse an address that has no credentials. Raises Failure if it's invalid."""
     if address.startswith(UNIX):
         return ServerAddress(UnixConnector(address.removeprefix(UNIX)), "127.0.0.1", "")
     try:
@@ -58,7 +59,7 @@ def parse_address(address: str, tls: TlsOptions) -> ServerAddress:
         port = parts.port
         host = parts.netloc if parts.netloc.isascii() else parts.netloc.encode("idna").decode()
     except ValueError as error:
-        if "@" in address:  # of a login with a slash, which no message may show
+        if "@" in address:  # The credentials contain a slash, so they weren't stripped. Keep them out of the message.
             raise Failure("Error initializing client: invalid address: a '/' of its login is written %2F") from None
         raise Failure(f'Error initializing client: invalid address "{address}": {error}') from error
     if parts.scheme not in _PORTS or not parts.hostname:
@@ -67,7 +68,8 @@ def parse_address(address: str, tls: TlsOptions) -> ServerAddress:
     path = parts.path.rstrip("/")
     proxy = _proxy(parts.scheme, parts.hostname, port)
     if parts.scheme == "https" or any((tls.ca_cert, tls.ca_path, tls.client_cert, tls.client_key)):
-        secured = TlsConnector(parts.hostname, port, tls, proxy)  # a wrong file is reported with http, too
+        # Create this even for an http address, so that a bad file is still reported.
+        secured = TlsConnector(parts.hostname, port, tls, proxy)
         if parts.scheme == "https":
             return ServerAddress(secured, host, path)
     connector = TcpConnector(parts.hostname, port, proxy)
@@ -81,6 +83,6 @@ def _proxy(scheme: str, host: str, port: int) -> HttpProxy | None:
     address = os.environ.get(variable) or os.environ.get(variable.lower())
     if not address:
         return None
-    from raftsim.api_client.http_proxy import proxy_for  # commands start faster without it
+    from raftsim.api_client.http_proxy import proxy_for  # imported lazily for faster startup
 
     return proxy_for(host, port, variable, address)

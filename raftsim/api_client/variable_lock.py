@@ -16,21 +16,24 @@ from typing import Any, Final
 from raftsim.api_client.client import ApiError, Client, record
 from raftsim.base.errors import Failure
 
-ACQUIRE_EVERY_S: Final = 1.0  # while another client has the lock
-AGAIN_S: Final = 1.0  # after an error
-RENEWALS: Final = 3  # in one time to live
+ACQUIRE_EVERY_S: Final = 1.0  # polling interval while another client holds the lock
+AGAIN_S: Final = 1.0  # delay before retrying after an error
+RENEWALS: Final = 3  # per TTL
 
-_FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)  # answers to a renewal: the lock is lost
+_FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)  # if a renewal returns one of these, the lock is lost
 
 
 class Lock:
-    """The lock of one variable. The client draws its id, so that it can repeat an acquisition whose answer was lost."""
+    """The lock on one variable.
+
+    The client generates the lock ID, so it can safely retry an acquisition if the response is lost.
+    """
 
     def __init__(self, client: Client, path: str, ttl_s: float, delay: str, ttl: str) -> None:
         self.id = str(uuid.uuid4())
-        self.index = 0  # of the variable when the lock was acquired; every holder has a higher one
+        self.index = 0  # The variable's modify index at acquisition. It increases with each new holder.
         self.until = 0.0
-        self.lost = ""  # the reason, once the lock is lost
+        self.lost = ""  # why the lock was lost, or "" if it wasn't
         self.ended = threading.Event()
         self._client = client
         self._path = path
@@ -38,9 +41,10 @@ class Lock:
         self._wanted = {"ID": self.id, "TTL": ttl, "LockDelay": delay}
 
     def acquire(self, retries: int, say: Callable[[str], None], *, waits: bool) -> bool:
-        """Wait for the lock. Raises ApiError for a permanent error, or after `retries` further errors in a row.
+        """Acquire the lock, and return whether that succeeded.
 
-        False: another client has it, and this one `waits` for nobody.
+        If another client holds the lock, wait for it if `waits` is set, and otherwise return False. Raises ApiError on
+        a permanent error, or once `retries` consecutive retries have failed.
         """
         failures = 0
         waiting = False
@@ -63,14 +67,14 @@ class Lock:
                     raise
                 time.sleep(AGAIN_S)
                 continue
-            # A server may answer with an id of its own, which the renewals then need.
+            # The server may assign a different ID, which renewals must then use.
             self.id = str(record(answer.get("Lock")).get("ID"))
             self.index = int(answer.get("ModifyIndex", 0))
             self.until = sent + self._ttl_s
             return True
 
     def keep(self) -> None:
-        """Renew the lock until `ended` is set or the lock is lost. Runs in a thread."""
+        """Renew the lock until `ended` is set or the lock is lost. Run this in a separate thread."""
         pause = self._ttl_s / RENEWALS
         while not self.ended.wait(pause):
             sent = time.monotonic()
