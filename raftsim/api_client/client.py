@@ -35,22 +35,22 @@ TRANSFER_PART_BYTES = 64 << 10
 MAX_ANSWER_BYTES = 64 << 20
 _PROBE = "/v1/raftsim/status"
 TOKEN = "X-Nomad-Token"
+UNEXPECTED_RESPONSE = "the response doesn't match Nomad's API"
 
 _NOT_RUNNING = (
-    "is it running? 'raftsim demo' starts a cluster. To ask another server of it:"
-    ' eval "$(raftsim cluster env)", or -address.'
+    "is the server running? Run 'raftsim demo' to start a cluster."
+    ' To use another server in that cluster, pass -address or run: eval "$(raftsim cluster env)"'
 )
 _NO_LEADER = (
-    "this needs a leader, and a leader needs a majority of the voters."
-    " 'raftsim operator raft list-peers -stale' asks one server alone."
-    " See: raftsim guide lost-quorum"
+    "this request requires a leader, and electing one requires a majority of the voters. Run 'raftsim operator raft "
+    "list-peers -stale' to query a single server, or 'raftsim guide lost-quorum' for recovery steps."
 )
 # Matches the header of a list with a single error. It's removed so that the reason appears on the first line.
 _ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")
 _HINTS = {  # keyed by the error text from Nomad or Go's HTTP server
     "No cluster leader": _NO_LEADER,
     "Client sent an HTTP request to an HTTPS server.": (
-        "the server has TLS: its address begins with https. See: raftsim guide turn-on-tls"
+        "the server uses TLS, so its address must start with https://. Run 'raftsim guide turn-on-tls' for details."
     ),
 }
 
@@ -109,7 +109,9 @@ class Client:
         self._base = self._origin + path
         self.common = {"region": region, "namespace": namespace}  # sent with every request, unless empty
         if not is_header_value(token):
-            raise Failure("Error initializing client: the token has a character that an HTTP header cannot have")
+            raise Failure(
+                "Error initializing client: the token contains a character that isn't allowed in an HTTP header"
+            )
         login = unquote(self.login) or os.environ.get("NOMAD_HTTP_AUTH", "").strip("\r\n")
         self.headers = {**_authorization(login), **({TOKEN: token} if token else {})}
         self._allow_real_nomad = allow_real_nomad
@@ -238,17 +240,17 @@ class Client:
         try:
             yield connection
         except TimeoutError as error:
-            raise ApiError(f"no answer from {self.address} within {timeout_s:g} s") from error
+            raise ApiError(f"no response from {self.address} within {timeout_s:g} s") from error
         except OSError as error:
             reason, hint = self._connector.explain(error)
             hint = _NOT_RUNNING if isinstance(error, ConnectionRefusedError) else hint
-            raise ApiError(f"cannot reach {self.address}: {reason}", hint=hint) from error
+            raise ApiError(f"can't reach {self.address}: {reason}", hint=hint) from error
         except ValueError as error:  # control characters, or a hostname that can't be encoded
-            raise ApiError(f"the request cannot be sent: {error}") from error
+            raise ApiError(f"can't send the request: {error}") from error
         except IncompleteRead as error:
-            raise ApiError(f"the connection to {self.address} was lost") from error
+            raise ApiError(f"lost the connection to {self.address}") from error
         except HttpError as error:
-            raise ApiError(f"{self.address} does not speak HTTP: {error!r}") from error
+            raise ApiError(f"{self.address} sent an invalid HTTP response: {error!r}") from error
         finally:
             connection.close()
 
@@ -278,7 +280,7 @@ class Client:
         try:
             return json.loads(text) if text else None
         except (ValueError, RecursionError) as error:
-            raise ApiError(f"{self.address} answered with invalid JSON: {error}") from error
+            raise ApiError(f"{self.address} returned invalid JSON: {error}") from error
 
     def _request(
         self,
@@ -322,14 +324,14 @@ def _digest(header: str) -> tuple[hashlib._Hash, bytes]:
 def record(answer: Any) -> dict[str, Any]:
     """Return `document` if it's a JSON object. Otherwise, raise ApiError."""
     if not isinstance(answer, dict):
-        raise ApiError("the answer is not what Nomad's API says")
+        raise ApiError(UNEXPECTED_RESPONSE)
     return answer
 
 
 def records(answer: Any) -> list[dict[str, Any]]:
     """Return `document` if it's a list of JSON objects, treating null as an empty list. Otherwise, raise ApiError."""
     if not isinstance(answer, list | None):
-        raise ApiError("the answer is not what Nomad's API says")
+        raise ApiError(UNEXPECTED_RESPONSE)
     return [record(entry) for entry in answer or []]
 
 
@@ -365,7 +367,7 @@ def _body(answer: HttpResponse) -> str:
     for piece in answer.pieces():
         body += piece
         if len(body) > MAX_ANSWER_BYTES:
-            raise ApiError(f"the answer is larger than {MAX_ANSWER_BYTES} bytes")
+            raise ApiError(f"the response is larger than {MAX_ANSWER_BYTES} bytes")
     return body.decode("utf-8", "replace")
 
 

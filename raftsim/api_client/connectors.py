@@ -14,9 +14,13 @@ from raftsim.base.errors import Failure
 if TYPE_CHECKING:
     from raftsim.api_client.http_proxy import HttpProxy
 _NAME_MISMATCH_CODES: Final = (62, 64)  # OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH
-_NAME_HINT: Final = "-tls-server-name or NOMAD_TLS_SERVER_NAME tell the name to expect, such as server.global.nomad."
-_CA_HINT: Final = "-ca-cert or NOMAD_CACERT name the CA to trust."
-_CERTIFICATE_HINT: Final = "-client-cert and -client-key, or NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY, name it."
+_NAME_HINT: Final = (
+    "set the expected name, such as server.global.nomad, with -tls-server-name or NOMAD_TLS_SERVER_NAME."
+)
+_CA_HINT: Final = "specify the CA to trust with -ca-cert or NOMAD_CACERT."
+_CERTIFICATE_HINT: Final = (
+    "provide a client certificate with -client-cert and -client-key, or NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY."
+)
 
 
 class TlsOptions(NamedTuple):
@@ -118,7 +122,7 @@ class TlsConnector(TcpConnector):
             return error.strerror or str(error), ""
         reason = describe_error(error)
         if reason == NO_TLS:
-            return reason, "without TLS, the address begins with http."
+            return reason, "if the server doesn't use TLS, its address must start with http://."
         if isinstance(error, ssl.SSLCertVerificationError):
             return reason, _NAME_HINT if error.verify_code in _NAME_MISMATCH_CODES else _CA_HINT
         return reason, _CERTIFICATE_HINT if may_concern_certificate(error) else ""

@@ -176,7 +176,7 @@ class HttpResponse:
         while size > 0:
             piece = self._reader.read1(min(size, _PIECE_BYTES))
             if not piece:
-                raise IncompleteRead(f"{size} more bytes expected")
+                raise IncompleteRead(f"expected {size} more bytes")
             size -= len(piece)
             yield piece
 
@@ -185,7 +185,7 @@ class HttpResponse:
         try:
             return int(digits, 16)
         except ValueError:
-            raise HttpError(f"{digits!r} is not the size of a chunk") from None
+            raise HttpError(f"invalid chunk size {digits!r}") from None
 
     def _status_line(self) -> tuple[str, int, str]:
         """Read the status line and return the HTTP version, status code, and reason phrase."""
@@ -211,9 +211,9 @@ class HttpResponse:
     def _line(self) -> str:
         line = self._reader.readline(_MAX_LINE_BYTES)
         if len(line) == _MAX_LINE_BYTES:
-            raise HttpError(f"a line has more than {_MAX_LINE_BYTES} bytes")
+            raise HttpError(f"line is longer than {_MAX_LINE_BYTES} bytes")
         if not line.endswith(b"\n"):
-            raise IncompleteRead("a whole line expected")
+            raise IncompleteRead("expected a complete line")
         return line.decode("latin-1").rstrip("\r\n")
 
 
@@ -231,7 +231,7 @@ def _head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
     """Encode the request line and headers. Raises ValueError."""
     for word in (method, target, *headers):
         if not all("!" <= char <= "~" for char in word):
-            raise ValueError(f"{word!r} has a character that HTTP does not allow")
+            raise ValueError(f"{word!r} contains a character that isn't allowed in HTTP")
     lines = [f"{method} {target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
     return "\r\n".join([*lines, "", ""]).encode("latin-1")
 

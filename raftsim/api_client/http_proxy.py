@@ -38,7 +38,7 @@ class HttpProxy:
         except TimeoutError:
             raise
         except OSError as error:
-            raise ProxyError(f"the proxy {self.host}:{self.port}: {error.strerror or error}") from error
+            raise ProxyError(f"can't connect to proxy {self.host}:{self.port}: {error.strerror or error}") from error
 
     def tunnel(self, connected: socket.socket, host: str, port: int) -> None:
         """Ask the proxy to open a tunnel to `host` and `port`. Raises ProxyError."""
@@ -50,11 +50,11 @@ class HttpProxy:
         while not head.endswith(b"\r\n\r\n"):
             byte = connected.recv(1)
             if not byte or len(head) > _MAX_HEAD_BYTES:
-                raise ProxyError(f"the proxy {self.host}:{self.port} closed the connection")
+                raise ProxyError(f"proxy {self.host}:{self.port} closed the connection")
             head += byte
         _, _, status = head.partition(b"\r\n")[0].decode("latin-1").partition(" ")
         if not status.startswith("200"):
-            raise ProxyError(f"the proxy {self.host}:{self.port} refuses: {status}")
+            raise ProxyError(f"proxy {self.host}:{self.port} rejected the connection: {status}")
 
 
 def proxy_for(host: str, port: int, variable: str, address: str) -> HttpProxy | None:

@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from raftsim.api_client.client import ApiError, record
+from raftsim.api_client.client import UNEXPECTED_RESPONSE, ApiError, record
 
 MAX_FRAME_BYTES: Final = 1 << 20  # maximum size of one JSON object
 # How long to wait for a complete frame. An idle server sends empty frames, at most once per second.
@@ -27,15 +27,15 @@ def frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:
                 frame, end = decoder.raw_decode(text)
             except (json.JSONDecodeError, RecursionError) as error:
                 if len(text) > MAX_FRAME_BYTES or not text.startswith("{"):
-                    raise ApiError("the answer is not what Nomad's API says") from error
+                    raise ApiError(UNEXPECTED_RESPONSE) from error
                 break  # wait for the rest of the frame
             text = text[end:]
             yield record(frame)
             began = time.monotonic()
         if time.monotonic() - began > FRAME_TIMEOUT_S:
-            raise ApiError(f"the server sent no whole line of its log within {FRAME_TIMEOUT_S:g} s")
+            raise ApiError(f"the server didn't send a complete log line within {FRAME_TIMEOUT_S:g} s")
     if text:
-        raise ApiError("the answer is not what Nomad's API says")
+        raise ApiError(UNEXPECTED_RESPONSE)
 
 
 def log_bytes(frame: dict[str, Any]) -> bytes:
@@ -43,4 +43,4 @@ def log_bytes(frame: dict[str, Any]) -> bytes:
     try:
         return base64.b64decode(frame.get("Data") or "")
     except (ValueError, TypeError) as error:
-        raise ApiError("the answer is not what Nomad's API says") from error
+        raise ApiError(UNEXPECTED_RESPONSE) from error

@@ -60,10 +60,12 @@ def parse_address(address: str, tls: TlsOptions) -> ServerAddress:
         host = parts.netloc if parts.netloc.isascii() else parts.netloc.encode("idna").decode()
     except ValueError as error:
         if "@" in address:  # The credentials contain a slash, so they weren't stripped. Keep them out of the message.
-            raise Failure("Error initializing client: invalid address: a '/' of its login is written %2F") from None
+            raise Failure(
+                "Error initializing client: invalid address: a '/' in the username or password must be encoded as %2F"
+            ) from None
         raise Failure(f'Error initializing client: invalid address "{address}": {error}') from error
     if parts.scheme not in _PORTS or not parts.hostname:
-        raise Failure(f'Error initializing client: invalid address "{address}": it has the form http://host:port')
+        raise Failure(f'Error initializing client: invalid address "{address}": expected the form http://host:port')
     port = _PORTS[parts.scheme] if port is None else port
     path = parts.path.rstrip("/")
     proxy = _proxy(parts.scheme, parts.hostname, port)

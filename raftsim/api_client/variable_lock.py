@@ -57,7 +57,7 @@ class Lock:
                     if not waits:
                         return False
                     if not waiting:
-                        say("Another client has the lock, waiting for it.")
+                        say("Another client holds the lock. Waiting for it to be released.")
                     failures = 0
                     waiting = True
                     time.sleep(ACQUIRE_EVERY_S)

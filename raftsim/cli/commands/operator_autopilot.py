@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftsim.api_client.client import ApiError, Client, record, records, reported
+from raftsim.api_client.client import UNEXPECTED_RESPONSE, ApiError, Client, record, records, reported
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
 from raftsim.cli.arguments.output_options import document_options
@@ -111,7 +111,7 @@ def set_config(client: Client, **settings: Any) -> int:
         try:
             index = str(config["ModifyIndex"])
         except KeyError:
-            raise ApiError("the answer is not what Nomad's API says") from None
+            raise ApiError(UNEXPECTED_RESPONSE) from None
     changed = {**config, **{key: value for key, value in settings.items() if value is not None}}
     updated = client.write("PUT", _CONFIGURATION, changed, cas=index)
     if updated is True:
