@@ -118,34 +118,36 @@ class Client:
 
     def without_nomad(self, headers: Mapping[str, str]) -> Client:
         """Return a copy of this client that sends `headers` instead of the Nomad token, credentials, and region."""
-        other = copy.copy(self)
-        other.headers = {**_authorization(unquote(self.login)), **headers}
-        other.common = {}
-        return other
+        client = copy.copy(self)
+        client.headers = {**_authorization(unquote(self.login)), **headers}
+        client.common = {}
+        return client
 
     def within(self, timeout_s: float) -> Client:
         """Return a copy of this client whose timeout is at most `timeout_s`."""
-        other = copy.copy(self)
-        other.timeout_s = min(self.timeout_s, timeout_s)
-        return other
+        client = copy.copy(self)
+        client.timeout_s = min(self.timeout_s, timeout_s)
+        return client
 
     def at(self, address: str) -> Client:
         """Return a client for another server in the same cluster, with the same headers.
 
         Raises Failure if the address is invalid.
         """
-        other = Client(address, tls=self.tls)
-        other.headers = self.headers
-        other.common = self.common
-        return other
+        client = Client(address, tls=self.tls)
+        client.headers = self.headers
+        client.common = self.common
+        return client
 
     def ask(self, path: str, document: object = None, **query: str) -> Answer:
         """GET `path`, or POST `document` to a read-only endpoint, and return the response regardless of its status."""
         method = "GET" if document is None else "POST"
         body = b"" if document is None else json.dumps(document).encode()
         with self._connected() as connection:
-            answer = connection.request(method, self._target(path, query), self.headers, body)
-            return Answer(answer.status, _body(answer), answer.header("Raftsim") == "1", answer.header("Location"))
+            response = connection.request(method, self._target(path, query), self.headers, body)
+            return Answer(
+                response.status, _body(response), response.header("Raftsim") == "1", response.header("Location")
+            )
 
     def read(self, path: str, **query: str) -> Any:
         """GET `path` and return the decoded JSON body."""
@@ -159,14 +161,14 @@ class Client:
     def page(self, path: str, **query: str) -> tuple[Any, str]:
         """GET `path` and return the decoded JSON body and the next page's token, which is "" on the last page."""
         with self._connected() as connection:
-            answer = self._request(connection, "GET", path, query)
-            return self._decoded(answer), answer.header("X-Nomad-Nexttoken")
+            response = self._request(connection, "GET", path, query)
+            return self._decoded(response), response.header("X-Nomad-Nexttoken")
 
     def stream(self, path: str, **query: str) -> Iterator[str]:
         """GET `path` and yield the body as ASCII chunks as they arrive. The timeout restarts after each chunk."""
         with self._connected() as connection:
-            for piece in self._begun(connection, path, query).pieces():
-                yield piece.decode("ascii", "replace")
+            for chunk in self._begun(connection, path, query).pieces():
+                yield chunk.decode("ascii", "replace")
                 connection.limit.restart()
 
     def download(self, path: str, **query: str) -> Iterator[bytes]:
@@ -175,24 +177,24 @@ class Client:
         Raises ApiError after the last chunk if the body doesn't match the Digest header.
         """
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
-            answer = self._begun(connection, path, query)
-            digest, expected = _digest(answer.header("Digest"))
-            part = 0
-            for piece in answer.pieces():
-                digest.update(piece)
-                yield piece
-                part += len(piece)
-                if part >= TRANSFER_PART_BYTES:
-                    part = 0
+            response = self._begun(connection, path, query)
+            digest, expected = _digest(response.header("Digest"))
+            part_bytes = 0
+            for chunk in response.pieces():
+                digest.update(chunk)
+                yield chunk
+                part_bytes += len(chunk)
+                if part_bytes >= TRANSFER_PART_BYTES:
+                    part_bytes = 0
                     connection.limit.restart()
             if digest.digest() != expected:
                 raise ApiError("mismatch checksum")
 
     def _begun(self, connection: HttpConnection, path: str, query: Mapping[str, str]) -> HttpResponse:
-        answer = self._request(connection, "GET", path, query)
-        if answer.status != HTTPStatus.OK:
-            raise _unexpected(answer.status, _body(answer))
-        return answer
+        response = self._request(connection, "GET", path, query)
+        if response.status != HTTPStatus.OK:
+            raise _unexpected(response.status, _body(response))
+        return response
 
     def write(self, method: str, path: str, document: object = None, **query: str | list[str]) -> Any:
         """Send a write request and return the decoded JSON body, or None if the body is empty.
@@ -227,10 +229,10 @@ class Client:
         with self._connected() as connection:
             if not reads:
                 self._require_raftsim(connection)
-            answer = connection.request(method, self._base + target, {**self.headers, **headers}, body)
-            on_head(answer)
-            for piece in answer.pieces():
-                yield piece
+            response = connection.request(method, self._base + target, {**self.headers, **headers}, body)
+            on_head(response)
+            for chunk in response.pieces():
+                yield chunk
                 connection.limit.restart()
 
     @contextmanager
@@ -261,22 +263,22 @@ class Client:
         """
         if self._allow_real_nomad:
             return
-        answer = connection.request("GET", self._base + _PROBE, {})
-        _body(answer)
-        if answer.header("Raftsim") != "1":
+        response = connection.request("GET", self._base + _PROBE, {})
+        _body(response)
+        if response.header("Raftsim") != "1":
             raise Failure(
                 f"Refusing: {self.address} is not a raftsim server. Use the nomad CLI, or pass -allow-real-nomad."
             )
 
-    def _successful(self, answer: HttpResponse) -> str:
+    def _successful(self, response: HttpResponse) -> str:
         """Return the response body. Raises ApiError unless the status is 2xx."""
-        text = _body(answer)
-        if answer.status // 100 != HTTPStatus.OK // 100:
-            raise _unexpected(answer.status, text)
+        text = _body(response)
+        if response.status // 100 != HTTPStatus.OK // 100:
+            raise _unexpected(response.status, text)
         return text
 
-    def _decoded(self, answer: HttpResponse) -> Any:
-        text = self._successful(answer)
+    def _decoded(self, response: HttpResponse) -> Any:
+        text = self._successful(response)
         try:
             return json.loads(text) if text else None
         except (ValueError, RecursionError) as error:
@@ -291,17 +293,17 @@ class Client:
         document: object = None,
     ) -> HttpResponse:
         body = b"" if document is None else json.dumps(document, ensure_ascii=False).encode()
-        answer = connection.request(method, self._target(path, query), self.headers, body)
-        location = answer.header("Location")
+        response = connection.request(method, self._target(path, query), self.headers, body)
+        location = response.header("Location")
         # The server redirects to normalize a path, such as a//b to a/b.
-        if answer.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):
-            _body(answer)
-            answer = connection.request(method, self._origin + location, self.headers, body)
-        return answer
+        if response.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):
+            _body(response)
+            response = connection.request(method, self._origin + location, self.headers, body)
+        return response
 
     def _target(self, path: str, query: Mapping[str, str | list[str]]) -> str:
-        given = {name: value for name, value in {**self.common, **query}.items() if value}
-        return self._base + quote(path) + (f"?{urlencode(given, doseq=True)}" if given else "")
+        params = {name: value for name, value in {**self.common, **query}.items() if value}
+        return self._base + quote(path) + (f"?{urlencode(params, doseq=True)}" if params else "")
 
 
 def _digest(header: str) -> tuple[hashlib._Hash, bytes]:
@@ -312,27 +314,27 @@ def _digest(header: str) -> tuple[hashlib._Hash, bytes]:
     name, _, text = header.partition("=")
     if not text:
         raise ApiError("invalid digest format")
-    new = {"sha-256": hashlib.sha256, "sha-512": hashlib.sha512}.get(name)
-    if new is None:
+    new_hash = {"sha-256": hashlib.sha256, "sha-512": hashlib.sha512}.get(name)
+    if new_hash is None:
         raise ApiError("unsupported checksum format")
     try:
-        return new(), base64.b64decode(text, validate=True)
+        return new_hash(), base64.b64decode(text, validate=True)
     except ValueError as error:
         raise ApiError(f"invalid digest: {error}") from error
 
 
-def record(answer: Any) -> dict[str, Any]:
+def record(document: Any) -> dict[str, Any]:
     """Return `document` if it's a JSON object. Otherwise, raise ApiError."""
-    if not isinstance(answer, dict):
+    if not isinstance(document, dict):
         raise ApiError(UNEXPECTED_RESPONSE)
-    return answer
+    return document
 
 
-def records(answer: Any) -> list[dict[str, Any]]:
+def records(document: Any) -> list[dict[str, Any]]:
     """Return `document` if it's a list of JSON objects, treating null as an empty list. Otherwise, raise ApiError."""
-    if not isinstance(answer, list | None):
+    if not isinstance(document, list | None):
         raise ApiError(UNEXPECTED_RESPONSE)
-    return [record(entry) for entry in answer or []]
+    return [record(entry) for entry in document or []]
 
 
 @contextmanager
@@ -362,10 +364,10 @@ def _authorization(login: str) -> dict[str, str]:
     return {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
 
 
-def _body(answer: HttpResponse) -> str:
+def _body(response: HttpResponse) -> str:
     body = bytearray()
-    for piece in answer.pieces():
-        body += piece
+    for chunk in response.pieces():
+        body += chunk
         if len(body) > MAX_ANSWER_BYTES:
             raise ApiError(f"the response is larger than {MAX_ANSWER_BYTES} bytes")
     return body.decode("utf-8", "replace")
@@ -375,5 +377,5 @@ def _unexpected(status: int, text: str) -> ApiError:
     trimmed = text.strip()
     reason = _ONE_ERROR.sub("", trimmed)
     message = f"Unexpected response code: {status}" + (f" ({reason})" if reason else "")
-    hint = next((hint for end, hint in _HINTS.items() if trimmed.endswith(end)), "")
+    hint = next((hint for suffix, hint in _HINTS.items() if trimmed.endswith(suffix)), "")
     return ApiError(message, status=status, body=trimmed, hint=hint)

@@ -59,11 +59,11 @@ class TcpConnector(Connector):
 
     def connect(self, timeout_s: float) -> socket.socket:
         if self._proxy is not None:
-            made = self._proxy.connect(timeout_s)
+            sock = self._proxy.connect(timeout_s)
         else:
-            made = socket.create_connection((self._host, self._port), timeout_s)
-        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # don't delay the last chunk of an upload
-        return made
+            sock = socket.create_connection((self._host, self._port), timeout_s)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # don't delay the last chunk of an upload
+        return sock
 
 
 class UnixConnector(Connector):
@@ -73,14 +73,14 @@ class UnixConnector(Connector):
         self._path = path
 
     def connect(self, timeout_s: float) -> socket.socket:
-        made = socket.socket(system.AF_UNIX)
-        made.settimeout(timeout_s)
+        sock = socket.socket(system.AF_UNIX)
+        sock.settimeout(timeout_s)
         try:
-            made.connect(self._path)
+            sock.connect(self._path)
         except OSError:
-            made.close()
+            sock.close()
             raise
-        return made
+        return sock
 
 
 class TlsConnector(TcpConnector):
@@ -104,13 +104,13 @@ class TlsConnector(TcpConnector):
             raise Failure(f"Error initializing client: {error}") from None
 
     def connect(self, timeout_s: float) -> socket.socket:
-        made = super().connect(timeout_s)
+        sock = super().connect(timeout_s)
         try:
             if self._proxy is not None:
-                self._proxy.tunnel(made, self._host, self._port)
-            return self._context.wrap_socket(made, server_hostname=self._server_name)
+                self._proxy.tunnel(sock, self._host, self._port)
+            return self._context.wrap_socket(sock, server_hostname=self._server_name)
         except BaseException:
-            made.close()
+            sock.close()
             raise
 
     def explain(self, error: OSError) -> tuple[str, str]:

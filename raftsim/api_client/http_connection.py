@@ -58,8 +58,8 @@ class TimeLimit:
 class _TimedReader(RawIOBase):
     """Reads from a socket, subject to a `TimeLimit`."""
 
-    def __init__(self, connected: socket.socket, limit: TimeLimit) -> None:
-        self._socket = connected
+    def __init__(self, sock: socket.socket, limit: TimeLimit) -> None:
+        self._socket = sock
         self._limit = limit
 
     def readable(self) -> bool:
@@ -118,17 +118,17 @@ class HttpConnection:
         self._closing = response.closes
         return response
 
-    def _send(self, connected: socket.socket, data: bytes) -> None:
-        left = memoryview(data)
-        while left:
-            connected.settimeout(self.limit.left_s())
-            left = left[connected.send(left) :]
+    def _send(self, sock: socket.socket, data: bytes) -> None:
+        remaining = memoryview(data)
+        while remaining:
+            sock.settimeout(self.limit.left_s())
+            remaining = remaining[sock.send(remaining) :]
 
     def close(self) -> None:
         """Close the connection. The next request opens a new one."""
-        for part in (self._reader, self._socket):
-            if part is not None:
-                part.close()
+        for resource in (self._reader, self._socket):
+            if resource is not None:
+                resource.close()
         self._reader = self._socket = None
         self._closing = False
 
@@ -152,8 +152,8 @@ class HttpResponse:
         if method == "HEAD" or self.status in _WITHOUT_BODY:
             self._length = 0
             self._chunked = False
-        endless = self._length is None and not self._chunked
-        self.closes = endless or version == "HTTP/1.0" or "close" in self.header("Connection").lower()
+        reads_until_close = self._length is None and not self._chunked
+        self.closes = reads_until_close or version == "HTTP/1.0" or "close" in self.header("Connection").lower()
 
     def header(self, name: str) -> str:
         """Return a header's value, or "" if it's missing. Repeated headers are joined with commas."""
@@ -229,9 +229,9 @@ def _framing(method: str, body: bytes | BinaryIO) -> dict[str, str]:
 
 def _head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
     """Encode the request line and headers. Raises ValueError."""
-    for word in (method, target, *headers):
-        if not all("!" <= char <= "~" for char in word):
-            raise ValueError(f"{word!r} contains a character that isn't allowed in HTTP")
+    for token in (method, target, *headers):
+        if not all("!" <= char <= "~" for char in token):
+            raise ValueError(f"{token!r} contains a character that isn't allowed in HTTP")
     lines = [f"{method} {target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
     return "\r\n".join([*lines, "", ""]).encode("latin-1")
 

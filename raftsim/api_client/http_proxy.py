@@ -40,15 +40,15 @@ class HttpProxy:
         except OSError as error:
             raise ProxyError(f"can't connect to proxy {self.host}:{self.port}: {error.strerror or error}") from error
 
-    def tunnel(self, connected: socket.socket, host: str, port: int) -> None:
+    def tunnel(self, sock: socket.socket, host: str, port: int) -> None:
         """Ask the proxy to open a tunnel to `host` and `port`. Raises ProxyError."""
         target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
         headers = "".join(f"{name}: {value}\r\n" for name, value in self.headers.items())
-        connected.sendall(f"CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{headers}\r\n".encode())
+        sock.sendall(f"CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{headers}\r\n".encode())
         head = bytearray()
         # Read one byte at a time, because anything after the headers comes from the server.
         while not head.endswith(b"\r\n\r\n"):
-            byte = connected.recv(1)
+            byte = sock.recv(1)
             if not byte or len(head) > _MAX_HEAD_BYTES:
                 raise ProxyError(f"proxy {self.host}:{self.port} closed the connection")
             head += byte
@@ -81,8 +81,8 @@ def _is_local(host: str) -> bool:
 
 
 def _is_exception(host: str, port: int) -> bool:
-    listed = os.environ.get("NO_PROXY") or os.environ.get("no_proxy") or ""
-    return any(_matches(entry.strip().lower(), host, port) for entry in listed.split(",") if entry.strip())
+    no_proxy = os.environ.get("NO_PROXY") or os.environ.get("no_proxy") or ""
+    return any(_matches(entry.strip().lower(), host, port) for entry in no_proxy.split(",") if entry.strip())
 
 
 def _matches(entry: str, host: str, port: int) -> bool:
@@ -100,13 +100,13 @@ def _matches(entry: str, host: str, port: int) -> bool:
         except ValueError:
             return False
     if _ip(entry) is None:
-        name, colon, number = entry.rpartition(":")
+        name, colon, entry_port = entry.rpartition(":")
         if colon:
-            if number != str(port):
+            if entry_port != str(port):
                 return False
             entry = name
-    if (other := _ip(entry.strip("[]"))) is not None:
-        return other == address
+    if (entry_address := _ip(entry.strip("[]"))) is not None:
+        return entry_address == address
     entry = entry.removeprefix("*")
     return host.endswith(entry) if entry.startswith(".") else host == entry or host.endswith(f".{entry}")
 

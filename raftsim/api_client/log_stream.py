@@ -19,7 +19,7 @@ def frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:
     """Yield the JSON objects in `pieces`, which are concatenated without separators. Raises ApiError."""
     decoder = json.JSONDecoder()
     text = ""
-    began = time.monotonic()
+    frame_start = time.monotonic()
     for piece in pieces:
         text += piece
         while text := text.lstrip():
@@ -31,8 +31,8 @@ def frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:
                 break  # wait for the rest of the frame
             text = text[end:]
             yield record(frame)
-            began = time.monotonic()
-        if time.monotonic() - began > FRAME_TIMEOUT_S:
+            frame_start = time.monotonic()
+        if time.monotonic() - frame_start > FRAME_TIMEOUT_S:
             raise ApiError(f"the server didn't send a complete log line within {FRAME_TIMEOUT_S:g} s")
     if text:
         raise ApiError(UNEXPECTED_RESPONSE)

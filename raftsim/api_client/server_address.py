@@ -71,9 +71,9 @@ def parse_address(address: str, tls: TlsOptions) -> ServerAddress:
     proxy = _proxy(parts.scheme, parts.hostname, port)
     if parts.scheme == "https" or any((tls.ca_cert, tls.ca_path, tls.client_cert, tls.client_key)):
         # Create this even for an http address, so that a bad file is still reported.
-        secured = TlsConnector(parts.hostname, port, tls, proxy)
+        tls_connector = TlsConnector(parts.hostname, port, tls, proxy)
         if parts.scheme == "https":
-            return ServerAddress(secured, host, path)
+            return ServerAddress(tls_connector, host, path)
     connector = TcpConnector(parts.hostname, port, proxy)
     if proxy is None:
         return ServerAddress(connector, host, path)

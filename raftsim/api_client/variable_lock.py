@@ -40,7 +40,7 @@ class Lock:
         self._ttl_s = ttl_s
         self._wanted = {"ID": self.id, "TTL": ttl, "LockDelay": delay}
 
-    def acquire(self, retries: int, say: Callable[[str], None], *, waits: bool) -> bool:
+    def acquire(self, retries: int, notify: Callable[[str], None], *, waits: bool) -> bool:
         """Acquire the lock, and return whether that succeeded.
 
         If another client holds the lock, wait for it if `waits` is set, and otherwise return False. Raises ApiError on
@@ -49,15 +49,15 @@ class Lock:
         failures = 0
         waiting = False
         while True:
-            sent = time.monotonic()
+            sent_at = time.monotonic()
             try:
-                answer = record(self._ask("lock-acquire", self._wanted))
+                response = record(self._ask("lock-acquire", self._wanted))
             except ApiError as error:
                 if error.status == HTTPStatus.CONFLICT:
                     if not waits:
                         return False
                     if not waiting:
-                        say("Another client holds the lock. Waiting for it to be released.")
+                        notify("Another client holds the lock. Waiting for it to be released.")
                     failures = 0
                     waiting = True
                     time.sleep(ACQUIRE_EVERY_S)
@@ -68,26 +68,26 @@ class Lock:
                 time.sleep(AGAIN_S)
                 continue
             # The server may assign a different ID, which renewals must then use.
-            self.id = str(record(answer.get("Lock")).get("ID"))
-            self.index = int(answer.get("ModifyIndex", 0))
-            self.until = sent + self._ttl_s
+            self.id = str(record(response.get("Lock")).get("ID"))
+            self.index = int(response.get("ModifyIndex", 0))
+            self.until = sent_at + self._ttl_s
             return True
 
     def keep(self) -> None:
         """Renew the lock until `ended` is set or the lock is lost. Run this in a separate thread."""
-        pause = self._ttl_s / RENEWALS
-        while not self.ended.wait(pause):
-            sent = time.monotonic()
+        delay_s = self._ttl_s / RENEWALS
+        while not self.ended.wait(delay_s):
+            sent_at = time.monotonic()
             try:
                 self._ask("lock-renew", {"ID": self.id})
             except (ApiError, Failure) as error:
                 if isinstance(error, ApiError) and error.status in _FINAL:
                     self.lost = str(error)
                     return
-                pause = AGAIN_S
+                delay_s = AGAIN_S
             else:
-                self.until = sent + self._ttl_s
-                pause = self._ttl_s / RENEWALS
+                self.until = sent_at + self._ttl_s
+                delay_s = self._ttl_s / RENEWALS
 
     def release(self) -> None:
         """Release the lock. Raises ApiError."""
