@@ -1,4 +1,4 @@
-"""An asyncio client for a cluster: `Client`, with the results and exceptions of its methods."""
+"""An asyncio client for raftsim clusters. Exports `Client` along with its result and exception types."""
 
 from raftsim.client.client import Client
 from raftsim.client.errors import ClientError, Conflict, Refused, Unknown

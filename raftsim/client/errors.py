@@ -1,4 +1,4 @@
-"""The client's exceptions. `Refused` and `Unknown` are the two ways in which a request can fail."""
+"""The client's exceptions. A failed request raises either `Refused` or `Unknown`."""
 
 from __future__ import annotations
 
@@ -6,11 +6,14 @@ from typing import Any
 
 
 class ClientError(Exception):
-    """The base class of the client's exceptions."""
+    """The base class for all client exceptions."""
 
 
 class Refused(ClientError):
-    """The request had no effect, and will have none. `reason` and `detail` are those of raftsim.server.requests."""
+    """The request had no effect and never will.
+
+    See `raftsim.server.requests` for the possible values of `reason` and `detail`.
+    """
 
     def __init__(self, reason: str, detail: Any = None) -> None:
         super().__init__(reason if detail in (None, "") else f"{reason}: {detail}")
@@ -19,8 +22,10 @@ class Refused(ClientError):
 
 
 class Unknown(ClientError):
-    """The request may have had an effect, or may still have one. `reason` is one of raftsim.server.requests, or says
-    that the session was lost."""
+    """The request may have taken effect, or may still take effect later.
+
+    `reason` is either one of the reasons in `raftsim.server.requests` or says that the session was lost.
+    """
 
     def __init__(self, reason: str) -> None:
         super().__init__(f"{reason}: it may have happened")
@@ -28,8 +33,10 @@ class Unknown(ClientError):
 
 
 class Conflict(ClientError):
-    """A check-and-set found another modify index, or the variable is locked. `index` is the modify index that was
-    found, 0 if there is no variable or if it is locked."""
+    """The variable is locked, or its modify index didn't match in a check-and-set.
+
+    `index` is the variable's actual modify index, or 0 if the variable is locked or doesn't exist.
+    """
 
     def __init__(self, path: str, index: int, *, locked: bool = False) -> None:
         if index:

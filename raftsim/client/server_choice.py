@@ -1,4 +1,4 @@
-"""Chooses the server that a client talks to, and moves on when that server fails or loses contact with the leader."""
+"""Chooses which server a client talks to, and fails over if that server goes down or loses contact with the leader."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ PROBE: Final = Query(("session", 0))
 
 
 class NoServer(Exception):
-    """No server accepted the client. The message has the reason for each address."""
+    """No server accepted the connection. The message gives the reason for each address."""
 
 
 class Connections:
-    """Sends requests to the first server that accepts the client, then to the leader once a server reports it.
+    """Sends requests to the first server that accepts the client, then to the leader once a server reports its address.
 
-    `addresses` are host:port of the servers' RPC ports. Raises ValueError for an invalid one.
+    `addresses` lists the servers' RPC addresses as `host:port`. Raises ValueError if an address is invalid.
     """
 
     def __init__(
@@ -44,19 +44,20 @@ class Connections:
             raise ValueError(f"a client needs 1 to {settings.max_addresses} addresses, got {len(self._addresses)}")
         for address in self._addresses:
             endpoint(address)
-        rng.shuffle(self._addresses)  # else all clients would connect to the first server
+        rng.shuffle(self._addresses)  # otherwise, all clients would connect to the first server
         self._cluster_id = cluster_id
         self._settings = settings
         self._tls = tls
         self._link: Link | None = None
-        self._links: set[Link] = set()  # open ones: `_link`, and earlier ones that still wait for answers
+        # All open links: `_link`, plus retired links that are still waiting for responses.
+        self._links: set[Link] = set()
         self._dialing: asyncio.Task[Link | str] | None = None
         self._following: asyncio.Task[None] | None = None
         self._probing: asyncio.Task[None] | None = None
 
     @property
     def current(self) -> Link | None:
-        """The link in use, if it is up."""
+        """The current link, or None if it's down."""
         return self._link if self._link is not None and self._link.up else None
 
     async def send(self, request: ClientRequest) -> Outcome:
@@ -85,12 +86,12 @@ class Connections:
             await link.wait_closed()
 
     async def _call(self, link: Link, request: ClientRequest) -> Outcome:
-        """Send a request on `link`, and choose the server for later requests from its outcome."""
+        """Send a request on `link`, and use the outcome to choose the server for later requests."""
         wait_s = request.wait_s if isinstance(request, Query) else 0.0
         try:
             answer = await link.call(request, self._settings.answer_timeout_s + wait_s)
         except LinkLost:
-            # A server with a stalled disk accepts the next connection, but won't respond there either.
+            # A server with a stalled disk would accept a new connection but still not respond, so switch servers.
             self._leave(link)
             return Outcome(UNKNOWN if isinstance(request, Command) else REFUSED, reason=requests.LINK_LOST)
         if answer.leader_address:
@@ -100,10 +101,11 @@ class Connections:
         return answer.outcome
 
     async def _probe_while_blocked(self) -> None:
-        """Probe the current server for as long as it holds blocking queries.
+        """Probe the current server for as long as it has pending blocking queries.
 
-        A paused or isolated server is as silent as one that has no change to report. It fails the probe, so `_call`
-        leaves it, and the callers of the blocking queries resend them to the next server.
+        From the client's side, a paused or isolated server looks the same as one that has no changes to report. The
+        probe tells them apart. If it fails, `_call` abandons the server, and the callers resend their blocking queries
+        to the next one.
         """
         while True:
             await asyncio.sleep(self._settings.probe_interval_s)
@@ -115,30 +117,31 @@ class Connections:
     async def _connect(self) -> Link:
         """Return a link to the first server that accepts this client. Raises NoServer.
 
-        Concurrent callers share one pass over the addresses, so no caller waits for the timeouts of all the others.
+        Concurrent callers share a single pass over the addresses, so they don't have to wait out each other's timeouts.
         """
         if self._dialing is None or self._dialing.done():
             self._dialing = asyncio.create_task(self._dial())
         dialing = self._dialing
-        await asyncio.wait([dialing])  # unlike a plain await, this doesn't cancel the task along with one caller
+        # Unlike a plain await, this doesn't cancel the shared task when one caller is canceled.
+        await asyncio.wait([dialing])
         result = "the client was closed" if dialing.cancelled() else dialing.result()
         if isinstance(result, str):
             raise NoServer(result)
         return result
 
     async def _dial(self) -> Link | str:
-        """Try each address once. Return the new link, or the reasons why there is none."""
+        """Try each address once. Return the new link, or a message that explains why each attempt failed."""
         reasons = []
         for address in list(self._addresses):
             try:
                 return self.current or await self._open(address)
-            except (OSError, ProtocolViolation) as error:  # a TimeoutError is an OSError, and has no message
+            except (OSError, ProtocolViolation) as error:  # includes TimeoutError, whose message is empty
                 reasons.append(f"{address}: {str(error) or 'no answer'}")
                 self._put_last(address)
         return "; ".join(reasons)
 
     def _leave(self, link: Link) -> None:
-        """Use another server for the next requests, if there is one."""
+        """Stop using `link`, so that later requests go to another server if there is one."""
         if link is self._link:
             self._link = None
             link.retire()
@@ -154,7 +157,8 @@ class Connections:
         try:
             await self._open(address)
         except (OSError, ValueError, ProtocolViolation):
-            await asyncio.sleep(self._settings.follow_pause_s)  # until the next try, the other server relays requests
+            # Wait before trying again. In the meantime, the current server forwards requests to the leader.
+            await asyncio.sleep(self._settings.follow_pause_s)
 
     async def _open(self, address: str) -> Link:
         link = await Link.open(address, self._cluster_id, self._settings, self._tls)
@@ -163,11 +167,11 @@ class Connections:
         self._links = {other for other in self._links if not other.gone} | {link}
         self._link = link
         self._remember(address)
-        self._remember(link.leader_address)  # a client that only reads has no other way to learn it
+        self._remember(link.leader_address)  # a read-only client has no other way to learn this address
         return link
 
     def _remember(self, address: str) -> None:
-        """Add an address to try when the current server fails. Ignore an empty or invalid one."""
+        """Add a failover address, unless it's empty or invalid."""
         has_space = len(self._addresses) < self._settings.max_addresses
         if has_space and address not in self._addresses and is_address(address):
             self._addresses.append(address)

@@ -1,4 +1,4 @@
-"""The client's side of a session (dissertation 6.3). It numbers commands so that the cluster recognizes duplicates."""
+"""The client side of a session (dissertation 6.3). Commands are numbered so that the cluster can detect duplicates."""
 
 from __future__ import annotations
 
@@ -8,14 +8,15 @@ from typing import Final
 
 from raftsim.machine.session_table import Limits
 
-# A full session forgets the result of its lowest number. So all numbers in use lie within a window of this size.
+# When a session is full, the cluster discards the result with the lowest sequence number. All numbers in use must
+# therefore fit in a window of this size.
 WINDOW: Final = Limits().results
 
 
 class ClientSession:
-    """Hands out sequence numbers in request order. `id` comes from the cluster.
+    """Hands out sequence numbers in request order. `id` is assigned by the cluster.
 
-    A number is in use until `done` is called. Callers wait only while the window is full.
+    A number stays in use until it's passed to `done`. Callers only have to wait when the window is full.
     """
 
     def __init__(self, id: int) -> None:
@@ -25,7 +26,7 @@ class ClientSession:
         self._waiting: deque[asyncio.Future[int]] = deque()
 
     async def number(self) -> int:
-        """Return the next sequence number, waiting until it fits into the window."""
+        """Return the next sequence number, waiting until it fits in the window."""
         if not self._full:
             return self._take()
         turn: asyncio.Future[int] = asyncio.get_running_loop().create_future()
@@ -38,7 +39,7 @@ class ClientSession:
             raise
 
     def done(self, number: int) -> None:
-        """Release a number, and hand out the numbers that now fit into the window."""
+        """Release a number, and hand out any numbers that now fit in the window."""
         del self._in_use[number]
         while self._waiting and not self._full:
             turn = self._waiting.popleft()

@@ -1,4 +1,4 @@
-"""Variables and their changes, as the client returns them."""
+"""The types that the client returns for variables and watch events."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """`items` is empty in the results of `Client.list`."""
+    """A variable and its metadata. `items` is empty in results from `Client.list`."""
 
     namespace: str
     path: str
@@ -22,21 +22,21 @@ class Variable:
 
 @dataclass(frozen=True, slots=True)
 class Put:
-    """A variable was made or changed, or was there when the watch began."""
+    """A variable was created or updated, or already existed when the watch started."""
 
     variable: Variable
 
 
 @dataclass(frozen=True, slots=True)
 class Deleted:
-    """A variable was removed."""
+    """A variable was deleted."""
 
     namespace: str
     path: str
 
 
 def from_plain(plain: Mapping[str, Any]) -> Variable:
-    """A variable from its form in an answer of the machine (raftsim/machine/variable_records.py)."""
+    """Build a Variable from a state machine result (see `raftsim/machine/variable_records.py`)."""
     return Variable(
         namespace=plain["Namespace"],
         path=plain["Path"],
