@@ -28,7 +28,7 @@ class Unknown(ClientError):
     """
 
     def __init__(self, reason: str) -> None:
-        super().__init__(f"{reason}: it may have happened")
+        super().__init__(f"{reason}: the request may have taken effect")
         self.reason = reason
 
 
@@ -40,11 +40,11 @@ class Conflict(ClientError):
 
     def __init__(self, path: str, index: int, *, locked: bool = False) -> None:
         if index:
-            state = f"at index {index}"
+            state = f"is at index {index}"
         elif locked:
-            state = "locked"
+            state = "is locked"
         else:
-            state = "not there"
-        super().__init__(f"{path} is {state}")
+            state = "doesn't exist"
+        super().__init__(f"{path} {state}")
         self.path = path
         self.index = index

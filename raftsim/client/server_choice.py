@@ -136,7 +136,7 @@ class Connections:
             try:
                 return self.current or await self._open(address)
             except (OSError, ProtocolViolation) as error:  # includes TimeoutError, whose message is empty
-                reasons.append(f"{address}: {str(error) or 'no answer'}")
+                reasons.append(f"{address}: {str(error) or 'no response'}")
                 self._put_last(address)
         return "; ".join(reasons)
 
