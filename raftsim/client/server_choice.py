@@ -89,16 +89,16 @@ class Connections:
         """Send a request on `link`, and use the outcome to choose the server for later requests."""
         wait_s = request.wait_s if isinstance(request, Query) else 0.0
         try:
-            answer = await link.call(request, self._settings.answer_timeout_s + wait_s)
+            response = await link.call(request, self._settings.answer_timeout_s + wait_s)
         except LinkLost:
             # A server with a stalled disk would accept a new connection but still not respond, so switch servers.
             self._leave(link)
             return Outcome(UNKNOWN if isinstance(request, Command) else REFUSED, reason=requests.LINK_LOST)
-        if answer.leader_address:
-            self._follow(answer.leader_address)
-        elif answer.outcome.reason in _SERVER_FAILURES:
+        if response.leader_address:
+            self._follow(response.leader_address)
+        elif response.outcome.reason in _SERVER_FAILURES:
             self._leave(link)
-        return answer.outcome
+        return response.outcome
 
     async def _probe_while_blocked(self) -> None:
         """Probe the current server for as long as it has pending blocking queries.

@@ -29,22 +29,22 @@ class ClientSession:
         """Return the next sequence number, waiting until it fits in the window."""
         if not self._full:
             return self._take()
-        turn: asyncio.Future[int] = asyncio.get_running_loop().create_future()
-        self._waiting.append(turn)
+        waiter: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+        self._waiting.append(waiter)
         try:
-            return await turn
+            return await waiter
         except asyncio.CancelledError:
-            if turn.done() and not turn.cancelled():
-                self.done(turn.result())  # the caller was canceled just after it got its number
+            if waiter.done() and not waiter.cancelled():
+                self.done(waiter.result())  # the caller was canceled just after it got its number
             raise
 
     def done(self, number: int) -> None:
         """Release a number, and hand out any numbers that now fit in the window."""
         del self._in_use[number]
         while self._waiting and not self._full:
-            turn = self._waiting.popleft()
-            if not turn.cancelled():
-                turn.set_result(self._take())
+            waiter = self._waiting.popleft()
+            if not waiter.cancelled():
+                waiter.set_result(self._take())
 
     @property
     def _full(self) -> bool:
