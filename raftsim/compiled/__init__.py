@@ -1,17 +1,19 @@
-"""The compiled form of simulations: the same modules as machine code, made by mypyc, several times as fast.
+"""The compiled build of the simulator: the same modules, compiled to native code by mypyc and several times faster.
 
-- `modules.py`: the compiled modules, and the fingerprint of their sources
-- `build.py`: `raftsim compile`, which builds them into the state folder
-- `class_marks.py` and `dataclass_inits.py`: changes to the sources that only compiled code needs
-- `extensions.py`: runs mypyc and the C compiler
-- `training_run.py`: counts how often each part runs, for the C compiler
-- `float_bisect.py`: a search that compiled code calls directly
-- `import_hook.py`: imports them in place of the sources, in commands that only simulate
+- `modules.py` lists the compiled modules and fingerprints their sources.
+- `build.py` implements `raftsim compile`, which writes the build to the state directory.
+- `class_marks.py` and `dataclass_inits.py` make source changes that only compiled code needs.
+- `extensions.py` runs mypyc and the C compiler.
+- `training_run.py` collects a profile for the C compiler's profile-guided optimization.
+- `float_bisect.py` is a binary search that compiled code can call directly.
+- `import_hook.py` imports the compiled modules instead of the sources, for commands that only run simulations.
 
-An installation needs neither compiler nor build. Servers always run the sources. Both forms give a run the same digest.
+raftsim works without a compiler or a compiled build. Live servers always run in pure Python. A simulation has the same
+digest either way.
 
-Compiled code calls the methods of a protocol directly if the class inherits from the protocol. Otherwise it looks them
-up by name, which takes several times as long.
+Compiled code calls a protocol's methods directly if the class inherits from the protocol. Otherwise, it looks them up
+by name, which is several times slower.
 
-Compiled code differs from Python in some places. `tests/compiled/test_rules.py` finds them in the sources.
+Compiled code behaves differently from Python in a few cases. `tests/compiled/test_rules.py` checks the sources for
+them.
 """

@@ -1,7 +1,7 @@
-"""Builds the compiled form of the present sources into a folder.
+"""Compiles the current sources into a build directory.
 
-GCC compiles them twice. The first build is instrumented: it plays some simulations and counts how often each part runs.
-With these counts the second build is more than a tenth faster.
+With GCC, the sources are compiled twice for profile-guided optimization. The first build is instrumented and runs a few
+simulations to collect a profile. Using that profile makes the second build more than 10% faster.
 """
 
 from __future__ import annotations
@@ -23,28 +23,29 @@ from raftsim.compiled.class_marks import with_class_marks
 from raftsim.compiled.dataclass_inits import with_written_inits
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
 
-KEPT: Final = 3  # builds, for other checkouts and other versions of Python
-_SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that use `bisect_left` for lists of floats alone
+KEPT: Final = 3  # number of builds to keep, so that other checkouts and Python versions don't lose theirs
+_SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that only use `bisect_left` on lists of floats
 _COUNTING: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
 _COUNTED: Final = (
     "-flto=auto",
-    "-flto-partition=one",  # all modules in one piece: slower to compile, 4 % faster to run
+    "-flto-partition=one",  # optimize all modules as one unit, which compiles more slowly but runs 4% faster
     "-fprofile-use",
     "-fprofile-partial-training",
     "-Wno-missing-profile",
 )
 _PROGRESS: Final = re.compile(r"(?P<done>\d+)/(?P<total>\d+)\n")  # printed by extensions.py
-_SHOWN: Final = 10  # lines of the compiler's output in an error
+_SHOWN: Final = 10  # lines of compiler output to include in an error
 
 
 class CannotBuild(Exception):
-    """The message says why, and how to mend it."""
+    """Raised when the build fails. The message says why and how to fix it."""
 
 
 def build(builds: Path, tell: Callable[[str], None]) -> Path:
-    """Compile the modules into a folder in `builds`. `tell` gets the progress. Returns the folder; raises CannotBuild.
+    """Compile the modules into a new directory under `builds`, and return its path.
 
-    The folder appears when it is complete.
+    The directory only appears once the build is complete. `on_progress` is called with status messages. Raises
+    CannotBuild.
     """
     _check_tools()
     builds.mkdir(parents=True, exist_ok=True)
@@ -76,12 +77,14 @@ def _check_tools() -> None:
 
 
 def _compiler() -> list[str]:
-    """The command of the C compiler, such as `ccache gcc`."""
+    """Return the C compiler command, such as `ccache gcc`, split into arguments."""
     return str(os.environ.get("CC") or sysconfig.get_config_var("CC") or "cc").split()
 
 
 def _has_gcc() -> bool:
-    """Whether the compiler is GCC. On some systems `gcc` is Clang, whose profiles need other tools."""
+    """Return whether the compiler is GCC. On some systems, `gcc` is really Clang, which needs different profiling
+    tools.
+    """
     about = subprocess.run([*_compiler(), "--version"], capture_output=True, text=True, check=False)
     return "Free Software Foundation" in about.stdout
 
@@ -100,20 +103,23 @@ def _copy_sources(work: Path) -> None:
 
 
 def _count(work: str, tell: Callable[[str], None]) -> Sequence[str]:
-    """Count how often each part runs. Returns the options that use the counts, none if the compiler cannot count."""
+    """Collect a profile and return the compiler options that use it.
+
+    Returns no options if the compiler can't produce an instrumented build.
+    """
     try:
         _compile(work, "instrumented", _COUNTING, tell)
     except CannotBuild:
-        return ()  # if the reason is another one, the second build fails, too
+        return ()  # if profiling wasn't the problem, the second build will fail and report it
     tell("playing simulations")
     instrumented = str(Path(work, "instrumented").resolve())
-    # In the folder of the whole package: only a part of it was copied.
+    # Run next to the full package, because the work directory only has part of it.
     _run([sys.executable, "-m", f"{PACKAGE}.compiled.training_run", instrumented], SOURCES.parent)
     return _COUNTED
 
 
 def _compile(work: str, folder: str, options: Sequence[str], tell: Callable[[str], None]) -> None:
-    """Run `extensions.py` with the copied sources. `options`: more of them for the C compiler."""
+    """Run `extensions.py` on the copied sources, passing `options` to the C compiler."""
     tell("checking types")
     command = [sys.executable, "-m", f"{PACKAGE}.compiled.extensions", folder, *options]
     command += [f"{PACKAGE}/{path}" for path in compiled_files()]
@@ -121,7 +127,10 @@ def _compile(work: str, folder: str, options: Sequence[str], tell: Callable[[str
 
 
 def _run(command: list[str], folder: str | Path, tell: Callable[[str], None] = lambda _: None) -> None:
-    """Run a part of the build in `folder`. `tell` gets its progress. Raises CannotBuild with the end of its output."""
+    """Run one build step in `directory`, reporting its progress to `on_progress`.
+
+    If the step fails, raises CannotBuild with the last lines of its output.
+    """
     output: list[str] = []
     with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         assert process.stdout is not None

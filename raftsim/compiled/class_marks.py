@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-# The modules, in the package, whose objects `pickle` copies: an exploration copies servers, and reports have operations
+# Modules whose objects are pickled: state exploration copies servers, and reports contain operations. Paths are
+# relative to the package.
 _PICKLED: Final = {
     "check/client_history/operation.py",
     "raft/log.py",
@@ -13,8 +14,8 @@ _PICKLED: Final = {
     "raft/progress.py",
     "raft/state.py",
 }
-# The modules of entries, messages, requests and records. No reference cycle contains such an object, so the garbage
-# collector does not have to visit it, and it is faster to create.
+# Modules that define entries, messages, requests, and records. These objects are never part of a reference cycle, so
+# the garbage collector doesn't need to track them, which makes them faster to create.
 _DATA: Final = {
     "check/client_history/operation.py",
     "check/expected_state.py",
@@ -33,7 +34,7 @@ _CLASS: Final = re.compile(r"^class \w+:", re.MULTILINE)
 
 
 def with_class_marks(path: str, source: str) -> str:
-    """The source of the module at `path` in the package, with the marks that its classes need."""
+    """Return `source` with the decorators that its classes need. `path` is the module's path within the package."""
     marks = []
     if path in _PICKLED:
         marks.append("serializable=True")

@@ -1,7 +1,7 @@
-"""Writes out the `__init__` of dataclasses in the sources that mypyc compiles.
+"""Adds explicit `__init__` methods to the dataclasses in the sources that mypyc compiles.
 
-`dataclass` makes that method when the module is imported, so it stays interpreted, and is slower than in the pure
-form.
+`dataclass` generates `__init__` at import time, so the method would stay interpreted and run even slower than it does
+in pure Python.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ class _Init(NamedTuple):
 
 
 def with_written_inits(source: str) -> str:
-    """The source of a module, with an `__init__` in each plain dataclass.
+    """Return `source` with an explicit `__init__` added to each simple dataclass.
 
-    Left as they are: frozen ones, whose fields cannot be assigned, those with a base class, `__post_init__` or an
-    `__init__` of their own, and those that use `field` for more than a default.
+    Frozen dataclasses are skipped because their fields can't be assigned. So are dataclasses that have a base class,
+    define `__post_init__` or `__init__`, or use `field` for anything other than a default.
     """
     lines = source.split("\n")
     classes = [node for node in ast.parse(source).body if isinstance(node, ast.ClassDef) and _is_plain_dataclass(node)]

@@ -1,7 +1,10 @@
-"""Compiles the modules in the working directory: `python -m raftsim.compiled.extensions FOLDER [OPTION...] MODULE...`
+"""Compiles the modules in the working directory.
 
-`build.py` runs this in a process of its own, with a copy of the sources. It prints a line `N/M` after each file.
-The options are for the C compiler. In the variable CFLAGS they would replace those that Python needs.
+Usage: `python -m raftsim.compiled.extensions DIRECTORY [OPTION...] MODULE...`
+
+`build.py` runs this in a subprocess, on a copy of the sources. It prints an `N/M` progress line after each file. The
+options go to the C compiler. They're passed as arguments because setting CFLAGS would override the flags that Python
+needs.
 """
 
 from __future__ import annotations
@@ -20,7 +23,7 @@ from raftsim.compiled.modules import PACKAGE
 
 
 class _BuildInParallel(build_ext):
-    """Compiles the files of an extension on all cores."""
+    """Compiles an extension's source files on all cores."""
 
     def build_extension(self, ext: Extension) -> None:
         compile_one = partial(
@@ -48,7 +51,7 @@ def main(folder: str, arguments: list[str]) -> None:
         [*modules, *options], opt_level="2", debug_level="0", multi_file=True, group_name=PACKAGE
     )
     for extension in extensions:
-        extension.extra_compile_args.append("-fvisibility=hidden")  # the modules call each other without a detour
+        extension.extra_compile_args.append("-fvisibility=hidden")  # allows direct calls between modules
         extension.extra_compile_args += compiler_options
         extension.extra_link_args += compiler_options
     setup(

@@ -1,13 +1,13 @@
-"""`bisect.bisect_left` for lists of floats. Compiled code calls this one directly, without objects for the numbers.
+"""A version of `bisect.bisect_left` for lists of floats that compiled code can call directly, without boxing.
 
-Most new events come soon, so it looks at the end of the list first.
+Most new events are due soon, so the search checks the end of the list first.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
-_END: Final = 16  # three of four places in a simulation under load
+_END: Final = 16  # in a simulation under load, three out of four insertions are this close to the end
 
 
 def bisect_left(numbers: list[float], number: float) -> int:

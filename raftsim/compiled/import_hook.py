@@ -1,4 +1,4 @@
-"""Imports compiled modules in place of their sources, in this process."""
+"""Makes the current process import compiled modules instead of their sources."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from typing import Final
 
 from raftsim.compiled.modules import PACKAGE, compiled_files, fingerprint
 
-LIBRARY: Final = f"{PACKAGE}__mypyc"  # the module with the machine code of all others
+LIBRARY: Final = f"{PACKAGE}__mypyc"  # the shared library that holds the native code for all compiled modules
 
 
 class _CompiledFinder(MetaPathFinder):
@@ -26,11 +26,12 @@ class _CompiledFinder(MetaPathFinder):
         if fullname.partition(".")[0] not in (PACKAGE, LIBRARY):
             return None
         spec = PathFinder.find_spec(fullname, [str(self.folder.joinpath(*fullname.split(".")[:-1]))])
-        return spec if spec is not None and spec.origin is not None else None  # packages have their sources alone
+        # Packages are always imported from source.
+        return spec if spec is not None and spec.origin is not None else None
 
 
 def existing_build(builds: Path) -> Path | None:
-    """The folder in `builds` with the compiled form of the present sources, if there is one."""
+    """Return the directory in `builds` that was compiled from the current sources, or None if there isn't one."""
     if not builds.is_dir():
         return None
     folder = builds / fingerprint()
@@ -38,10 +39,11 @@ def existing_build(builds: Path) -> Path | None:
 
 
 def use_compiled(builds: Path) -> bool:
-    """Import the compiled form from now on, if `builds` has it. Returns whether this process uses it.
+    """Switch to the compiled build if `builds` has one, and return whether this process is using it.
 
-    The two forms of a module do not mix, so nothing changes in a process that has imported one of the sources. Raises
-    ImportError if the build is damaged, or if this environment lacks the package that compiled modules import.
+    Compiled and interpreted modules can't be mixed, so this does nothing if any of the modules has already been
+    imported from source. Raises ImportError if the build is corrupt, or if `mypy_extensions`, which compiled modules
+    import, isn't installed.
     """
     if is_used():
         return True
@@ -53,7 +55,7 @@ def use_compiled(builds: Path) -> bool:
 
 
 def import_from(folder: Path) -> None:
-    """Import the compiled modules in `folder` from now on. Raises ImportError, as `use_compiled` does."""
+    """Import compiled modules from `directory` from now on. Raises ImportError in the same cases as `use_compiled`."""
     finder = _CompiledFinder(folder)
     sys.meta_path.insert(0, finder)
     try:

@@ -1,4 +1,4 @@
-"""The modules of the compiled form, and the fingerprint by which a build belongs to its sources."""
+"""Lists the modules in the compiled build, and computes the fingerprint that ties a build to its sources."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import Final
 PACKAGE: Final = "raftsim"
 SOURCES: Final = Path(__file__).parents[1]
 
-# Patterns of file names in the package
+# Glob patterns, relative to the package.
 _COMPILED: Final = (
     "raft/*.py",
     "server/*.py",
@@ -57,7 +57,7 @@ _NOT_COMPILED: Final = {
     "check/recorded_events.py": "its objects get their attributes from a file",
     "check/violation.py": "a compiled class cannot be an exception over one of Python's",
 }
-# Compiled modules import only modules of these packages, whose types are part of the machine code.
+# Compiled modules only import from these packages, whose types are baked into the native code.
 _NEEDED: Final = (
     "raft",
     "machine",
@@ -73,24 +73,24 @@ _NEEDED: Final = (
 
 
 def compiled_files() -> list[str]:
-    """The compiled modules, as paths in the package."""
+    """Return the paths of the compiled modules, relative to the package."""
     paths = {path.relative_to(SOURCES).as_posix() for pattern in _COMPILED for path in SOURCES.glob(pattern)}
     return sorted(path for path in paths - _NOT_COMPILED.keys() if not path.endswith("__init__.py"))
 
 
 def needed_files() -> list[str]:
-    """The sources that a build needs, as paths in the package."""
+    """Return the paths of all source files that a build needs, relative to the package."""
     files = [name for name in os.listdir(SOURCES) if name.endswith(".py")]
     files.append("bughunt/__init__.py")
     for folder in _NEEDED:
-        for place, _, names in os.walk(SOURCES / folder):  # several times as fast as `Path.rglob`
+        for place, _, names in os.walk(SOURCES / folder):  # several times faster than `Path.rglob`
             where = os.path.relpath(place, SOURCES)
             files += [f"{where}/{name}" for name in names if name.endswith(".py")]
     return sorted(files)
 
 
 def fingerprint() -> str:
-    """Identifies the sources, the version of Python and the machine. A build for other ones is not used."""
+    """Return a hash of the sources, the Python version, and the platform. A build is only used if its hash matches."""
     digest = hashlib.sha256(f"{sys.implementation.cache_tag} {sysconfig.get_platform()}".encode())
     for path in needed_files():
         with open(f"{SOURCES}/{path}", "rb") as file:

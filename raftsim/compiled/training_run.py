@@ -1,6 +1,8 @@
-"""Plays simulations with an instrumented build: `python -m raftsim.compiled.training_run FOLDER`
+"""Runs simulations on an instrumented build to collect a profile.
 
-`build.py` runs this in a process of its own. At its end, the instrumented code writes down how often each part ran.
+Usage: `python -m raftsim.compiled.training_run DIRECTORY`
+
+`build.py` runs this in a subprocess. The instrumented code writes its execution counts when the process exits.
 """
 
 from __future__ import annotations
@@ -13,9 +15,9 @@ from typing import Final
 from raftsim.compiled.import_hook import import_from
 from raftsim.compiled.modules import PACKAGE
 
-SEEDS: Final = 100  # of the swarm
+SEEDS: Final = 100  # number of swarm runs
 STORM_S: Final = 5.0
-QUIET_S: Final = 100.0  # of simulations without faults
+QUIET_S: Final = 100.0  # duration of each fault-free simulation
 
 
 def main(folder: str) -> None:
