@@ -67,13 +67,18 @@ def _check_tools() -> None:
     if system.IS_WINDOWS:
         raise CannotBuild(system.NEEDS_UNIX)
     if find_spec("mypyc") is None or find_spec("setuptools") is None:
-        raise CannotBuild("mypyc is missing (to install it: pip install 'raftsim[compiled]')")
+        raise CannotBuild("mypyc isn't installed (to install it, run: pip install 'raftsim[compiled]')")
     compiler = _compiler()[0]
     if shutil.which(compiler) is None:
-        how = "xcode-select --install" if sys.platform == "darwin" else "Debian and Ubuntu: apt-get install gcc"
-        raise CannotBuild(f"the C compiler {compiler!r} is missing ({how})")
+        if sys.platform == "darwin":
+            how = "to install it, run: xcode-select --install"
+        else:
+            how = "on Debian and Ubuntu, run: apt-get install gcc"
+        raise CannotBuild(f"C compiler {compiler!r} not found ({how})")
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
-        raise CannotBuild("the header files of Python are missing (Debian and Ubuntu: apt-get install python3-dev)")
+        raise CannotBuild(
+            "Python's header files aren't installed (on Debian and Ubuntu, run: apt-get install python3-dev)"
+        )
 
 
 def _compiler() -> list[str]:
@@ -111,7 +116,7 @@ def _count(work: str, tell: Callable[[str], None]) -> Sequence[str]:
         _compile(work, "instrumented", _COUNTING, tell)
     except CannotBuild:
         return ()  # if profiling wasn't the problem, the second build will fail and report it
-    tell("playing simulations")
+    tell("running simulations")
     instrumented = str(Path(work, "instrumented").resolve())
     # Run next to the full package, because the work directory only has part of it.
     _run([sys.executable, "-m", f"{PACKAGE}.compiled.training_run", instrumented], SOURCES.parent)
@@ -140,4 +145,4 @@ def _run(command: list[str], folder: str | Path, tell: Callable[[str], None] = l
             else:
                 output.append(line)
     if process.returncode:
-        raise CannotBuild("the modules cannot be compiled:\n" + "".join(output[-_SHOWN:]).rstrip())
+        raise CannotBuild("compilation failed:\n" + "".join(output[-_SHOWN:]).rstrip())

@@ -18,14 +18,14 @@ LIBRARY: Final = f"{PACKAGE}__mypyc"  # the shared library that holds the native
 
 class _CompiledFinder(MetaPathFinder):
     def __init__(self, folder: Path) -> None:
-        self.folder = folder
+        self.directory = folder
 
     def find_spec(
         self, fullname: str, _path: Sequence[str] | None, _target: ModuleType | None = None
     ) -> ModuleSpec | None:
         if fullname.partition(".")[0] not in (PACKAGE, LIBRARY):
             return None
-        spec = PathFinder.find_spec(fullname, [str(self.folder.joinpath(*fullname.split(".")[:-1]))])
+        spec = PathFinder.find_spec(fullname, [str(self.directory.joinpath(*fullname.split(".")[:-1]))])
         # Packages are always imported from source.
         return spec if spec is not None and spec.origin is not None else None
 

@@ -52,10 +52,10 @@ _COMPILED: Final = (
 )
 _NOT_COMPILED: Final = {
     "raft/change_ops.py": "commands import it before they choose between the compiled build and pure Python",
-    "raft/entry_serialization.py": "its patterns take unchecked data apart",
+    "raft/entry_serialization.py": "its match patterns destructure unvalidated data",
     "server/status_types.py": "it only declares types",
-    "check/recorded_events.py": "its objects get their attributes from a file",
-    "check/violation.py": "a compiled class cannot be an exception over one of Python's",
+    "check/recorded_events.py": "its objects' attributes are loaded from a file",
+    "check/violation.py": "a compiled class can't inherit from a built-in exception",
 }
 # Compiled modules only import from these packages, whose types are baked into the native code.
 _NEEDED: Final = (
