@@ -41,7 +41,7 @@ class CannotBuild(Exception):
     """Raised when the build fails. The message says why and how to fix it."""
 
 
-def build(builds: Path, tell: Callable[[str], None]) -> Path:
+def build(builds: Path, on_progress: Callable[[str], None]) -> Path:
     """Compile the modules into a new directory under `builds`, and return its path.
 
     The directory only appears once the build is complete. `on_progress` is called with status messages. Raises
@@ -49,18 +49,18 @@ def build(builds: Path, tell: Callable[[str], None]) -> Path:
     """
     _check_tools()
     builds.mkdir(parents=True, exist_ok=True)
-    folder = builds / fingerprint()
-    with TemporaryDirectory(prefix="new-", dir=builds) as work:
-        _copy_sources(Path(work))
-        profile_options = _count(work, tell) if _has_gcc() else ()
-        _compile(work, "built", profile_options, tell)
-        if folder.exists():
-            shutil.rmtree(folder)
-        os.rename(Path(work, "built"), folder)
-    others = (path for path in builds.iterdir() if path != folder)
-    for old in sorted(others, key=lambda path: path.stat().st_mtime, reverse=True)[KEPT - 1 :]:
-        shutil.rmtree(old, ignore_errors=True)
-    return folder
+    directory = builds / fingerprint()
+    with TemporaryDirectory(prefix="new-", dir=builds) as work_dir:
+        _copy_sources(Path(work_dir))
+        profile_options = _count(work_dir, on_progress) if _has_gcc() else ()
+        _compile(work_dir, "built", profile_options, on_progress)
+        if directory.exists():
+            shutil.rmtree(directory)
+        os.rename(Path(work_dir, "built"), directory)
+    other_builds = (path for path in builds.iterdir() if path != directory)
+    for old_build in sorted(other_builds, key=lambda path: path.stat().st_mtime, reverse=True)[KEPT - 1 :]:
+        shutil.rmtree(old_build, ignore_errors=True)
+    return directory
 
 
 def _check_tools() -> None:
@@ -71,10 +71,10 @@ def _check_tools() -> None:
     compiler = _compiler()[0]
     if shutil.which(compiler) is None:
         if sys.platform == "darwin":
-            how = "to install it, run: xcode-select --install"
+            install_hint = "to install it, run: xcode-select --install"
         else:
-            how = "on Debian and Ubuntu, run: apt-get install gcc"
-        raise CannotBuild(f"C compiler {compiler!r} not found ({how})")
+            install_hint = "on Debian and Ubuntu, run: apt-get install gcc"
+        raise CannotBuild(f"C compiler {compiler!r} not found ({install_hint})")
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
         raise CannotBuild(
             "Python's header files aren't installed (on Debian and Ubuntu, run: apt-get install python3-dev)"
@@ -90,14 +90,14 @@ def _has_gcc() -> bool:
     """Return whether the compiler is GCC. On some systems, `gcc` is really Clang, which needs different profiling
     tools.
     """
-    about = subprocess.run([*_compiler(), "--version"], capture_output=True, text=True, check=False)
-    return "Free Software Foundation" in about.stdout
+    version = subprocess.run([*_compiler(), "--version"], capture_output=True, text=True, check=False)
+    return "Free Software Foundation" in version.stdout
 
 
-def _copy_sources(work: Path) -> None:
+def _copy_sources(work_dir: Path) -> None:
     compiled = set(compiled_files())
     for path in needed_files():
-        copy = work / PACKAGE / path
+        copy = work_dir / PACKAGE / path
         copy.parent.mkdir(parents=True, exist_ok=True)
         source = (SOURCES / path).read_text(encoding="utf-8")
         if path in compiled:
@@ -107,41 +107,43 @@ def _copy_sources(work: Path) -> None:
         copy.write_text(source, encoding="utf-8")
 
 
-def _count(work: str, tell: Callable[[str], None]) -> Sequence[str]:
+def _count(work_dir: str, on_progress: Callable[[str], None]) -> Sequence[str]:
     """Collect a profile and return the compiler options that use it.
 
     Returns no options if the compiler can't produce an instrumented build.
     """
     try:
-        _compile(work, "instrumented", _COUNTING, tell)
+        _compile(work_dir, "instrumented", _COUNTING, on_progress)
     except CannotBuild:
         return ()  # if profiling wasn't the problem, the second build will fail and report it
-    tell("running simulations")
-    instrumented = str(Path(work, "instrumented").resolve())
+    on_progress("running simulations")
+    instrumented = str(Path(work_dir, "instrumented").resolve())
     # Run next to the full package, because the work directory only has part of it.
     _run([sys.executable, "-m", f"{PACKAGE}.compiled.training_run", instrumented], SOURCES.parent)
     return _COUNTED
 
 
-def _compile(work: str, folder: str, options: Sequence[str], tell: Callable[[str], None]) -> None:
+def _compile(work_dir: str, directory: str, options: Sequence[str], on_progress: Callable[[str], None]) -> None:
     """Run `extensions.py` on the copied sources, passing `options` to the C compiler."""
-    tell("checking types")
-    command = [sys.executable, "-m", f"{PACKAGE}.compiled.extensions", folder, *options]
+    on_progress("checking types")
+    command = [sys.executable, "-m", f"{PACKAGE}.compiled.extensions", directory, *options]
     command += [f"{PACKAGE}/{path}" for path in compiled_files()]
-    _run(command, work, lambda line: tell(f"{line} files compiled"))
+    _run(command, work_dir, lambda line: on_progress(f"{line} files compiled"))
 
 
-def _run(command: list[str], folder: str | Path, tell: Callable[[str], None] = lambda _: None) -> None:
+def _run(command: list[str], directory: str | Path, on_progress: Callable[[str], None] = lambda _: None) -> None:
     """Run one build step in `directory`, reporting its progress to `on_progress`.
 
     If the step fails, raises CannotBuild with the last lines of its output.
     """
     output: list[str] = []
-    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+    with subprocess.Popen(
+        command, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ) as process:
         assert process.stdout is not None
         for line in process.stdout:
             if progress := _PROGRESS.fullmatch(line):
-                tell(f"{progress['done']} of {progress['total']}")
+                on_progress(f"{progress['done']} of {progress['total']}")
             else:
                 output.append(line)
     if process.returncode:

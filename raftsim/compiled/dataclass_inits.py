@@ -30,8 +30,8 @@ def with_written_inits(source: str) -> str:
         if init is None or not init.parameters:
             continue
         end = max(node.end_lineno or 0 for node in definition.body if isinstance(node, ast.AnnAssign))
-        head = f"    def __init__(self, {', '.join(init.parameters)}) -> None:"
-        lines[end:end] = ["", head, *(f"        {line}" for line in init.body)]
+        signature = f"    def __init__(self, {', '.join(init.parameters)}) -> None:"
+        lines[end:end] = ["", signature, *(f"        {line}" for line in init.body)]
     return "\n".join(lines)
 
 
@@ -56,9 +56,9 @@ def _init_of(definition: ast.ClassDef) -> _Init | None:
         if not isinstance(node, ast.AnnAssign) or not isinstance(node.target, ast.Name):
             continue
         name = node.target.id
-        kind = ast.unparse(node.annotation)
+        annotation = ast.unparse(node.annotation)
         value = node.value
-        if kind.startswith("ClassVar"):
+        if annotation.startswith("ClassVar"):
             continue
         if isinstance(value, ast.Call) and getattr(value.func, "id", "") == "field":
             options = {option.arg: option.value for option in value.keywords}
@@ -66,11 +66,11 @@ def _init_of(definition: ast.ClassDef) -> _Init | None:
                 return None
             if "default_factory" in options:
                 factory = ast.unparse(options["default_factory"])
-                init.parameters.append(f"{name}: {kind} | None = None")
+                init.parameters.append(f"{name}: {annotation} | None = None")
                 empty = _EMPTY.get(factory, f"({factory})()")
-                init.body.append(f"self.{name}: {kind} = {empty} if {name} is None else {name}")
+                init.body.append(f"self.{name}: {annotation} = {empty} if {name} is None else {name}")
                 continue
             value = options["default"]
-        init.parameters.append(f"{name}: {kind}" + ("" if value is None else f" = {ast.unparse(value)}"))
+        init.parameters.append(f"{name}: {annotation}" + ("" if value is None else f" = {ast.unparse(value)}"))
         init.body.append(f"self.{name} = {name}")
     return init

@@ -43,7 +43,7 @@ class _BuildInParallel(build_ext):
         super().build_extension(ext)
 
 
-def main(folder: str, arguments: list[str]) -> None:
+def main(directory: str, arguments: list[str]) -> None:
     compiler_options = [argument for argument in arguments if argument.startswith("-")]
     modules = [argument for argument in arguments if not argument.startswith("-")]
     options = ["--strict", "--ignore-missing-imports", "--disable-error-code=import-untyped"]
@@ -59,7 +59,7 @@ def main(folder: str, arguments: list[str]) -> None:
         packages=[],
         ext_modules=extensions,
         cmdclass={"build_ext": _BuildInParallel},
-        script_args=["--quiet", "build_ext", f"--build-lib={folder}", f"--parallel={os.cpu_count()}"],
+        script_args=["--quiet", "build_ext", f"--build-lib={directory}", f"--parallel={os.cpu_count()}"],
     )
 
 

@@ -17,8 +17,8 @@ LIBRARY: Final = f"{PACKAGE}__mypyc"  # the shared library that holds the native
 
 
 class _CompiledFinder(MetaPathFinder):
-    def __init__(self, folder: Path) -> None:
-        self.directory = folder
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
 
     def find_spec(
         self, fullname: str, _path: Sequence[str] | None, _target: ModuleType | None = None
@@ -34,8 +34,8 @@ def existing_build(builds: Path) -> Path | None:
     """Return the directory in `builds` that was compiled from the current sources, or None if there isn't one."""
     if not builds.is_dir():
         return None
-    folder = builds / fingerprint()
-    return folder if folder.is_dir() else None
+    directory = builds / fingerprint()
+    return directory if directory.is_dir() else None
 
 
 def use_compiled(builds: Path) -> bool:
@@ -47,16 +47,16 @@ def use_compiled(builds: Path) -> bool:
     """
     if is_used():
         return True
-    folder = existing_build(builds)
-    if folder is None or any(_name(path) in sys.modules for path in compiled_files()):
+    directory = existing_build(builds)
+    if directory is None or any(_name(path) in sys.modules for path in compiled_files()):
         return False
-    import_from(folder)
+    import_from(directory)
     return True
 
 
-def import_from(folder: Path) -> None:
+def import_from(directory: Path) -> None:
     """Import compiled modules from `directory` from now on. Raises ImportError in the same cases as `use_compiled`."""
-    finder = _CompiledFinder(folder)
+    finder = _CompiledFinder(directory)
     sys.meta_path.insert(0, finder)
     try:
         importlib.import_module(LIBRARY)

@@ -82,10 +82,10 @@ def needed_files() -> list[str]:
     """Return the paths of all source files that a build needs, relative to the package."""
     files = [name for name in os.listdir(SOURCES) if name.endswith(".py")]
     files.append("bughunt/__init__.py")
-    for folder in _NEEDED:
-        for place, _, names in os.walk(SOURCES / folder):  # several times faster than `Path.rglob`
-            where = os.path.relpath(place, SOURCES)
-            files += [f"{where}/{name}" for name in names if name.endswith(".py")]
+    for package in _NEEDED:
+        for directory, _, names in os.walk(SOURCES / package):  # several times faster than `Path.rglob`
+            relative_dir = os.path.relpath(directory, SOURCES)
+            files += [f"{relative_dir}/{name}" for name in names if name.endswith(".py")]
     return sorted(files)
 
 

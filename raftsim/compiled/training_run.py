@@ -20,8 +20,8 @@ STORM_S: Final = 5.0
 QUIET_S: Final = 100.0  # duration of each fault-free simulation
 
 
-def main(folder: str) -> None:
-    import_from(Path(folder))
+def main(directory: str) -> None:
+    import_from(Path(directory))
     swarm = importlib.import_module(f"{PACKAGE}.bughunt.swarm.swarm_run")
     for seed in range(SEEDS):
         swarm.play(seed, STORM_S)
