@@ -1,4 +1,4 @@
-"""Parses, validates, and joins `host:port` addresses, for all files, options, requests, and messages."""
+"""Parses, validates, and formats the `host:port` addresses used in files, options, requests, and messages."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ MAX_PORT = 65535
 
 _LABEL: Final = r"(?!-)[\w-]{1,63}"
 _NAME: Final = re.compile(rf"{_LABEL}(?:\.{_LABEL})*\.?")
-_DIGITS: Final = re.compile(r"(?:.*\.)?[0-9]+\.?")  # only an IPv4 address ends in a number
+_DIGITS: Final = re.compile(r"(?:.*\.)?[0-9]+\.?")  # a host that ends in a numeric label can only be an IPv4 address
 _ZONE: Final = re.compile(r"%[\w.-]+")
 
 
 def endpoint(address: str) -> tuple[str, int]:
-    """The host and port in `host:port` or `[v6]:port`. Raises ValueError, with one sentence, for anything else."""
+    """Split `host:port` or `[v6]:port` into a host and a port. Raises ValueError with a one-line message if invalid."""
     host, _, port = address.rpartition(":")
     is_port = port.isascii() and port.isdigit() and len(port) <= 5 and 0 < int(port) <= MAX_PORT
-    brackets_match = (":" in host) == host.startswith("[")  # IPv6 addresses need them, and others can't have them
+    brackets_match = (":" in host) == host.startswith("[")  # required for IPv6 addresses, and not allowed otherwise
     if not (is_port and brackets_match and _is_host(host)):
         raise ValueError(f"{address!r} is not an address: host:port is expected")
     return host.strip("[]"), int(port)
@@ -37,8 +37,9 @@ def is_address(text: str) -> bool:
 
 
 def host_of(text: str) -> str:
-    """The host in `text`, which has no port: a name or an IP address. An IPv6 address may stand in brackets, which are
-    removed. Raises ValueError, with one sentence, for anything else.
+    """Validate a hostname or IP address that has no port, and return it without any IPv6 brackets.
+
+    Raises ValueError with a one-line message if it's invalid.
     """
     if not _is_host(text):
         raise ValueError(f"{text!r} is not a host: a name or an IP address is expected")
@@ -46,17 +47,20 @@ def host_of(text: str) -> str:
 
 
 def has_name(address: str) -> bool:
-    """Whether the host in `host:port` is a name, and no IP address."""
+    """Return whether the host in `host:port` is a hostname rather than an IP address."""
     return not address.startswith("[") and not _DIGITS.fullmatch(address.rpartition(":")[0])
 
 
 def join_address(host: str, port: int) -> str:
-    """`127.0.0.1:4647`, `[::1]:4647`."""
+    """Format an address as `127.0.0.1:4647` or `[::1]:4647`."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def split_address(address: str, default_port: int) -> tuple[str, int]:
-    """Host and port, `default_port` where none is given. Then an IPv6 address needs no brackets. Raises ValueError."""
+    """Split an address into a host and a port, using `default_port` if it has none.
+
+    An IPv6 address without a port doesn't need brackets. Raises ValueError.
+    """
     try:
         return host_of(address), default_port
     except ValueError:
@@ -75,4 +79,4 @@ def _is_ip(version: type[IPv4Address | IPv6Address], text: str) -> bool:
         version(text)
     except AddressValueError:
         return False
-    return "%" not in text  # a second zone
+    return "%" not in text  # reject a second zone

@@ -1,7 +1,8 @@
-"""The server's side of the client protocol: passes one client's requests to the node and sends the responses.
+"""The server side of the client protocol, which passes a client's requests to the node and sends back the responses.
 
-Requests go to the node as they arrive, many in one turn. Responses are sent together at the end of each iteration of
-the event loop. A client with too many pending requests is slowed down by TCP: the server stops reading from it.
+Requests go to the node as they arrive, so a single turn can handle many of them. Responses are batched and sent at the
+end of each event loop iteration. If a client has too many pending requests, the server stops reading from it, and TCP
+applies backpressure.
 """
 
 from __future__ import annotations
@@ -18,16 +19,17 @@ from raftsim.server.requests import REFUSED, TOO_LARGE, UNKNOWN, Command, Outcom
 
 
 class ClientLink:
-    """The connection with one client. The listener calls its methods for each event of the connection."""
+    """The server's connection to one client. The inbound connection calls its methods as events occur."""
 
     def __init__(self, transport: asyncio.Transport, port: RpcPort) -> None:
         self._transport = transport
         self._service = port.service
         self._limits = port.limits
         self._time_slices = port.time_slices
-        self._waiting: dict[int, Callable[[Outcome], None]] = {}  # callbacks for the outcomes, by request number
-        self._encoding: dict[int, asyncio.Task[None]] = {}  # answers with lists, by request number
-        self._answers: list[bytes] = []  # frames to send at the end of this iteration of the loop
+        self._waiting: dict[int, Callable[[Outcome], None]] = {}  # outcome callbacks, keyed by request number
+        # Tasks that are encoding list responses, keyed by request number.
+        self._encoding: dict[int, asyncio.Task[None]] = {}
+        self._answers: list[bytes] = []  # frames to send at the end of this event loop iteration
         self._congested = False
         self._closed = False
 
@@ -36,7 +38,10 @@ class ClientLink:
         return not self._waiting and not self._answers
 
     def greet(self, payload: bytes, cluster_id: str, server_id: str) -> None:
-        """Answer the hello. Raises ProtocolViolation for a client of another cluster, after telling it the reason."""
+        """Respond to the client's hello.
+
+        If the client expects a different cluster, send it the reason and raise ProtocolViolation.
+        """
         try:
             hello = client_protocol.decode_hello(payload)
             if not isinstance(hello, ClientHello):
@@ -61,12 +66,12 @@ class ClientLink:
         self._service.client_request(request, done)
 
     def congested(self, *, yes: bool) -> None:
-        """Stop reading requests while the client does not read its responses."""
+        """Stop reading requests while the client isn't reading its responses."""
         self._congested = yes
         self._read_on()
 
     def closed(self) -> None:
-        """The connection has ended. The node may still carry out requests of this client."""
+        """Clean up after the connection closes. The node may still execute this client's pending requests."""
         self._closed = True
         self._answers.clear()
         for task in self._encoding.values():
@@ -89,7 +94,9 @@ class ClientLink:
         self._send(answer, frame, changes=False)
 
     def _send(self, answer: Answer, frame: bytes, *, changes: bool) -> None:
-        """Send the frame with the others of this iteration. `changes`: the request may have changed something."""
+        """Queue the frame to be sent at the end of this iteration. Set `is_write` if the request may have changed
+        state.
+        """
         del self._waiting[answer.number]
         if len(frame) > self._limits.max_frame_bytes:
             instead = Outcome(UNKNOWN if changes else REFUSED, reason=TOO_LARGE, detail=len(frame))

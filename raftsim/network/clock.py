@@ -1,4 +1,4 @@
-"""The node's clock on the event loop, and a variant that can be set wrong to inject clock faults."""
+"""The node's clock, driven by the event loop, and a variant that can be skewed to inject clock faults."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from raftsim.server.faults.clock_model import TRUE, ClockModel
 
 
 class LoopClock:
-    """Implements `server.ports.Clock`. Create it in a running loop; it does nothing before `start`.
+    """Implements `server.ports.Clock`. Create it inside a running event loop. It does nothing until `start` is called.
 
-    The time comes from `time.monotonic`, because event loops may cache theirs for a whole iteration.
+    The time comes from `time.monotonic`, because an event loop may cache its own time for a whole iteration.
     """
 
     def __init__(self) -> None:
@@ -25,7 +25,7 @@ class LoopClock:
         self._soon: asyncio.Handle | None = None
 
     def start(self, turn: Callable[[], None]) -> None:
-        """From now on call `turn` whenever it is due."""
+        """Start calling `turn` whenever a turn is due."""
         self._turn = turn
 
     def stop(self) -> None:
@@ -41,8 +41,8 @@ class LoopClock:
 
     def wake_at(self, deadline: float) -> None:
         self._deadline = deadline
-        # Almost every turn moves the deadline. A timer that fires too early is set again; that costs less than a new
-        # timer for every turn.
+        # Almost every turn moves the deadline. Letting the timer fire early and rearming it is cheaper than creating a
+        # new timer on every turn.
         if deadline < self._timer_due:
             self._cancel_timer()
             self._set_timer()
@@ -70,7 +70,7 @@ class LoopClock:
             self._timer = self._loop.call_later(max(0.0, self._seconds_to(self._deadline)), self._ring)
 
     def _seconds_to(self, deadline: float) -> float:
-        """Real seconds until this clock shows `deadline`."""
+        """Return the number of real seconds until this clock reaches `deadline`."""
         return deadline - self.now()
 
     def _cancel_timer(self) -> None:
@@ -81,14 +81,14 @@ class LoopClock:
 
 
 class FaultyClock(LoopClock):
-    """A clock that can be set wrong and run at a wrong rate."""
+    """A clock that can jump and run at the wrong rate."""
 
     def __init__(self) -> None:
         super().__init__()
         self._dial = TRUE
 
     def set(self, dial: ClockModel) -> None:
-        """From now on show the time of `dial`, which converts from `time.monotonic`."""
+        """Switch to `model`, which maps `time.monotonic` to the time that this clock reports."""
         self._dial = dial
         self._cancel_timer()
         self._set_timer()

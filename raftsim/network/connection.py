@@ -1,6 +1,6 @@
-"""The base class for both ends of a TCP connection at the RPC port.
+"""The base class for both ends of a TCP connection to the RPC port.
 
-A connection knows nothing about Raft. Bytes that it can't decode close only this connection.
+A connection knows nothing about Raft. If it receives bytes that it can't decode, only that connection is closed.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from raftsim.network.wire.frames import MAX_FIRST_BYTES, FrameDecoder
 
 
 class Connection(asyncio.Protocol):
-    """Socket options, frame decoding and the end of a connection. `ended` is set when it is closed."""
+    """Handles socket options, frame decoding, and shutdown. The `ended` event is set when the connection closes."""
 
     def __init__(self, port: RpcPort) -> None:
         self.mine = replace(port.mine, nonce=port.key.nonce())
         self.key = port.key
-        self.hellos: tuple[bytes, ...] = ()  # both payloads, while the proof of the key is expected
+        self.hellos: tuple[bytes, ...] = ()  # both Hello payloads, kept while waiting for the key proof
         self.limits = port.limits
         self.ended = asyncio.Event()
-        self.transport: asyncio.Transport  # once the connection is made
+        self.transport: asyncio.Transport  # set once the connection is established
         self._is_made = False
         self.frames = FrameDecoder(MAX_FIRST_BYTES)
 
@@ -32,15 +32,16 @@ class Connection(asyncio.Protocol):
         self.transport = cast("asyncio.Transport", transport)
         self._is_made = True
         sock = transport.get_extra_info("socket")
-        with contextlib.suppress(OSError):  # the peer may have closed it
+        with contextlib.suppress(OSError):  # the peer may have already closed the socket
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            if hasattr(socket, "TCP_USER_TIMEOUT"):  # Linux: otherwise a healed partition waits for TCP's back-off
+            # Linux only. Without this, recovery from a partition has to wait for TCP's retransmission backoff.
+            if hasattr(socket, "TCP_USER_TIMEOUT"):
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, int(self.limits.unacknowledged_s * 1000))
 
     def connection_lost(self, _error: Exception | None) -> None:
         self.ended.set()
 
     def abort(self) -> None:
-        """Close at once; unsent data is lost."""
+        """Close the connection immediately, discarding any unsent data."""
         if self._is_made:
             self.transport.abort()

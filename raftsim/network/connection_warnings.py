@@ -1,6 +1,6 @@
-"""Rate-limits the warnings about connections that were closed because of an error.
+"""Rate-limits warnings about connections that were closed because of an error.
 
-Without the limit, anyone who can open connections could fill the disk with log lines.
+Without a limit, anyone who can open connections could fill the disk with log lines.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ from typing import Final
 
 MAX_LINES: Final = 10
 WINDOW_S: Final = 10.0
-REPEAT_S: Final = 300.0  # between warnings about the same persistent problem
-MAX_PERSISTENT: Final = 64  # persistent problems that are remembered
+REPEAT_S: Final = 300.0  # minimum interval between warnings about the same persistent problem
+MAX_PERSISTENT: Final = 64  # maximum number of persistent problems to track
 
 
 class ConnectionWarnings:
-    """Logs at most MAX_LINES warnings in WINDOW_S. The next window begins with the number of the others."""
+    """Logs at most MAX_LINES warnings every WINDOW_S. The next window starts by logging how many were suppressed."""
 
     def __init__(self, logger: logging.Logger, now: Callable[[], float] = time.monotonic) -> None:
         self._logger = logger
@@ -25,10 +25,10 @@ class ConnectionWarnings:
         self._window_ends_s = 0.0
         self._lines = 0
         self._kept_back = 0
-        self._last_logged_s: dict[str, float] = {}  # by the reason of a persistent problem
+        self._last_logged_s: dict[str, float] = {}  # when each persistent problem was last logged, keyed by reason
 
     def tell_persistent(self, who: str, why: str) -> None:
-        """Log like `tell`, but only once in REPEAT_S for each reason. Use it for problems that recur at every retry."""
+        """Log a warning at most once every REPEAT_S per reason. Use this for problems that recur on every retry."""
         now_s = self._now()
         self._last_logged_s = {reason: at_s for reason, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
         if why in self._last_logged_s:
@@ -38,7 +38,7 @@ class ConnectionWarnings:
             self._last_logged_s[why] = now_s
 
     def tell(self, who: str, why: str) -> None:
-        """Log that the connection with `who` was closed, and the reason."""
+        """Log that the connection with `remote` was closed, and why."""
         now_s = self._now()
         if now_s >= self._window_ends_s:
             if self._kept_back:

@@ -1,6 +1,6 @@
-"""The RPC port of a server that has no cluster yet: it finds other servers and responds to them.
+"""The RPC port of a server that doesn't have a cluster yet. It searches for other servers and responds to them.
 
-`server/discovery.py` has the protocol.
+The protocol is described in `server/discovery.py`.
 """
 
 from __future__ import annotations
@@ -29,17 +29,17 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Assembly, Decision, View
 from raftsim.server.regions import Regions
 
-ROUND_S: Final = 1.0  # interval between questions to known servers; news is sent at once
-MAX_QUESTIONS: Final = 64  # concurrent questions; more are refused
-_QUESTION_S: Final = 5.0  # from the connection to the end of the answer
+ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
+MAX_QUESTIONS: Final = 64  # maximum concurrent incoming requests, beyond which connections are dropped
+_QUESTION_S: Final = 5.0  # time allowed from accepting a connection to finishing the response
 _logger: Final = logging.getLogger("raftsim.rpc")
 
 
 class DiscoveryPort:
-    """Runs the discovery of a cluster.
+    """Runs cluster discovery.
 
-    `retry_interval_s`: interval between tries at addresses that have not answered yet. `tell` gets a message at each
-    try. `regions` learns of the servers of other regions.
+    `retry_interval_s` is the interval between attempts to reach addresses that haven't responded yet. `on_progress` is
+    called with status messages after each attempt. Servers from other regions are reported to `regions`.
     """
 
     def __init__(
@@ -68,9 +68,9 @@ class DiscoveryPort:
         self._over = False
 
     async def run(self, place: tuple[str, int], max_tries: int) -> Decision | None:
-        """Listen at `place` until there is a decision, and return it. Raises OSError.
+        """Listen on `bind_address` until discovery reaches a decision, and return the decision. Raises OSError.
 
-        Returns None after `max_tries` tries (0: no limit) and the assembly's grace period.
+        Returns None after `max_tries` attempts plus the assembly's grace period. A `max_tries` of 0 means no limit.
         """
         server = await listening.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
         try:
@@ -112,7 +112,7 @@ class DiscoveryPort:
         self._news.clear()
         trying = loop.time() >= self._next_try
         if trying:
-            self._next_try = inf  # a member that dials this server during the round resets it
+            self._next_try = inf  # reset if a member dials this server during the round
         to_try = assembly.to_try if trying else ()
         resolved = await asyncio.gather(*map(self._resolve, to_try))
         addresses = sorted(set(assembly.others).union(*resolved))
@@ -131,7 +131,7 @@ class DiscoveryPort:
                 await self._news.wait()
 
     async def _resolve(self, address: str) -> list[str]:
-        """The addresses to ask for one on the list."""
+        """Resolve a configured address to the addresses that should be queried."""
         try:
             addresses = await addresses_of(address)
         except (OSError, ValueError) as error:
@@ -142,19 +142,20 @@ class DiscoveryPort:
         return addresses
 
     async def meet(self, address: str) -> str:
-        """Ask a server for an operator. Returns the reason why the two cannot be in one cluster, "" if they can.
+        """Query a server on behalf of an operator.
 
-        Raises what `ask_server` raises.
+        Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
+        exceptions as `ask_server`.
         """
         answer = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
         self._hear(answer.view, address)
         return self._assembly.obstacle_at(answer.view.info.name)
 
     async def _ask(self, address: str) -> str:
-        """Ask a server. Returns the reason if the two cannot talk."""
+        """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
         try:
             await self.meet(address)
-        except (ProtocolViolation, TlsError) as error:  # the operator must correct the address or a configuration
+        except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
             self._warnings.tell(address, str(error))
             self._assembly.rejections[address] = str(error)
             return f"{address}: {error}"
@@ -202,7 +203,10 @@ class DiscoveryPort:
             writer.transport.abort()
 
     async def _answer(self, frames: FrameReader, writer: asyncio.StreamWriter) -> None:
-        """Answer a question, or note the address of a server that sent a Hello. Raises ProtocolViolation."""
+        """Respond to a discovery request, or record the address of a server that sent a Hello.
+
+        Raises ProtocolViolation.
+        """
         payload = await frames.expect()
         if is_knock(payload):
             question = decode_knock(payload)

@@ -17,11 +17,11 @@ from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.server.discovery import MAX_MET
 
 CONNECT_S: Final = 5.0
-ANSWER_S: Final = 25.0  # a membership change waits for a leader and for other changes
+ANSWER_S: Final = 25.0  # allows for a membership change that waits for a leader and for other changes
 
 
 async def addresses_of(address: str) -> list[str]:
-    """The addresses that `host:port` has now. Raises socket.gaierror, and ValueError for an invalid address."""
+    """Resolve `host:port` to its current IP addresses. Raises socket.gaierror, or ValueError if it's invalid."""
     if not has_name(address):
         return [address]
     host, port = endpoint(address)
@@ -33,11 +33,13 @@ async def addresses_of(address: str) -> list[str]:
 async def ask_server(
     address: str, question: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
 ) -> Answer:
-    """Ask the server at `address` (`host:port`), over TLS if `tls` is given. Both must have the same `key`.
+    """Send `request` to the server at `address` (`host:port`), over TLS if `tls` is set.
 
-    If nothing listens at the usual port of Nomad's gossip, the usual RPC port of that host is asked. Raises OSError
-    when the server cannot be reached (also TimeoutError), ProtocolViolation for an invalid answer, and ValueError for
-    an invalid address.
+    Both servers must have the same `key`. If the address uses Nomad's default gossip port and nothing is listening
+    there, this falls back to the default RPC port on the same host.
+
+    Raises OSError (including TimeoutError) if the server is unreachable, ProtocolViolation if the response is invalid,
+    and ValueError if the address is invalid.
     """
     host, port = endpoint(address)
     try:

@@ -1,4 +1,4 @@
-"""Disk faults of a live server: real files that stall, fill up, or return errors on request."""
+"""Disk faults for a live server: real files that can be made to stall, run out of space, or return errors."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from raftsim.server.storage.files import Directory, File, OsDirectory
 
 
 class DiskFaults(FileFaults):
-    """The faults of one disk. The event loop sets them, the disk threads are affected by them.
+    """The faults on one disk. They're set from the event loop and take effect in the disk threads.
 
-    `sync`: the minimum duration of a sync; `slow`: whether it counts as a fault. The end of a stall is a time of the
-    monotonic clock.
+    `sync` is the minimum duration of a sync, and `slow` says whether that delay counts as a fault. Stall deadlines use
+    the monotonic clock.
     """
 
     def __init__(self) -> None:
@@ -32,26 +32,26 @@ class DiskFaults(FileFaults):
         self._changed = Condition()
 
     def directory(self, path: Path) -> Directory:
-        """The directory at `path`, subject to these faults."""
+        """Return the directory at `path`, wrapped so that these faults apply to it."""
         return _Directory(OsDirectory(path), self)
 
     def fill(self, room: float) -> None:
-        """Leave `room` bytes of free space.
+        """Limit the free space to `free_bytes`.
 
-        Every write uses some of it, even one that overwrites. The log preallocates its files, so a disk that counted
-        only new blocks would hardly ever be full.
+        Every write uses up space, even an overwrite. The log preallocates its files, so a disk that only counted new
+        blocks would almost never fill up.
         """
         with self._changed:
             self._room = room
 
     def stall(self, until: float) -> None:
-        """Block all operations until this time."""
+        """Block all operations until the given time."""
         with self._changed:
             self._stalled_until = until
             self._changed.notify_all()
 
     def begin(self, operation: str, path: str) -> None:
-        """Called before every operation that changes the disk. Raises OSError for an operation that is set to fail."""
+        """Apply faults before an operation that modifies the disk. Raises OSError if the operation is set to fail."""
         with self._changed:
             if self._stalled_until > time.monotonic():
                 self.felt["stall"] += 1
@@ -60,7 +60,7 @@ class DiskFaults(FileFaults):
         self.check(operation, path)
 
     def take(self, count: int) -> int:
-        """Use up to `count` bytes of the free space. Returns the number of bytes that fit."""
+        """Consume up to `count` bytes of free space, and return the number of bytes that fit."""
         with self._changed:
             taken = int(min(count, self._room))
             self._room -= taken
@@ -68,14 +68,14 @@ class DiskFaults(FileFaults):
             return taken
 
     def sync_took(self, seconds: float) -> None:
-        """Sleep until a sync that took `seconds` has reached its minimum duration."""
+        """Sleep long enough to stretch a sync that took `seconds` to its minimum duration."""
         if self.sync is not None:
             self.felt["slow"] += int(self.slow)
             time.sleep(max(0.0, self.sync.draw(self._rng) - seconds))
 
 
 class _File:
-    """Implements `File` of storage/files.py."""
+    """Implements `File` from `server/storage/files.py`."""
 
     def __init__(self, file: File, path: str, faults: DiskFaults) -> None:
         self._file = file
@@ -84,7 +84,7 @@ class _File:
         self.size = file.size
         self.read = file.read
         self.pread = file.pread
-        self.note = file.note  # it waits for no disk
+        self.note = file.note  # never waits for the disk
         self.close = file.close
 
     def pwrite(self, data: bytes, offset: int) -> None:
@@ -102,7 +102,7 @@ class _File:
 
 
 class _Directory:
-    """Implements `Directory` of storage/files.py."""
+    """Implements `Directory` from `server/storage/files.py`."""
 
     def __init__(self, directory: Directory, faults: DiskFaults) -> None:
         self._directory = directory

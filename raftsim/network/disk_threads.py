@@ -1,10 +1,12 @@
-"""The disk port: threads for disk I/O, so that a slow disk never blocks the event loop.
+"""The disk port, which runs disk I/O in threads so that a slow disk never blocks the event loop.
 
-The first thread writes the log, with group commit: all writes that arrive during a sync share the next one. The second
-saves this server's snapshots. The third reads snapshots for followers and removes old segments. So neither of these
-delays a sync, and a long save does not delay a follower. Fail-stop: after an error the server ends, because the content
-of the disk is unknown (B36). Only a snapshot for which there is no space is given up: servers with equal disks would
-all end at the same entry.
+There are three threads. The first writes the log using group commit, so all writes that arrive during a sync share the
+next sync. The second saves this server's snapshots. The third reads snapshots for followers and deletes old segments.
+As a result, snapshot work never delays a sync, and a long save never delays a follower.
+
+Errors are fail-stop: the server halts, because the disk's contents are unknown (B36). The only exception is running out
+of space for a snapshot, in which case the snapshot is skipped. Otherwise, servers with identical disks would all halt
+at the same entry.
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ logger: Final = logging.getLogger("raftsim.server")
 
 
 class Completions(Protocol):
-    """The methods of a node that report completed disk operations."""
+    """The node methods that are called when disk operations complete."""
 
     def synced(self, seq: int) -> None: ...
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
@@ -34,11 +36,14 @@ class Completions(Protocol):
 
 
 class _Stopped(Exception):
-    """Ends the saving of a snapshot when the server stops."""
+    """Aborts a snapshot save when the server stops."""
 
 
 class DiskThreads:
-    """Implements `server.ports.Disk`. Reports to `node`, and each failed thread to `on_failure`, in the event loop."""
+    """Implements `server.ports.Disk`.
+
+    Completions are reported to `node` and thread failures to `on_failure`, both on the event loop.
+    """
 
     def __init__(self, data: DataDir, node: Completions, on_failure: Callable[[str], None]) -> None:
         self._data = data
@@ -55,12 +60,12 @@ class DiskThreads:
             worker.start()
 
     async def stop(self) -> None:
-        """Finish the submitted work, except a snapshot that is being saved, and end the threads."""
+        """Finish all submitted work and stop the threads. A snapshot save that's in progress is abandoned."""
         self._stopping = True
         for worker in (self._writer, self._saver, self._reader):
             await worker.stop()
 
-    # implementation of the port
+    # The Disk interface
 
     def submit(self, write: Write) -> None:
         self._writer.put(write)
@@ -72,14 +77,14 @@ class DiskThreads:
         self._reader.put(lambda: self._read(wanted, max_bytes))
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        with collector_paused():  # until the machine has read all of it, or stops reading
+        with collector_paused():  # until the state machine finishes or stops reading
             yield from self._data.load_snapshot(meta)
-            gc.freeze()  # the machine keeps these objects, so the collector need not scan them
+            gc.freeze()  # these objects are long-lived, so the garbage collector doesn't need to scan them
 
     def compact(self, index: int) -> None:
         self._reader.put(lambda: self._data.compact(index))
 
-    # functions that run in the threads
+    # Methods that run in the worker threads
 
     def _write(self, writes: list[Write]) -> None:
         self._data.append(writes)
@@ -91,7 +96,7 @@ class DiskThreads:
             self._data.save_snapshot(meta, self._until_stopped(state))
         except _Stopped:
             return
-        except NoSpace as error:  # the log has room in the files that it made in advance
+        except NoSpace as error:  # the log can continue in its preallocated files
             saved = None
             logger.error("no space for a snapshot, so the log keeps growing: %s", error)
         self._loop.call_soon_threadsafe(self._node.snapshot_saved, saved)

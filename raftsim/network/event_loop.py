@@ -12,7 +12,7 @@ T = TypeVar("T")
 
 
 def loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
-    """The factory of uvloop's loop; None: asyncio's default."""
+    """Return uvloop's loop factory, or None to use asyncio's default."""
     try:
         import uvloop
     except ImportError:
@@ -22,13 +22,14 @@ def loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
 
 
 def run(main: Coroutine[Any, Any, T]) -> T:
-    """Run `main` until it returns, as `asyncio.run` does."""
+    """Run `main` to completion, like `asyncio.run`."""
     with asyncio.Runner(loop_factory=loop_factory()) as runner:
         return runner.run(main)
 
 
 def first_result() -> tuple[asyncio.Future[Outcome], Callable[[Outcome], None]]:
-    """A future, and the callback that gives it a result: the first one counts, unless the future was cancelled."""
+    """Return a future and a callback that resolves it. The callback does nothing once the future is done or canceled.
+    """
     future: asyncio.Future[Outcome] = asyncio.get_running_loop().create_future()
 
     def set_result(outcome: Outcome) -> None:

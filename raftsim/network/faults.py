@@ -1,8 +1,8 @@
-"""Parses and applies the faults of a live server: link, disk, and clock faults, and slow applying of entries.
+"""Parses and applies a live server's faults: link, disk, and clock faults, and delays in applying entries.
 
-Only servers that were started with `-faults` have them. Requests are plain data, from HTTP or from faults.json. Each
-part in a request replaces the former value of that part. Times are those of `time.monotonic`, which all processes of
-a machine share, so a server can be restarted with the same faults.
+Faults are only available on servers that were started with `-faults`. Requests are plain data that comes from the HTTP
+API or from faults.json. Each section in a request replaces that section's previous value. Times use `time.monotonic`,
+which is shared by all processes on a machine, so a server can be restarted with the same faults.
 """
 
 from __future__ import annotations
@@ -24,14 +24,17 @@ from raftsim.trace.events import APPLY, DELIVER
 
 RELEASES: Final = ("deliver", "drop", "duplicate")
 MAX_HOLDS: Final = 100
-MAX_APPLY_S: Final = 10.0  # the server is blocked meanwhile
+MAX_APPLY_S: Final = 10.0  # the server is blocked for the duration
 _ERRORS: Final = {name: getattr(errno, name) for name in ("EIO", "ENOSPC", "EROFS")}
 
-Wish = Callable[[], object]  # a checked change that is not applied yet
+Wish = Callable[[], object]  # a validated change that hasn't been applied yet
 
 
 class Faults:
-    """The faults of one server. Create it in a running loop. `acts` has the handlers for the server's observer."""
+    """The faults on one server. Create it inside a running event loop.
+
+    `acts` holds the event handlers for the server's observer.
+    """
 
     def __init__(self) -> None:
         self.links = LinkFaults()
@@ -43,14 +46,14 @@ class Faults:
         self._messages = 0
 
     def change(self, wishes: Mapping[str, Any]) -> None:
-        """Apply `wishes`. Raises ValueError for an invalid part, and then changes nothing."""
+        """Apply a fault request. If any section is invalid, raise ValueError without changing anything."""
         given = mapping_of(wishes, tuple(self._readers))
         validated = [self._readers[part](value) for part, value in given.items()]
         for wish in validated:
             wish()
 
     def report(self) -> dict[str, Any]:
-        """The effects of the faults so far, as plain data."""
+        """Return the effects that the faults have had so far, as plain data."""
         links = [[*link, sign, count] for (link, sign), count in sorted(self.links.felt.items()) if count]
         return {
             "links": links,
@@ -66,7 +69,7 @@ class Faults:
             "messages": self._messages,
         }
 
-    # parsers, one for each part of a request
+    # Parsers for each section of a request
 
     @property
     def _readers(self) -> dict[str, Callable[[Any], Wish]]:
@@ -80,7 +83,7 @@ class Faults:
         }
 
     def _links(self, value: Any) -> Wish:
-        """`{"cuts": [[src, dst], ...], "clogs": [[src, dst, until], ...], "models": {peer: model}}`"""
+        """Parse `{"cuts": [[src, dst], ...], "clogs": [[src, dst, until], ...], "models": {peer: model}}`."""
         given = mapping_of(value, ("cuts", "clogs", "models"))
         cuts = frozenset(_link(pair) for pair in _lists(given.get("cuts", []), 2))
         clogs = {_link(clog[:2]): number_of(clog[2]) for clog in _lists(given.get("clogs", []), 3)}
@@ -94,7 +97,9 @@ class Faults:
         return wish
 
     def _holds(self, value: Any) -> Wish:
-        """`{"h": {"match": {...}, "limit": 3}}`; existing holds with these names go on, all others end."""
+        """Parse `{"h": {"match": {...}, "limit": 3}}`. Existing holds are kept if they're listed, and removed
+        otherwise.
+        """
         wanted = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
         if len(wanted) > MAX_HOLDS:
             raise ValueError(f"at most {MAX_HOLDS} holds")
@@ -107,7 +112,7 @@ class Faults:
         return wish
 
     def _release(self, value: Any) -> Wish:
-        """`{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`"""
+        """Parse `{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`."""
         given = mapping_of(value, ("hold", "verb", "numbers"))
         name = given.get("hold")
         verb = given.get("verb")
@@ -118,7 +123,7 @@ class Faults:
         return lambda: self.links.release(name, verb, wanted)
 
     def _disk(self, value: Any) -> Wish:
-        """`{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`"""
+        """Parse `{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`."""
         given = mapping_of(value, ("sync", "slow", "failing", "room", "stalled_until"))
         sync = fault_json.delay_of(given["sync"]) if "sync" in given else None
         failing = _object(given.get("failing", {}))
@@ -138,7 +143,7 @@ class Faults:
         return wish
 
     def _clock(self, value: Any) -> Wish:
-        """`{"set_at": time, "shown": time, "rate": 1.1}`; an empty object is a correct clock."""
+        """Parse `{"set_at": time, "shown": time, "rate": 1.1}`. An empty object restores the correct time."""
         given = mapping_of(value, ("set_at", "shown", "rate"))
         dial = ClockModel(*(number_of(given.get(key)) for key in ("set_at", "shown", "rate"))) if given else TRUE
         return lambda: self.clock.set(dial)
@@ -151,12 +156,12 @@ class Faults:
 
         return wish
 
-    # event handlers
+    # Event handlers
 
     def _applied(self, _subject: object) -> None:
         if self._apply_s:
             self._felt_slow += 1
-            time.sleep(self._apply_s)  # blocks the turn, as real work would
+            time.sleep(self._apply_s)  # block the turn, as real work would
 
     def _delivered(self, message: object) -> None:
         if isinstance(message, Message):

@@ -1,9 +1,9 @@
-"""Detects two processes that run as the same server, for example on copies of one data directory.
+"""Detects two processes running as the same server, such as when a data directory has been copied.
 
-Every process has a random number. If a peer comes with another number than before, it was restarted or moved, or it
-is a second process. The connection of the former process cannot tell: it may look alive long after a crash. So the
-former process is asked at its own address. If it answers, the new one is refused. If it has ended, nobody has its
-number.
+Each process has a random process ID. If a peer shows up with a different ID than before, it was either restarted,
+moved, or duplicated. The previous connection can't settle the question, because it may look alive long after a crash.
+Instead, this server queries the previous process at its address. If that process responds, the new one is rejected. If
+it has exited, no process will respond with its ID.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from raftsim.server.discovery import View
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.roster import MAX_SEEN
 
-ANSWER_S: Final = 2.0  # a process that gives no answer for so long counts as ended
+ANSWER_S: Final = 2.0  # a process that doesn't respond within this time is assumed to have exited
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,19 +33,19 @@ class _Claim:
 
 
 class IdentityClaims:
-    """The process that runs as each server, as far as this server knows."""
+    """Tracks which process is running as each server, to the best of this server's knowledge."""
 
     def __init__(self, mine: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
         self._question = DiscoveryRequest(View(mine.info, mine.cluster_id, process=mine.process))
         self._tls = tls
         self._key = key
-        self._claims: dict[str, _Claim] = {}  # by server id
+        self._claims: dict[str, _Claim] = {}  # keyed by server ID
         self._tasks: set[asyncio.Task[None]] = set()
 
     def check(self, info: PeerInfo, process: str, then: Callable[[str], None]) -> None:
-        """Call `then` with "" if this is the only process of that server, else with the reason to refuse it.
+        """Call `then` with "" if this is the server's only process, or otherwise with the reason to reject it.
 
-        `process` is "" for a release that does not send it; then nothing can be checked.
+        `process` is "" if the peer runs a release that doesn't send it, in which case the check is skipped.
         """
         claim = _Claim(process, info.address)
         if not process or self._holder(info.id, claim) == claim:
@@ -76,14 +76,14 @@ class IdentityClaims:
         then("")
 
     def _holder(self, id: str, claim: _Claim) -> _Claim:
-        """The process that runs as server `id`: the one that is known, else the one with `claim`."""
+        """Return the claim on server `id`, recording `claim` if there isn't one yet."""
         holder = self._claims.setdefault(id, claim)
         if len(self._claims) > MAX_SEEN:
             del self._claims[next(iter(self._claims))]
         return holder
 
     async def _runs(self, id: str, claim: _Claim) -> bool:
-        """Whether the process still answers at its address."""
+        """Return whether the process still responds at its address."""
         try:
             async with asyncio.timeout(ANSWER_S):
                 view = (await ask_server(claim.address, self._question, self._tls, self._key)).view

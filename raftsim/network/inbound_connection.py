@@ -1,7 +1,8 @@
-"""The accepting end of a connection at the RPC port, of a peer, a client or a server that asks something.
+"""The accepting end of a connection to the RPC port.
 
-The first frame tells which it is. A peer is accepted in three steps: its Hello, the proof of the cluster's key, and the
-check that no other process runs as the same server.
+The other end is a peer, a client, or a server making a one-off request, and the first frame says which. A peer is
+accepted in three steps: it sends a Hello, it proves that it has the cluster key, and this server checks that no other
+process is running as the same server.
 """
 
 from __future__ import annotations
@@ -32,25 +33,25 @@ from raftsim.server.peer_messages import PeerInfo
 
 
 class Listener:
-    """Opens the RPC port, accepts connections with the settings of `port`, and limits their number.
+    """Listens on the RPC port, accepts connections using the settings in `port`, and limits how many are open.
 
-    A connection counts as a stranger until its first frame, a peer's or a client's Hello, is accepted. When too many
-    connections are open, the oldest stranger is closed, so that idle connections cannot keep a peer out. Clients are
-    counted apart from peers. The connections call its methods when they open, are accepted and end.
+    A connection is unidentified until its first frame, a Hello from a peer or client, is accepted. When too many
+    connections are open, the oldest unidentified one is closed, so idle connections can't lock out a peer. Clients and
+    peers are counted separately. Each connection notifies the listener when it opens, is accepted, and closes.
     """
 
     def __init__(self, port: RpcPort) -> None:
         self.port = port
-        self.strangers: dict[Inbound, None] = {}  # connections without a Hello, the oldest first
-        self.clients: dict[Inbound, None] = {}  # the least recently active first
+        self.strangers: dict[Inbound, None] = {}  # connections that haven't sent a Hello, oldest first
+        self.clients: dict[Inbound, None] = {}  # least recently active first
         self._peers: dict[str, Inbound] = {}
-        self._addresses: Counter[str] = Counter()  # open connections, by address
-        self._open: set[Inbound] = set()  # all connections, with those that are being closed
+        self._addresses: Counter[str] = Counter()  # number of open connections per remote address
+        self._open: set[Inbound] = set()  # all connections, including those that are closing
         self._stopping = False
         self._server: asyncio.Server | None = None
 
     async def start(self, host: str, port: int) -> None:
-        """Raises OSError, with a readable message, when the port cannot be opened."""
+        """Start listening. Raises OSError with a user-facing message if the port can't be opened."""
         rpc = self.port
         connect = partial(Inbound, self)
         self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
@@ -63,9 +64,9 @@ class Listener:
             await next(iter(self._open)).ended.wait()
 
     def abort(self) -> None:
-        """Close the port and every connection, and from now on each new one.
+        """Close the port and all connections, including any that are accepted from now on.
 
-        Peers that dial are refused, and so learn that this server has ended.
+        Peers that dial in get "connection refused", which tells them that this server has stopped.
         """
         if self._server is not None:
             stop_listening(self._server)
@@ -89,13 +90,15 @@ class Listener:
     def greeted_peer(self, connection: Inbound, peer: PeerInfo) -> None:
         former = self._peers.get(peer.id)
         if former is not None:
-            former.drop()  # the peer dialled again and uses only the new connection
+            former.drop()  # the peer redialed and will only use the new connection
         del self.strangers[connection]
         self._peers[peer.id] = connection
 
     def make_room_for_client(self, most: int) -> None:
-        """Close the client that is idle for the longest time if `most` are connected. Raises ProtocolViolation if none
-        is idle."""
+        """If `limit` clients are connected, disconnect the one that has been idle the longest.
+
+        Raises ProtocolViolation if none of them is idle.
+        """
         if len(self.clients) >= most:
             idle = next((other for other in self.clients if other.client and other.client.idle), None)
             if idle is None:
@@ -107,7 +110,7 @@ class Listener:
         self.clients[connection] = None
 
     def asked(self, connection: Inbound) -> None:
-        """A client sent a request: move it to the end of the order in which idle clients are closed."""
+        """Mark a client as recently active, so that it's the last idle client to be disconnected."""
         if connection in self.clients:
             del self.clients[connection]
             self.clients[connection] = None
@@ -128,10 +131,10 @@ class Listener:
 
 
 class Inbound(Connection):
-    """The accepting end of a connection. `peer` and `client` are None until the first frame tells which it is.
+    """The accepting end of a connection. `peer` and `client` are None until the first frame identifies the other end.
 
-    `_take` handles the next payload, and so says what is expected now: a greeting, the proof of the cluster's key,
-    nothing, a request of the client or a message of the peer.
+    `_take` is the handler for the next payload, so it also serves as the connection's state. It expects a greeting, a
+    key proof, nothing, a client request, or a peer message.
     """
 
     def __init__(self, listener: Listener) -> None:
@@ -139,13 +142,15 @@ class Inbound(Connection):
         self.peer: PeerInfo | None = None
         self.client: ClientLink | None = None
         self.remote = ""  # the IP address, without the port
-        self.question: Question | None = None  # it asked something, and still counts as a stranger
-        self.log: LogLink | None = None  # it follows this server's log; it still counts as a stranger
+        # Set if the other end made a one-off request. The connection still counts as unidentified.
+        self.question: Question | None = None
+        # Set if the other end is streaming this server's log. The connection still counts as unidentified.
+        self.log: LogLink | None = None
         self._take: Callable[[bytes], None] = self._greet
         self._port = listener.port
         self._listener = listener
         self._paused = False
-        self._held: bytearray | None = None  # what a peer sends while its identity is checked
+        self._held: bytearray | None = None  # data received from a peer while its identity is being checked
         self._closing = False
         self._deadline: asyncio.TimerHandle | None = None
 
@@ -189,7 +194,7 @@ class Inbound(Connection):
             self._greet_peer(payload)
 
     def _ask_proof(self, payload: bytes, nonce: bytes, answer: Callable[[], None]) -> None:
-        """Answer a question, after the proof of the asker if both servers have a key."""
+        """Call `respond` to handle a one-off request. If both servers have a key, first require the sender's proof."""
         question = self.question = Question(self.key, payload, nonce, self.transport.write)
 
         def proceed() -> None:
@@ -208,17 +213,20 @@ class Inbound(Connection):
             proceed()
 
     def proved(self, answer: bytes) -> bytes:
-        """The frame `answer` with the proof that belongs to it."""
+        """Return the `response` frame, followed by its key proof if one is needed."""
         return answer if self.question is None else self.question.proved(answer)
 
     def _follow_log(self, wanted: LogWanted) -> None:
-        """Send this server's log to another server. Raises ProtocolViolation for a server of another cluster."""
+        """Stream this server's log to another server. Raises ProtocolViolation if it belongs to a different cluster."""
         if wanted.cluster_id != self.mine.cluster_id:
             raise ProtocolViolation(f"it belongs to cluster {wanted.cluster_id!r}")
         self.log = LogLink(self.transport, self._port.service.log_wanted(wanted), self.proved(LOG_BEGINS))
 
     def _greet_client(self, payload: bytes) -> None:
-        """Accept a client's hello. Raises ProtocolViolation for a client of another cluster or one above the limit."""
+        """Accept a client's hello.
+
+        Raises ProtocolViolation if the client expects a different cluster or there are too many clients.
+        """
         try:
             self._listener.make_room_for_client(self.limits.max_clients)
         except ProtocolViolation as full:
@@ -233,12 +241,12 @@ class Inbound(Connection):
         self._cancel_deadline()
 
     def _greet_peer(self, payload: bytes) -> None:
-        """Answer the Hello of a peer. With a key, its proof comes next."""
+        """Respond to a peer's Hello. If both servers have a key, the peer's proof comes next."""
         mine = handshake.encode_hello(self.mine)
         try:
             hello = handshake.accept_hello(payload, self.mine)
         except ProtocolViolation:
-            self.transport.write(mine)  # the peer can read the reason in it
+            self.transport.write(mine)  # lets the peer work out why it was rejected
             raise
         try:
             self.key.demand(hello.nonce)
@@ -258,17 +266,17 @@ class Inbound(Connection):
         self._identify(hello)
 
     def _identify(self, hello: Hello) -> None:
-        """Accept the peer once it is certain that no other process runs as the same server."""
+        """Accept the peer after confirming that no other process is running as the same server."""
         self._cancel_deadline()
         self._take = self._take_nothing
         self._held = bytearray()
         self._port.check_identity(hello.info, hello.process, partial(self._identified, hello.info))
-        if self._held is not None:  # the former process is being asked
+        if self._held is not None:  # the previous process is still being queried
             self._paused = True
             self.transport.pause_reading()
 
     def _identified(self, peer: PeerInfo, conflict: str) -> None:
-        """Accept the peer, or refuse it because another process runs as the same server."""
+        """Accept the peer, or reject it if another process is running as the same server."""
         held, self._held = self._held, None
         if self._closing or self.transport.is_closing():
             return
@@ -307,15 +315,16 @@ class Inbound(Connection):
         super().connection_lost(error)
 
     def refuse(self, why: str, *, persistent: bool = False) -> None:
-        """Close the connection with a warning in the log. `persistent`: see `ConnectionWarnings.tell_persistent`."""
+        """Close the connection and log a warning. Set `persistent` if the problem will recur on every retry."""
         if not self._closing:
             self._closing = True
             self._complain(why, persistent=persistent)
             self._listener.leaving(self)
-            self.transport.close()  # not abort: the Hello that shows the peer the reason may still be in the buffer
+            # Don't abort, because the Hello that explains the rejection may still be in the send buffer.
+            self.transport.close()
 
     def answer(self, answer: Answer) -> None:
-        """Send the answer to a question and close the connection."""
+        """Send the response to a discovery request and close the connection."""
         if not self._closing:
             self._closing = True
             self._listener.leaving(self)
@@ -323,7 +332,7 @@ class Inbound(Connection):
             self.transport.close()
 
     def drop(self) -> None:
-        """Close the connection without a warning."""
+        """Close the connection without logging a warning."""
         self._closing = True
         self._listener.leaving(self)
         self.abort()

@@ -1,4 +1,4 @@
-"""Limits and timeouts for the connections of peers, clients, and the HTTP API."""
+"""Limits and timeouts for peer, client, and HTTP API connections."""
 
 from __future__ import annotations
 
@@ -11,33 +11,34 @@ NO_CLIENTS = "ACLs are on, and the client protocol has no tokens: use the HTTP A
 
 @dataclass(frozen=True, slots=True)
 class RpcLimits:
-    handshake_timeout_s: float = 5.0  # from the start of a connection to the peer's Hello
-    reconnect_min_s: float = 0.05  # the first delay before dialling again; it doubles ...
-    reconnect_max_s: float = 1.0  # ... up to this one
-    unacknowledged_s: float = 5.0  # a connection with unacknowledged bytes is closed after this time
-    linger_s: float = 1.0  # time to send the last messages to a server that was removed
-    guest_idle_s: float = 30.0  # an unused link to a server outside the configuration is closed after this time
+    handshake_timeout_s: float = 5.0  # time allowed from connecting to receiving the peer's Hello
+    reconnect_min_s: float = 0.05  # delay before the first redial, doubled after each failure
+    reconnect_max_s: float = 1.0  # maximum delay between redials
+    unacknowledged_s: float = 5.0  # close a connection if sent data goes unacknowledged for this long
+    linger_s: float = 1.0  # time allowed to send final messages to a removed server
+    guest_idle_s: float = 30.0  # idle timeout for links to servers outside the configuration
     max_frame_bytes: int = MAX_FRAME_BYTES
-    max_outgoing_bytes: int = 64 << 20  # the send buffer of one link; messages beyond it are dropped
+    max_outgoing_bytes: int = 64 << 20  # send buffer size per link, beyond which messages are dropped
     max_inbound: int = 256  # connections from other servers
-    max_inbound_per_address: int = 0  # connections from one address, with clients; 0: no limit
-    # Connections of clients. A new one beyond the limit replaces the one that was idle for longest; without an idle one
-    # it is refused. 0: all are refused with NO_CLIENTS.
+    max_inbound_per_address: int = 0  # connections per address, including clients (0 means unlimited)
+    # Maximum number of client connections. At the limit, a new client replaces the one that has been idle the longest,
+    # or is rejected if none is idle. If this is 0, all clients are rejected with NO_CLIENTS.
     max_clients: int = 1024
-    max_client_requests: int = 1024  # pending requests of one client; above, the server stops reading from it
-    max_guests: int = 256  # remembered addresses of servers outside the configuration
+    max_client_requests: int = 1024  # pending requests per client before the server stops reading from it
+    max_guests: int = 256  # number of addresses to remember for servers outside the configuration
 
 
 @dataclass(frozen=True, slots=True)
 class HttpLimits:
-    """Configurable limits and timeouts of the operator API. A reload may replace them while the server runs."""
+    """Configurable limits and timeouts for the operator API. A reload can replace them while the server is running."""
 
-    max_conns: int = 4096  # open connections; a new one replaces the longest idle one, or is refused if none is idle
-    max_conns_per_client: int = 100  # open connections of one address; 0: unlimited
+    # At this limit, a new connection replaces the one that has been idle the longest, or is rejected if none is idle.
+    max_conns: int = 4096
+    max_conns_per_client: int = 100  # open connections per address (0 means unlimited)
     max_head_bytes: int = 16 << 10  # request line and headers
     max_headers: int = 128
     max_body_bytes: int = 1 << 20
-    head_s: float = 10  # from the first byte of a head to its last
+    head_s: float = 10  # time allowed from the first byte of the request line to the end of the headers
     body_s: float = 60
-    idle_s: float = 3600  # between two requests
-    unread_s: float = 60  # while the client reads no byte of a response
+    idle_s: float = 3600  # time allowed between requests
+    unread_s: float = 60  # how long a client can go without reading any of a response

@@ -1,8 +1,8 @@
-"""Link faults of a live server: delays, duplicates, or drops sent messages, and holds or drops received ones.
+"""Link faults for a live server.
 
-The TCP connections stay open. To the protocol a cut looks like a partition: no messages arrive. Delays, losses and
-duplicates follow the models of the simulated network (`raftsim.server.faults.link_model`). The sending end loses,
-duplicates and delays messages; the receiving end cuts, clogs and holds.
+The sender drops, duplicates, and delays messages, using the same models as the simulated network
+(`raftsim.server.faults.link_model`). The receiver applies cuts, clogs, and holds. TCP connections stay open throughout,
+so to the protocol a cut looks like a partition in which messages simply don't arrive.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from raftsim.server.peer_messages import PeerMessage
 from raftsim.server.ports import Observer
 from raftsim.trace.events import DROP, DUPLICATE
 
-MAX_HELD: Final = 10_000  # messages; further ones are not held
+MAX_HELD: Final = 10_000  # messages beyond this limit aren't held
 
-Act = Callable[[PeerMessage], object]  # the final step for a message: send it or deliver it
+Act = Callable[[PeerMessage], object]  # the final step for a message, which either sends or delivers it
 
 
 class Hold:
-    """Received messages that are held back, each under a growing number with the time of its arrival."""
+    """Received messages that are being held back, each with a sequence number and an arrival time."""
 
     def __init__(self, match: Match, limit: int | None) -> None:
         self.caught = 0
@@ -40,7 +40,9 @@ class Hold:
         self._limit = MAX_HELD if limit is None else limit
 
     def takes(self, message: PeerMessage, act: Act) -> bool:
-        """Whether this hold keeps `message`. If so, the hold calls `act` later."""
+        """Hold `message` if it matches, and return whether it did. `action` is called if the message is later
+        delivered.
+        """
         if not isinstance(message, Message) or self.caught >= self._limit or not self._match.fits(message):
             return False
         self.caught += 1
@@ -49,10 +51,15 @@ class Hold:
 
 
 class LinkFaults:
-    """The link faults of one server. `blocked` are the ids of peers without any traffic, in both directions.
+    """The link faults on one server.
 
-    `cuts`: links cut in one direction; `clogs`: link -> the time at which it delivers again; `models`: peer -> the
-    model of the link to it; `holds`: by name. `felt` counts the effects by link, `dropped` the messages lost to cuts.
+    - `blocked` holds the IDs of peers whose traffic is blocked in both directions.
+    - `cuts` holds the links that are cut in one direction.
+    - `clogs` maps each link to the time when it resumes delivery.
+    - `models` maps each peer to the model for the link to that peer.
+    - `holds` maps names to holds.
+    - `felt` counts the faults that took effect on each link.
+    - `dropped` counts the messages lost to cuts.
     """
 
     def __init__(self) -> None:
@@ -67,13 +74,13 @@ class LinkFaults:
         self._journeys = LinkModel(Random())
 
     def block(self, peer_ids: Iterable[str]) -> None:
-        """Block exactly these peers; an empty list unblocks all."""
+        """Block exactly these peers. An empty list unblocks all peers."""
         self.blocked = frozenset(peer_ids)
 
     def send(self, message: PeerMessage, transmit: Callable[[PeerMessage], bool]) -> bool:
-        """Call `transmit` for every copy of `message` when it is due. False: the message was certainly not sent."""
+        """Call `transmit` for each copy of `message` when it's due. Return False only if it definitely wasn't sent."""
         if self._is_cut(message, message.dst):
-            return True  # the sender cannot notice a partition
+            return True  # a sender can't detect a partition
         model = self.models.get(message.dst)
         if model is None:
             return transmit(message)
@@ -96,7 +103,7 @@ class LinkFaults:
         return True
 
     def arrive(self, message: PeerMessage, hand_in: Act) -> None:
-        """Call `hand_in` for a received message: at once, later or never."""
+        """Call `deliver` with a received message, either immediately, later, or never."""
         if any(hold.takes(message, hand_in) for hold in self.holds.values()):
             return
         link = (message.src, message.dst)
@@ -108,11 +115,12 @@ class LinkFaults:
             hand_in(message)
 
     def silences(self, peer: str) -> bool:
-        """Whether no signal of this peer gets through, not even a refused connection."""
+        """Return whether nothing from this peer gets through, not even a "connection refused" error."""
         return peer in self.blocked or any(link[0] == peer for link in self.cuts)
 
     def release(self, name: str, verb: str, numbers: Iterable[int]) -> None:
-        """Deliver, drop or duplicate (`verb`) these messages of a hold. Numbers that it does not have are ignored."""
+        """Deliver, drop, or duplicate the given messages in a hold, depending on `verb`. Unknown numbers are ignored.
+        """
         hold = self.holds[name]
         for number in [number for number in numbers if number in hold.held]:
             _, message, hand_in = hold.held[number] if verb == "duplicate" else hold.held.pop(number)
@@ -142,6 +150,6 @@ class LinkFaults:
 
 
 def _do(act: Act, message: PeerMessage) -> None:
-    """Run `act`. Ignore a ProtocolViolation, because the connection that brought the message has read on."""
+    """Run `action`, ignoring any ProtocolViolation because the connection that carried the message has moved on."""
     with suppress(ProtocolViolation):
         act(message)

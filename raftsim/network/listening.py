@@ -14,14 +14,14 @@ from raftsim.network.tls.ports import Complain, TlsPorts
 from raftsim.network.wire import refusal
 from raftsim.network.wire.foreign_protocols import foreign_protocol
 
-BACKLOG: Final = 512  # connections that the kernel queues until they are accepted
+BACKLOG: Final = 512  # number of connections that the kernel queues until they're accepted
 
 
 def stop_listening(server: asyncio.Server) -> None:
-    """Stop accepting connections, and close `server` in the next iteration of the event loop.
+    """Stop accepting connections, and close `server` on the next event loop iteration.
 
-    If the server closed in the same iteration in which asyncio accepts a connection, asyncio would forget that
-    connection: it would stay open and unanswered until the garbage collector finds it.
+    If the server were closed in the same iteration that asyncio accepts a connection, asyncio would lose track of that
+    connection. It would stay open with no response until it was garbage collected.
     """
     loop = server.get_loop()
     with contextlib.suppress(NotImplementedError):  # Windows, which accepts one connection at a time
@@ -31,7 +31,7 @@ def stop_listening(server: asyncio.Server) -> None:
 
 
 def cannot_listen(error: OSError, whom: str, address: str) -> OSError:
-    """`error` with a message for the operator: the address, and the reason without an error number."""
+    """Return a copy of `error` with an operator-friendly message that gives the address and omits the errno."""
     why = os.strerror(error.errno) if error.errno and error.errno > 0 else str(error)
     return OSError(error.errno, f"cannot listen for {whom} on {address}: {why}")
 
@@ -44,9 +44,10 @@ async def listen(
     complain: Complain,
     api_url: str,
 ) -> asyncio.Server:
-    """Listen, and call `connect` for every connection, before its TLS handshake. Raises OSError with a readable text.
+    """Start listening, and call `connect` for each new connection before its TLS handshake.
 
-    `api_url`: the HTTP API of this server, for clients that took the RPC port for it.
+    `api_url` is the URL of this server's HTTP API, which is shown to clients that connect to the RPC port by mistake.
+    Raises OSError with a user-facing message.
     """
 
     def accepted() -> asyncio.Protocol:
@@ -61,7 +62,7 @@ async def listen(
 
 
 def refuse_cleartext(api_url: str, data: bytes) -> tuple[bytes, str]:
-    """The answer to a connection without TLS that began with `data`, and the reason for the log."""
+    """Return the response and the log message for a plaintext connection whose first bytes are `data`."""
     foreign = foreign_protocol(data)
     if foreign is not None and foreign.requests:
         return foreign.response(api_url), foreign.at_rpc_port(api_url)

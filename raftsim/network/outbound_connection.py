@@ -18,11 +18,11 @@ from raftsim.server.peer_messages import PeerInfo
 
 
 class Outbound(Connection):
-    """The dialling end. `greeted` resolves to the peer, or fails with the reason why there is no connection."""
+    """The dialing end of a connection. `greeted` resolves to the peer's info, or raises the reason for the failure."""
 
     def __init__(self, port: RpcPort, peer_id: str) -> None:
         super().__init__(port)
-        self._peer: PeerInfo  # once its Hello is accepted
+        self._peer: PeerInfo  # set once the peer's Hello is accepted
         self.peer_id = peer_id
         self.greeted: asyncio.Future[PeerInfo] = asyncio.get_running_loop().create_future()
         self.violation: ProtocolViolation | None = None
@@ -41,13 +41,14 @@ class Outbound(Connection):
         except ProtocolViolation as violation:
             self.violation = violation
             if not self.greeted.done():
-                # Not as IdentityTaken, which stops this server: the other side has not proved the key.
+                # Don't pass on IdentityTaken, which would stop this server. The other side hasn't proved that it has
+                # the key yet.
                 is_unproved = isinstance(violation, refusal.IdentityTaken)
                 self.greeted.set_exception(ProtocolViolation(str(violation)) if is_unproved else violation)
             self.abort()
 
     def _take(self, payload: bytes) -> None:
-        """Take the Hello of the peer, then its proof if both servers have a key. Raises ProtocolViolation."""
+        """Handle the peer's Hello, followed by its proof if both servers have a key. Raises ProtocolViolation."""
         if self.hellos:
             self.key.check(payload, cluster_key.ACCEPTOR, *self.hellos)
             self.transport.write(self.key.proof(cluster_key.DIALLER, *self.hellos))
@@ -66,7 +67,7 @@ class Outbound(Connection):
         super().connection_lost(error)
 
     async def close(self) -> None:
-        """Close after everything is sent, or after `linger_s`."""
+        """Close the connection once all data is sent, waiting at most `linger_s`."""
         self.transport.close()
         try:
             async with asyncio.timeout(self.limits.linger_s):

@@ -23,11 +23,15 @@ logger: Final = logging.getLogger("raftsim.rpc")
 
 
 class Link:
-    """Dials at once. `up` is called for every new connection, `lost` for every one that breaks. `refused` is called
-    when the peer refuses the next connection after a break: its process has ended. `rejected` gets the
-    reason when one of the two servers does not accept the other.
+    """An outbound link to a peer, which starts dialing as soon as it's created.
 
-    Without `port.tls` nothing is encrypted. `task` ends after the link is closed and everything is cleaned up.
+    - `up` is called each time a connection is established.
+    - `lost` is called each time a connection breaks.
+    - `refused` is called if the next attempt after a break gets "connection refused", which means that the peer's
+      process has exited.
+    - `rejected` is called with the reason if either server rejects the other.
+
+    The link is unencrypted unless `port.tls` is set. `task` finishes once the link is closed and cleaned up.
     """
 
     def __init__(
@@ -52,10 +56,10 @@ class Link:
         self._on_lost = lost
         self._on_refused = refused
         self._on_rejected = rejected
-        self._was_up = False  # a connection broke, and the link does not know yet whether the peer's process has ended
+        self._was_up = False  # A connection broke, and it's not yet known whether the peer's process has exited.
         self._loop = asyncio.get_running_loop()
         self._connection: Outbound | None = None  # None while the link is down
-        self._queue: list[bytes] = []  # the frames of this turn, to be sent together
+        self._queue: list[bytes] = []  # frames from this turn, which are sent together
         self._queued_bytes = 0
         self._redial = asyncio.Event()
         self.task = self._loop.create_task(self._run(), name=f"link to {peer_id}")
@@ -65,7 +69,7 @@ class Link:
         return self._transport() is not None
 
     def send(self, frame: bytes) -> bool:
-        """Send `frame` together with the others of this turn. False: the link is down or its buffer is full."""
+        """Queue `frame` to be sent at the end of this turn. Return False if the link is down or its buffer is full."""
         self.used = True
         transport = self._transport()
         if transport is None:
@@ -79,7 +83,7 @@ class Link:
         return True
 
     def redial(self) -> None:
-        """Dial at once instead of waiting for the next attempt: the peer is known to run."""
+        """Dial immediately instead of waiting for the next attempt. Call this when the peer is known to be up."""
         self._redial.set()
 
     def close(self) -> None:
@@ -88,7 +92,7 @@ class Link:
         self.task.cancel()
 
     def abort(self) -> None:
-        """Close the link at once."""
+        """Close the link immediately."""
         if self._connection is not None:
             self._connection.abort()
         self.task.cancel()
@@ -114,7 +118,9 @@ class Link:
                 await self._carry(await self._dial())
                 wait_s = self._limits.reconnect_min_s
                 now_s = self._loop.time()
-                if now_s - hurried_s >= wait_s:  # otherwise a peer that closes at once would keep this loop busy
+                # Rate-limit immediate redials, or a peer that closes every connection right away would cause a busy
+                # loop.
+                if now_s - hurried_s >= wait_s:
                     hurried_s = now_s
                     continue
             except refusal.OtherCluster as error:
@@ -129,7 +135,7 @@ class Link:
                     self._was_up = False
                     self._on_refused(self.peer_id)
             try:
-                # Jitter: servers that lost each other at the same moment should not dial at the same moment.
+                # Add jitter, so that servers that disconnected at the same time don't redial at the same time.
                 async with asyncio.timeout(wait_s * self._rng.uniform(0.5, 1.0)):
                     await self._redial.wait()
                 wait_s = self._limits.reconnect_min_s
@@ -153,7 +159,7 @@ class Link:
         return connection if self._port.tls is None else self._port.tls.dial_peer(connection, refusal=encode_refusal)
 
     async def _carry(self, connection: Outbound) -> None:
-        """Use an open connection until it ends."""
+        """Use an established connection until it closes."""
         logger.info("connected to %r at %s", self.peer_id, self.address)
         self._was_up = False
         self._connection = connection

@@ -20,9 +20,9 @@ _READ_BYTES: Final = 64 << 10
 async def dial(
     host: str, port: int, tls: TlsPorts | None, *, any_region: bool = False
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """Open a connection. Raises OSError. A failed TLS handshake raises TlsError at the first read.
+    """Open a connection. Raises OSError, but a failed TLS handshake raises TlsError on the first read instead.
 
-    `any_region`: see `TlsPorts.dial_peer`.
+    See `TlsPorts.dial_peer` for `any_region`.
     """
     loop = asyncio.get_running_loop()
     reader = asyncio.StreamReader(loop=loop)
@@ -36,7 +36,7 @@ async def dial(
 
 
 class FrameReader:
-    """Reads a stream frame by frame. Raises TimeoutError when nothing arrives for `silence_s`."""
+    """Reads frames from a stream. Raises TimeoutError if nothing arrives for `silence_s`."""
 
     def __init__(self, reader: asyncio.StreamReader, max_frame_bytes: int, silence_s: float | None = None) -> None:
         self._reader = reader
@@ -45,7 +45,7 @@ class FrameReader:
         self._payloads: deque[bytes] = deque()
 
     async def next(self) -> bytes | None:
-        """The payload of the next frame, None at the end of the stream. Raises ProtocolViolation if it is too long."""
+        """Return the next frame's payload, or None at EOF. Raises ProtocolViolation if the frame is too large."""
         while not self._payloads:
             async with asyncio.timeout(self._silence_s):
                 data = await self._reader.read(_READ_BYTES)
@@ -55,7 +55,7 @@ class FrameReader:
         return self._payloads.popleft()
 
     async def expect(self) -> bytes:
-        """As `next`; the end of the stream is a ProtocolViolation."""
+        """Like `next`, but raise ProtocolViolation at EOF."""
         payload = await self.next()
         if payload is None:
             raise ProtocolViolation("it ended the connection without a word")
@@ -63,9 +63,9 @@ class FrameReader:
 
 
 async def ask(frames: FrameReader, writer: asyncio.StreamWriter, question: bytes, key: ClusterKey) -> bytes:
-    """Send the frame `question`. Returns the payload of the answer, after both servers have proved their key.
+    """Send the `request` frame and return the response payload, once both servers have proved that they have the key.
 
-    Raises ProtocolViolation when the other server refuses, or has no key or another one.
+    Raises ProtocolViolation if the other server rejects the request, or if its key is missing or different.
     """
     writer.write(question)
     first = await frames.expect()
@@ -83,9 +83,9 @@ async def ask(frames: FrameReader, writer: asyncio.StreamWriter, question: bytes
 def demand_certificate(
     transport: asyncio.BaseTransport, tls: TlsPorts | None, write: Callable[[bytes], None], region: str = ""
 ) -> None:
-    """Raise ProtocolViolation unless the other side has the certificate of a server in `region`, by default this one.
+    """Raise ProtocolViolation unless the other side has a server certificate for `region` (by default, this region).
 
-    Called before its message has any effect.
+    Call this before acting on its message.
     """
     objection = tls.objection(transport.get_extra_info("peercert") or {}, region) if tls is not None else ""
     if objection:

@@ -1,6 +1,7 @@
-"""Streams a server's log to another server whose client is following it. Has both ends and their messages.
+"""Streams a server's log to another server, on behalf of a client there. Defines both ends and their messages.
 
-Every frame after the first holds the lines of one window of time as text; it is empty if there were none.
+Every frame after the first contains the text of the lines logged during one time window, and is empty if there were
+none.
 """
 
 from __future__ import annotations
@@ -23,27 +24,31 @@ from raftsim.raft.errors import ProtocolViolation
 
 LOG_MAGIC: Final = "raftsim-log"
 LEVELS: Final = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
-WINDOW_S: Final = 0.2  # the length of a window
-MAX_LINES_BYTES: Final = 4 << 20  # the limit for the lines of a window
-SILENT_S: Final = 10.0  # without a frame for so long, the connection is closed
-_MAX_UNREAD_BYTES: Final = 256 << 10  # above this, lines stay in the tap, whose buffer is limited, too
+WINDOW_S: Final = 0.2  # length of each window
+MAX_LINES_BYTES: Final = 4 << 20  # maximum size of the lines in one window
+SILENT_S: Final = 10.0  # close the connection if no frame arrives for this long
+_MAX_UNREAD_BYTES: Final = 256 << 10  # above this, lines stay in the tap, whose buffer is also bounded
 
 
 class LogTap(Protocol):
-    """The log of this server for one follower."""
+    """A subscription to this server's log, for a single reader."""
 
     def take(self) -> bytes:
-        """The lines since the last call, each with its newline. If lines were dropped, the last one tells how many."""
+        """Return the newline-terminated lines logged since the last call.
+
+        If any lines were dropped, the last line says how many.
+        """
 
     def close(self) -> None:
-        """Stop following."""
+        """Unsubscribe from the log."""
 
 
 @dataclass(frozen=True, slots=True)
 class LogWanted:
-    """The request. `level` is the lowest of LEVELS that is wanted; `location`: with the source file and line.
+    """A request to stream a server's log.
 
-    `nonce`: see `cluster_key.py`.
+    `level` is the lowest of LEVELS to include, and `location` adds the source file and line number. See
+    `wire/cluster_key.py` for `nonce`.
     """
 
     cluster_id: str
@@ -61,25 +66,25 @@ LOG_BEGINS: Final = frame(pack((LOG_MAGIC, 1)))
 
 
 def encode_wanted(wanted: LogWanted) -> bytes:
-    """The request as a whole frame."""
+    """Encode the request as a complete frame."""
     return frame(pack((LOG_MAGIC, *_WANTED.to_plain(wanted))))
 
 
 def decode_wanted(payload: bytes) -> LogWanted | None:
-    """The request, or None if the frame is another message. Raises ProtocolViolation for a malformed request."""
+    """Decode a log request, or return None for any other message. Raises ProtocolViolation if it's malformed."""
     plain = after_magic(payload, LOG_MAGIC)
     return None if plain is None else _WANTED.from_plain(plain)
 
 
 def check_begins(payload: bytes) -> None:
-    """Check the first frame of the answer. Raises ProtocolViolation when the server refuses."""
+    """Check the first frame of the response. Raises ProtocolViolation if the server rejected the request."""
     if frame(payload) != LOG_BEGINS:
         unrefused(payload)
         raise ProtocolViolation("it does not tell its log")
 
 
 class LogLink:
-    """The sending end. `begins`: the first frames. Call `closed` when the connection has ended."""
+    """The sending end of a log stream. `first_frames` is written first. Call `closed` when the connection closes."""
 
     def __init__(self, transport: asyncio.Transport, tap: LogTap, begins: bytes = LOG_BEGINS) -> None:
         self._transport = transport
@@ -101,9 +106,10 @@ class LogLink:
 async def follow_log(
     address: str, wanted: LogWanted, tls: TlsPorts | None, key: ClusterKey = NO_KEY
 ) -> AsyncGenerator[bytes, None]:
-    """Yields the log lines of the server at `address` until it ends, first b"" when it has accepted the request.
+    """Yield log lines from the server at `address` until the stream ends.
 
-    Raises OSError when the server cannot be reached or falls silent, and ProtocolViolation when it refuses.
+    The first item is b"", which signals that the server accepted the request. Raises OSError if the server is
+    unreachable or stops sending, and ProtocolViolation if it rejects the request.
     """
     async with asyncio.timeout(CONNECT_S):
         reader, writer = await dial(*endpoint(address), tls)

@@ -1,4 +1,4 @@
-"""The settings and callbacks that all connections of a server's RPC port share."""
+"""The settings and callbacks shared by all connections on a server's RPC port."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from raftsim.server.requests import Outcome, Request
 
 
 class Service(Protocol):
-    """The methods of a server that its connections with clients and non-members call."""
+    """The server methods that handle requests from clients and non-members."""
 
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None: ...
     def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None: ...
@@ -34,12 +34,14 @@ CheckIdentity = Callable[[PeerInfo, str, Callable[[str], None]], None]  # see `I
 
 @dataclass(slots=True)
 class RpcPort:
-    """The settings of a server's connections in both directions, and the functions that handle received messages.
+    """The settings for a server's inbound and outbound connections, and the handlers for received messages.
 
-    `greeted` is called for every peer that dials in, `deliver` with its payloads. If `deliver` raises
-    ProtocolViolation, the connection is closed. With `tls`, both sides show certificates, and only the certificate of a
-    server makes a connection a peer's. `api_url`: the HTTP API of this server, for clients that took the RPC port for
-    it.
+    `greeted` is called for each peer that dials in, and `deliver` is called with that peer's payloads. If `deliver`
+    raises ProtocolViolation, the connection is closed.
+
+    With `tls`, both sides present certificates, and a connection is only treated as a peer if it has a server
+    certificate. `api_url` is the URL of this server's HTTP API, which is shown to clients that connect to the RPC port
+    by mistake.
     """
 
     mine: Hello
@@ -51,5 +53,5 @@ class RpcPort:
     check_identity: CheckIdentity
     greeted: Callable[[PeerInfo], None]
     deliver: Callable[[PeerInfo, bytes], None]
-    service: Service = field(init=False)  # handles the requests of clients; set before the port opens
-    time_slices: TimeSlices = field(default_factory=TimeSlices)  # for long answers to clients
+    service: Service = field(init=False)  # handles client requests, and is set before the port opens
+    time_slices: TimeSlices = field(default_factory=TimeSlices)  # used to encode large client responses

@@ -24,15 +24,16 @@ TURN_S: Final = 0.1
 
 
 class TimeSlices:
-    """`run` may be called by many tasks of one event loop."""
+    """A time-slice scheduler. Any number of tasks on the same event loop can call `run` concurrently."""
 
     def __init__(self) -> None:
-        self._left_s = SLICE_S  # of the slice for new works in this iteration of the loop
+        self._left_s = SLICE_S  # time left in this iteration's slice for new jobs
         self._renewal = asyncio.Event()
         self._turn = asyncio.Lock()
 
     async def run(self, work: Slices[T]) -> T:
-        """Do the work, and return its result. Each `next` of the generator should take much less than a slice."""
+        """Run `work` to completion and return its result. Each step of the generator should take far less than a slice.
+        """
         with closing(work):
             end = None
             taken_s = 0.0
@@ -66,9 +67,9 @@ class TimeSlices:
 
 
 def _advance(work: Slices[T], for_s: float) -> tuple[T] | None:
-    """Go on with the work for this CPU time. Returns its result in a tuple, or None before the end."""
+    """Run `work` for `for_s` seconds of CPU time. Return its result in a tuple, or None if it hasn't finished."""
     end_s = time.thread_time() + for_s
-    look_s = time.perf_counter() + for_s  # CPU time takes much longer to read
+    look_s = time.perf_counter() + for_s  # poll the wall clock, because reading CPU time is much slower
     try:
         while True:
             next(work)

@@ -1,7 +1,8 @@
-"""The network port over TCP: a link to every peer, and a listener for the links of peers to this server.
+"""The TCP implementation of the network port, with an outbound link to each peer and a listener for inbound links.
 
-Servers outside the configuration may connect, because this server may not know the newest configuration yet. They are
-called guests: the address in their Hello is remembered for replies, and the link to them is closed when it is idle.
+Servers outside the configuration are allowed to connect, because this server's configuration may be out of date.
+They're called guests. The address in a guest's Hello is saved for replies, and the link to a guest is closed when it
+goes idle.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ from raftsim.trace.events import DELIVER
 
 
 class Receiver(Service, Protocol):
-    """The methods of a server that the network calls."""
+    """The server methods that the network calls."""
 
     def receive(self, message: PeerMessage) -> None: ...
     def peer_seen(self, info: PeerInfo) -> None: ...
@@ -44,7 +45,7 @@ class Receiver(Service, Protocol):
 
 
 class TcpNetwork:
-    """Implements `server.ports.Network`. `dropped` counts messages that were too large or found a full buffer."""
+    """Implements `server.ports.Network`. `dropped` counts messages that were too large or didn't fit in the buffer."""
 
     def __init__(
         self,
@@ -84,19 +85,19 @@ class TcpNetwork:
         self._listener = Listener(self._port)
         self._node: Receiver | None = None
         self._peers: dict[str, str] = {}
-        self._hello_addresses: dict[str, str] = {}  # newer addresses of peers, from the Hellos that they sent
-        self._guests: dict[str, str] = {}  # id -> address, the oldest first
-        self._links: dict[str, Link] = {}  # links to all peers, and to guests that get messages
-        self._tasks: set[asyncio.Task[None]] = set()  # the tasks of these links and of those that are being closed
+        self._hello_addresses: dict[str, str] = {}  # peer addresses from Hellos, which override the configuration
+        self._guests: dict[str, str] = {}  # ID -> address, oldest first
+        self._links: dict[str, Link] = {}  # links to all peers, and to guests that this server is sending to
+        self._tasks: set[asyncio.Task[None]] = set()  # tasks for these links, including links that are closing
         self._expiries: dict[str, asyncio.TimerHandle] = {}
 
     async def start(self, node: Receiver, listen: tuple[str, int]) -> None:
-        """Listen for peers. Raises OSError, with a readable message, when the port cannot be opened."""
+        """Listen for peers. Raises OSError with a user-facing message if the port can't be opened."""
         self._node = self._port.service = node
         await self._listener.start(*listen)
 
     async def stop(self) -> None:
-        """Send what is queued, then close all connections."""
+        """Send any queued messages, then close all connections."""
         self._guests.clear()
         for peer_id in list(self._links):
             self._close(peer_id)
@@ -106,13 +107,13 @@ class TcpNetwork:
             await asyncio.wait(self._tasks)
 
     def abort(self) -> None:
-        """Close all connections at once. `stop` must still be called."""
+        """Close all connections immediately. The caller must still call `stop`."""
         for link in self._links.values():
             link.abort()
         self._claims.abort()
         self._listener.abort()
 
-    # implementation of the port
+    # The Network interface
 
     def send(self, message: PeerMessage) -> bool:
         return self._transmit(message) if self._faults is None else self._faults.send(message, self._transmit)
@@ -137,7 +138,7 @@ class TcpNetwork:
     def set_peers(self, addresses: Mapping[str, str]) -> None:
         for peer_id in sorted(self._peers.keys() - addresses.keys()):
             self._close_when_idle(peer_id, self._limits.linger_s)
-        # A configuration with a new address for a peer is newer than the address in its Hello.
+        # If the configuration changes a peer's address, it supersedes the address from that peer's Hello.
         same = addresses.items() & self._peers.items()
         self._hello_addresses = {
             peer_id: self._hello_addresses[peer_id] for peer_id, _ in same if peer_id in self._hello_addresses
@@ -151,7 +152,8 @@ class TcpNetwork:
         return self._faults is not None and self._faults.silences(peer)
 
     def found(self, peer: PeerInfo, process: str) -> None:
-        """A server of this cluster is known to run at this address. If it is a peer, dial it there."""
+        """Handle a server in this cluster that's known to be up at `peer.address`. If it's a peer, dial that address.
+        """
 
         def dial_unless_rejected(conflict: str) -> None:
             if not conflict:
@@ -160,7 +162,7 @@ class TcpNetwork:
         self.check_identity(peer, process, dial_unless_rejected)
 
     def check_identity(self, peer: PeerInfo, process: str, then: Callable[[str], None]) -> None:
-        """See `IdentityClaims.check`. A conflict is reported to the node."""
+        """Run `IdentityClaims.check`, and also report any conflict to the node."""
 
         def report(conflict: str) -> None:
             if conflict and self._node is not None:
@@ -171,14 +173,14 @@ class TcpNetwork:
 
     def _runs_at(self, peer: PeerInfo) -> None:
         if peer.id in self._peers:
-            # The configuration may still have its old address, and cannot change without this link.
+            # The configuration may still have the peer's old address, and it can't be updated without this link.
             self._hello_addresses[peer.id] = peer.address
             self._dial(peer.id, peer.address).redial()
 
-    # links
+    # Outbound links
 
     def _dial(self, peer_id: str, address: str) -> Link:
-        """The link to this peer at this address; a new one if there is none."""
+        """Return the link to this peer at this address, creating it if necessary."""
         link = self._links.get(peer_id)
         if link is not None and link.address == address:
             return link
@@ -218,7 +220,7 @@ class TcpNetwork:
             expiry.cancel()
 
     def _close_when_idle(self, peer_id: str, idle_s: float) -> None:
-        """Close the link after it was unused for `idle_s` to twice that time."""
+        """Close the link once it has been idle for between `idle_s` and twice that long."""
         self._keep(peer_id)
         self._links[peer_id].used = False
         loop = asyncio.get_running_loop()
@@ -230,10 +232,10 @@ class TcpNetwork:
         else:
             self._close(peer_id)
 
-    # incoming connections and messages
+    # Inbound connections and messages
 
     def _greeted(self, peer: PeerInfo) -> None:
-        """A peer dialled in, so it runs: dial it at once."""
+        """Dial a server immediately after it dials in, since it's evidently up."""
         if peer.id in self._peers:
             self._runs_at(peer)
             return

@@ -14,18 +14,19 @@ T = TypeVar("T")
 
 
 class Worker(Generic[T]):
-    """A thread that calls `work` with all waiting jobs, in order.
+    """A thread that calls `work` with each batch of queued jobs, in order.
 
-    Fail-stop: after an exception in `work` the thread ends, and `on_failure` gets one sentence in the event loop.
+    Errors are fail-stop. If `work` raises an exception, the thread exits and `on_failure` is called on the event loop
+    with a one-line message.
     """
 
     def __init__(self, name: str, work: Callable[[list[T]], None], on_failure: Callable[[str], None]) -> None:
         self._work = work
         self._on_failure = on_failure
-        self._queue: SimpleQueue[T | None] = SimpleQueue()  # None ends the thread
+        self._queue: SimpleQueue[T | None] = SimpleQueue()  # None tells the thread to exit
         self._ended = asyncio.Event()
         self._loop = asyncio.get_running_loop()
-        # A daemon thread, so that a disk that hangs for ever cannot keep the process from exiting.
+        # Use a daemon thread, so that a hung disk can't prevent the process from exiting.
         self._thread = threading.Thread(target=self._run, name=name, daemon=True)
 
     def start(self) -> None:
@@ -35,8 +36,8 @@ class Worker(Generic[T]):
         self._queue.put(job)
 
     async def stop(self) -> None:
-        """Finish the submitted jobs, then end the thread."""
-        if self._thread.ident is not None:  # it was started
+        """Finish the submitted jobs, then stop the thread."""
+        if self._thread.ident is not None:  # the thread was started
             self._queue.put(None)
             await self._ended.wait()
             self._thread.join()
@@ -52,12 +53,13 @@ class Worker(Generic[T]):
         self._loop.call_soon_threadsafe(self._ended.set)
 
     def _next_batch(self) -> list[T]:
-        """All waiting jobs, at least one; an empty list at the end."""
+        """Wait for at least one job and return all queued jobs, or return an empty list once the worker is stopped."""
         jobs: list[T] = []
-        while not jobs or not self._queue.empty():  # no other thread takes jobs, so `get` cannot block here
+        # No other thread takes jobs, so `get` only blocks while the batch is empty.
+        while not jobs or not self._queue.empty():
             job = self._queue.get()
             if job is None:
-                self._queue.put(None)  # found again after this batch
+                self._queue.put(None)  # put it back, so that the next call sees it
                 break
             jobs.append(job)
         return jobs

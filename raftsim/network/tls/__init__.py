@@ -7,4 +7,4 @@ module that needs the `cryptography` library, which the `tls` extra installs.
 
 
 class TlsError(OSError):
-    """A certificate, a key or a handshake failed. The message is one sentence, in which "it" is the other side."""
+    """A certificate, key, or handshake error. The message is a single line."""

@@ -1,6 +1,6 @@
-"""Creates and describes a cluster's certificate authority and the certificates that it signs.
+"""Creates and describes a cluster's certificate authority (CA) and the certificates that it signs.
 
-As in Nomad, keys are EC P-256, and a description has the rows of `nomad tls ca info` or `nomad tls cert info`.
+As in Nomad, keys are EC P-256. Descriptions have the same rows as `nomad tls ca info` and `nomad tls cert info`.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _SignerKey = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
 
 @dataclass(frozen=True, slots=True)
 class Issued:
-    """A certificate and its key in PEM form."""
+    """A certificate and its key, in PEM format."""
 
     certificate: bytes
     key: bytes
@@ -59,7 +59,7 @@ class Names:
 
 
 def names_of(role: str, region: str, domain: str, *, dns: Sequence[str] = (), ips: Sequence[str] = ()) -> Names:
-    """The names that Nomad puts into the certificates of a role, after the given ones."""
+    """Return the given names, followed by the names that Nomad includes in certificates for `role`."""
     name = f"{role}.{region}.{domain}"
     usual = [name, f"{role}.{region}.nomad", f"{role}.global.nomad", "localhost"]  # duplicates are removed below
     own_ips = [] if role == _CLI else ["127.0.0.1"]
@@ -69,10 +69,10 @@ def names_of(role: str, region: str, domain: str, *, dns: Sequence[str] = (), ip
 def create_ca(
     *, common_name: str = "", days: int = 1825, permitted: Sequence[str] = (), subject: Mapping[str, str] | None = None
 ) -> Issued:
-    """Create an authority. If `permitted` names domains, it can sign only for these.
+    """Create a CA. If `permitted` lists any domains, the CA can only sign certificates for those domains.
 
-    `subject` may have country, province, locality, street_address, postal_code, organization and organizational_unit.
-    Raises TlsError for values that a certificate cannot hold.
+    The keys of `subject` can be country, province, locality, street_address, postal_code, organization, and
+    organizational_unit. Raises TlsError if a value isn't valid in a certificate.
     """
     key = ec.generate_private_key(ec.SECP256R1())
     serial = _serial()
@@ -98,7 +98,7 @@ def create_ca(
 
 
 def create_certificate(ca: bytes, ca_key: bytes, names: Names, *, days: int = 365) -> Issued:
-    """Create a certificate signed by the authority. `ca` and `ca_key` are in PEM form. Raises TlsError."""
+    """Create a certificate signed by the CA. `ca` and `ca_key` are in PEM format. Raises TlsError."""
     authority, signer = _authority(ca, ca_key)
     key = ec.generate_private_key(ec.SECP256R1())
     try:
@@ -122,7 +122,7 @@ def create_certificate(ca: bytes, ca_key: bytes, names: Names, *, days: int = 36
 
 
 def read_certificate(pem: bytes) -> x509.Certificate:
-    """The first certificate in `pem`. Raises TlsError."""
+    """Return the first certificate in `pem`. Raises TlsError."""
     try:
         return x509.load_pem_x509_certificate(pem)
     except ValueError:
@@ -130,7 +130,7 @@ def read_certificate(pem: bytes) -> x509.Certificate:
 
 
 def permitted_domains(certificate: x509.Certificate) -> list[str]:
-    """The only domains that an authority may sign for; empty: all."""
+    """Return the domains that a CA is restricted to, or an empty list if it's unrestricted."""
     constraints = _extension(certificate, x509.NameConstraints)
     permitted = constraints.permitted_subtrees if constraints else None
     return [name.value for name in permitted or () if isinstance(name, x509.DNSName)]
@@ -159,13 +159,13 @@ def _authority(ca: bytes, ca_key: bytes) -> tuple[x509.Certificate, _SignerKey]:
 
 
 def _dns_name(name: str) -> x509.DNSName:
-    """`name` may begin with a wildcard, and a domain with a dot. Raises ValueError."""
+    """Validate a DNS name, which may start with a wildcard or, for a domain, a dot. Raises ValueError."""
     host_of(re.sub(r"^\*?\.", "", name))
     return x509.DNSName(name)
 
 
 def _check_permitted(authority: x509.Certificate, names: Names) -> None:
-    """Refuse names for which no client would accept the authority's signature."""
+    """Raise TlsError if a name is outside the CA's permitted domains, since no client would accept the certificate."""
     permitted = permitted_domains(authority)
     for name in names.dns:
         if permitted and not any(name == domain or name.endswith(f".{domain}") for domain in permitted):
@@ -211,13 +211,13 @@ def _issued(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> I
 
 
 def describe_ca(pem: bytes) -> list[tuple[str, str]]:
-    """The rows for the certificate of an authority. Raises TlsError."""
+    """Return the rows that describe a CA certificate. Raises TlsError."""
     certificate = read_certificate(pem)
     return [*_common(certificate), ("Permitted DNS Domains", _listed(permitted_domains(certificate)))]
 
 
 def describe_certificate(pem: bytes) -> list[tuple[str, str]]:
-    """The rows for any certificate. Raises TlsError."""
+    """Return the rows that describe any certificate. Raises TlsError."""
     certificate = read_certificate(pem)
     names = _extension(certificate, x509.SubjectAlternativeName) or x509.SubjectAlternativeName([])
     return [

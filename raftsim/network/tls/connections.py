@@ -1,11 +1,11 @@
-"""TLS between a transport and a protocol: it is a protocol to the one below and a transport to the one above.
+"""A TLS layer that acts as a protocol to the transport below it, and as a transport to the protocol above it.
 
-asyncio's own TLS closes a connection after a failed handshake without sending the alert. This one sends it, so that the
-other side learns the reason, answers in plain text to a client that does not speak TLS, and reports the reason on this
-side. It also behaves the same on every event loop.
+asyncio's built-in TLS closes the connection after a failed handshake without sending the alert. This layer sends the
+alert, so the other side learns what went wrong. It also responds in plaintext to clients that aren't using TLS, reports
+the reason locally, and behaves the same on every event loop.
 
-The protocol above gets its transport at once, so its timeouts and limits apply to the handshake, too. Its output waits
-for the end of the handshake, and it gets no input before.
+The protocol above gets its transport immediately, so its timeouts and limits also cover the handshake. Its output is
+buffered until the handshake completes, and it receives no input until then.
 """
 
 from __future__ import annotations
@@ -21,25 +21,29 @@ from raftsim.network.tls.contexts import client_context
 from raftsim.network.tls.handshake_errors import TLS_REQUIRED, describe_error
 from raftsim.network.wire.foreign_protocols import HTTP_PORT, HTTP_RESPONSE
 
-LINGER_S: Final = 1.0  # after a failure, input is read for this long: a reset would discard the alert
+LINGER_S: Final = 1.0  # keep reading for this long after a failure, because a TCP reset would discard the alert
 _READ_BYTES: Final = 256 << 10
 _HANDSHAKE_RECORD: Final = 0x16
 InTheClear = Callable[[bytes], tuple[bytes, str]]
 
-# The phases.
+# Connection phases
 _SHAKING: Final = "shaking hands"
 _OPEN: Final = "open"
-_ENDING: Final = "ending"  # input is ignored; output is still sent
+_ENDING: Final = "ending"  # input is ignored, but buffered output is still sent
 
 
 class TlsLayer(asyncio.Protocol, asyncio.Transport):
-    """The TLS layer of one connection. `server_name` is the server that this side dialled; None: this side accepted.
+    """The TLS layer for one connection.
 
-    `handshake_s` limits the duration of the handshake; None if the protocol above has its own limit. `objection` checks
-    the other side's certificate before any data is sent, and returns "" or the reason to refuse it; `refusal` encodes
-    that reason for the other side. `in_the_clear` gets the first bytes of a client that does not speak TLS, and returns
-    the answer and the reason. `complain` gets the other side's address and the reason of a failure, except when the
-    connection closes before the first byte. The protocol above gets the same reason as a TlsError.
+    - `server_name` is the name of the server being dialed, or None on the accepting side.
+    - `handshake_s` is the handshake timeout, or None if the protocol above has its own.
+    - `objection` checks the other side's certificate before any data is sent. It returns the reason to reject the
+      certificate, or "" to accept it.
+    - `refusal` encodes that reason for the other side.
+    - `in_the_clear` is called with the first bytes from a client that isn't using TLS. It returns the response to send
+      and the reason to report.
+    - `complain` is called with the remote address and the reason for a failure, unless the connection closed before the
+      first byte. The protocol above receives the same reason as a TlsError.
     """
 
     def __init__(
@@ -68,16 +72,16 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
             self._incoming, self._outgoing, server_side=not self._dials, server_hostname=server_name
         )
         self._phase = _SHAKING
-        self._began = self._dials  # the first bytes were received or sent
-        self._unsent: list[bytes] = []  # output that waits for the handshake
-        self._closes = False  # close after the handshake
+        self._began = self._dials  # whether any bytes have been sent or received
+        self._unsent: list[bytes] = []  # output that's buffered until the handshake completes
+        self._closes = False  # close once the handshake completes
         self._paused = False
-        self._ended_below = False  # the other side has closed its direction
+        self._ended_below = False  # the other side has closed its half of the connection
         self._told_end = False
         self._error: TlsError | None = None
         self._timer: asyncio.TimerHandle | None = None
 
-    # calls from the transport below
+    # Calls from the transport below
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._below = cast("asyncio.Transport", transport)
@@ -113,7 +117,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         if self._phase != _OPEN:
             return False
         self._deliver()
-        return True  # `_deliver` has closed it, unless the protocol above still wants to write
+        return True  # `_deliver` has already closed the transport, unless the protocol above still wants to write
 
     def connection_lost(self, error: Exception | None) -> None:
         self._cancel_timer()
@@ -131,10 +135,12 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
     def resume_writing(self) -> None:
         self._above.resume_writing()
 
-    # calls from the protocol above
+    # Calls from the protocol above
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """Info of the transport below. `peercert` is the other side's certificate as a dict, None when closed."""
+        """Return info from the underlying transport. `peercert` is the remote certificate as a dict, or None if not
+        open.
+        """
         if name == "peercert":
             return self._tls.getpeercert() if self._phase == _OPEN else None
         return self._below.get_extra_info(name, default)
@@ -160,10 +166,11 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
             return
         self._paused = False
         self._below.resume_reading()
-        asyncio.get_running_loop().call_soon(self._deliver)  # input that is decrypted already, but not delivered
+        # Deliver any input that was buffered while reading was paused.
+        asyncio.get_running_loop().call_soon(self._deliver)
 
     def write_eof(self) -> None:
-        """Close this direction. Input that still arrives is ignored."""
+        """Close the sending half of the connection. Any further input is ignored."""
         self._say_goodbye()
         if self._below.can_write_eof():
             self._below.write_eof()
@@ -185,7 +192,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         self._phase = _ENDING
         self._below.abort()
 
-    # internal
+    # Internal helpers
 
     def _shake_hands(self) -> None:
         try:
@@ -248,7 +255,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
 
     def _say_goodbye(self) -> None:
         if self._phase == _OPEN:
-            with contextlib.suppress(ssl.SSLError):  # unwrap wants to wait for the other side's close_notify
+            with contextlib.suppress(ssl.SSLError):  # `unwrap` raises because it wants the other side's close_notify
                 self._tls.unwrap()
             self._flush()
         self._phase = _ENDING
@@ -259,7 +266,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         self._error = error
         self._phase = _ENDING
         self._flush()
-        with contextlib.suppress(OSError, RuntimeError):  # the other side may have closed already
+        with contextlib.suppress(OSError, RuntimeError):  # the other side may have already closed the connection
             self._below.write_eof()
             self._below.resume_reading()
         self._timer = asyncio.get_running_loop().call_later(LINGER_S, self._below.abort)
@@ -270,11 +277,13 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
 
 
 class ClientTls:
-    """Certificates of a client. Files are paths, "" for none.
+    """A client's TLS configuration.
 
-    `ca_file` has the trusted authorities, by default the system's; `cert_file` and `key_file` are the client's
-    certificate. `server_name` is the name that a server's certificate must have, by default the host that is dialled.
-    Raises TlsError for files that cannot be used.
+    `ca_file` contains the CAs to trust, and defaults to the system's trust store. `cert_file` and `key_file` are the
+    client's certificate and key. Each is a path, or "" if unset. `server_name` is the name that the server's
+    certificate must have, and defaults to the host being dialed.
+
+    Raises TlsError if a file can't be used.
     """
 
     def __init__(self, *, ca_file: str = "", cert_file: str = "", key_file: str = "", server_name: str = "") -> None:
@@ -282,5 +291,5 @@ class ClientTls:
         self._server_name = server_name
 
     def dial(self, above: asyncio.Protocol, host: str) -> TlsLayer:
-        """The TLS layer for a connection to `host`."""
+        """Return the TLS layer for a connection to `host`."""
         return TlsLayer(above, self._context, server_name=self._server_name or host)

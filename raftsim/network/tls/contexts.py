@@ -1,6 +1,6 @@
 """Creates OpenSSL contexts from certificate files.
 
-Raises TlsError with the name of any file that can't be used.
+If a file can't be used, these functions raise a TlsError that includes its name.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import NoReturn
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.settings import CIPHER_SUITES, TlsSettings
 
-MAX_CA_FILES = 1000  # the limit for a directory of CA files
+MAX_CA_FILES = 1000  # maximum number of files in a CA directory
 
 _VERSIONS = {"tls12": ssl.TLSVersion.TLSv1_2, "tls13": ssl.TLSVersion.TLSv1_3}
 
@@ -20,9 +20,9 @@ _VERSIONS = {"tls12": ssl.TLSVersion.TLSv1_2, "tls13": ssl.TLSVersion.TLSv1_3}
 def client_context(
     *, ca_file: str = "", ca_path: str = "", cert_file: str = "", key_file: str = "", verify: bool = True
 ) -> ssl.SSLContext:
-    """The context of a client. Without `ca_file` and `ca_path`, the client trusts the system's authorities.
+    """Create a client context. If neither `ca_file` nor `ca_path` is set, it uses the system's trust store.
 
-    `ca_path` is a directory of PEM files. Without `verify`, the client accepts any certificate. Raises TlsError.
+    `ca_path` is a directory of PEM files. If `verify` is false, the client accepts any certificate. Raises TlsError.
     """
     context = _context(ssl.PROTOCOL_TLS_CLIENT, TlsSettings())
     if not verify:
@@ -45,9 +45,9 @@ def client_context(
 
 
 def accepting(settings: TlsSettings, *, demands_certificate: bool) -> ssl.SSLContext:
-    """The context of a listening port. Raises TlsError."""
+    """Create the context for a listening port. Raises TlsError."""
     context = _context(ssl.PROTOCOL_TLS_SERVER, settings)
-    context.num_tickets = 0  # a session ticket would let a client return without a certificate
+    context.num_tickets = 0  # a session ticket would let a client reconnect without a certificate
     context.options |= ssl.OP_NO_TICKET
     _show(context, settings.cert_file, settings.key_file)
     if demands_certificate:
@@ -57,7 +57,7 @@ def accepting(settings: TlsSettings, *, demands_certificate: bool) -> ssl.SSLCon
 
 
 def dialling(settings: TlsSettings) -> ssl.SSLContext:
-    """The context for connections to other servers. Raises TlsError."""
+    """Create the context for connections to other servers. Raises TlsError."""
     context = _context(ssl.PROTOCOL_TLS_CLIENT, settings)
     context.check_hostname = settings.verify_server_hostname
     _trust(context, Path(settings.ca_file))
@@ -77,7 +77,7 @@ def _trust(context: ssl.SSLContext, path: Path) -> None:
     _readable(path)
     try:
         context.load_verify_locations(path)
-        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # an intermediate CA alone is trusted, as in Go
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # trust an intermediate CA without its root, as Go does
     except ssl.SSLError:
         raise TlsError(f"Couldn't parse PEM in: {path}") from None
 

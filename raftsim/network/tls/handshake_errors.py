@@ -1,4 +1,4 @@
-"""Translates OpenSSL's handshake errors into messages, in which "it" is the other side."""
+"""Translates OpenSSL's handshake errors into readable messages."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _ALERTS: Final = ("TLSV13_ALERT_", "TLSV1_ALERT_", "SSLV3_ALERT_")
 
 
 def describe_error(error: ssl.SSLError) -> str:
-    """The reason why a handshake or a connection failed."""
+    """Return a message that explains why a handshake or connection failed."""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is no good: {error.verify_message.rstrip('.')}"
     reason = error.reason or ""

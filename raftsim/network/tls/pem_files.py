@@ -1,4 +1,4 @@
-"""Names, reads, and writes certificate and key files, using Nomad's filenames."""
+"""Reads and writes certificate and key files, using the same filenames as Nomad."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ MAX_FILE_BYTES = 1 << 20
 
 
 def ca_files(domain: str) -> tuple[str, str]:
-    """The file names of an authority's certificate and key."""
+    """Return the filenames of a CA's certificate and key."""
     return f"{domain}-agent-ca.pem", f"{domain}-agent-ca-key.pem"
 
 
 def certificate_files(role: str, region: str, domain: str) -> tuple[str, str]:
-    """The file names of a certificate and its key."""
+    """Return the filenames of a certificate and its key."""
     return f"{region}-{role}-{domain}.pem", f"{region}-{role}-{domain}-key.pem"
 
 
 def issuing() -> ModuleType:
-    """The module `certificates`. Raises TlsError when the library `cryptography` is not installed."""
+    """Import and return the `certificates` module. Raises TlsError if `cryptography` isn't installed."""
     try:
         from raftsim.network.tls import certificates
     except ImportError:
@@ -37,7 +37,7 @@ def issuing() -> ModuleType:
 
 
 def read_pem(path: Path) -> bytes:
-    """The bytes of a PEM file. Raises TlsError."""
+    """Return the contents of a PEM file. Raises TlsError."""
     try:
         with path.open("rb") as file:
             data = file.read(MAX_FILE_BYTES + 1)
@@ -49,7 +49,10 @@ def read_pem(path: Path) -> bytes:
 
 
 def write_pem(issued: Issued, certificate: Path, key: Path) -> None:
-    """Create both files, which must not exist; only the owner can read the key. Raises TlsError."""
+    """Write the certificate and key to new files. Only the owner can read the key.
+
+    Raises TlsError if either file already exists or can't be written.
+    """
     for path, data, mode in ((key, issued.key, 0o600), (certificate, issued.certificate, 0o644)):
         try:
             with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:

@@ -1,4 +1,4 @@
-"""TLS for one server's ports: the contexts for new connections, reloading them, and checking peer names."""
+"""Manages TLS for a server's ports: loads and reloads the contexts for new connections, and checks peer names."""
 
 from __future__ import annotations
 
@@ -21,16 +21,19 @@ _SERVER: Final = re.compile(r"server\.[^.]+\.nomad")
 
 @dataclass(frozen=True, slots=True)
 class _Contexts:
-    """The contexts of a server; None for a port without TLS."""
+    """A server's TLS contexts. A context is None if its port doesn't use TLS."""
 
     https: ssl.SSLContext | None = None
     accepting: ssl.SSLContext | None = None
     dialling: ssl.SSLContext | None = None
-    asking: ssl.SSLContext | None = None  # as `dialling`, for servers of any region
+    asking: ssl.SSLContext | None = None  # like `dialling`, but for servers in any region
 
 
 class TlsPorts:
-    """`http` and `rpc` tell which ports use TLS. Raises TlsError for invalid settings or files."""
+    """TLS for a server's ports. `http` and `rpc` say which ports use it.
+
+    Raises TlsError if the settings or files are invalid.
+    """
 
     def __init__(self, settings: TlsSettings, region: str) -> None:
         self.http = settings.http
@@ -40,30 +43,30 @@ class TlsPorts:
         self._contexts = _load(settings, self._name)
 
     def reload(self, settings: TlsSettings) -> None:
-        """Read the files again for new connections. Raises TlsError for invalid files, and keeps the old ones then."""
+        """Reload the files for new connections. If they're invalid, raise TlsError and keep the old contexts."""
         if (settings.http, settings.rpc) != (self.http, self.rpc):
             raise TlsError("tls.http and tls.rpc cannot be changed while the agent runs")
         self._contexts = _load(settings, self._name)
         self._settings = settings
 
     def accept_client(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
-        """The TLS layer for a connection to the HTTP port."""
+        """Return the TLS layer for an inbound connection to the HTTP port."""
         assert self._contexts.https is not None
         context = self._contexts.https
         limit_s = self._settings.https_handshake_s
         return TlsLayer(above, context, handshake_s=limit_s, in_the_clear=in_the_clear, complain=complain)
 
     def accept_peer(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
-        """The TLS layer for a connection to the RPC port."""
+        """Return the TLS layer for an inbound connection to the RPC port."""
         assert self._contexts.accepting is not None
         return TlsLayer(above, self._contexts.accepting, in_the_clear=in_the_clear, complain=complain)
 
     def dial_peer(
         self, above: asyncio.Protocol, *, refusal: Callable[[str], bytes], any_region: bool = False
     ) -> TlsLayer:
-        """The TLS layer for a connection to another server's RPC port.
+        """Return the TLS layer for a connection to another server's RPC port.
 
-        `any_region`: the caller checks the name in the certificate when it knows the region.
+        With `any_region`, the caller must check the name in the certificate once it knows the server's region.
         """
         context = self._contexts.asking if any_region else self._contexts.dialling
         assert context is not None
@@ -71,14 +74,14 @@ class TlsPorts:
         return TlsLayer(above, context, server_name=self._name, objection=objection, refusal=refusal)
 
     def client(self) -> ssl.SSLContext:
-        """The context for the operator APIs of other servers. Raises TlsError."""
+        """Return the context for calling other servers' operator APIs. Raises TlsError."""
         files = self._settings
         context = client_context(ca_file=files.ca_file, cert_file=files.cert_file, key_file=files.key_file)
         context.check_hostname = files.verify_server_hostname
         return context
 
     def objection(self, certificate: Mapping[str, Any], region: str = "") -> str:
-        """The reason why this is not the certificate of a server in `region`, by default this one, "" if it is one."""
+        """Return why `certificate` isn't valid for a server in `region` (by default, this region), or "" if it is."""
         name = f"server.{region}.nomad" if region else self._name
         return _misnamed(certificate, name) if self._settings.verify_server_hostname else ""
 
@@ -100,7 +103,7 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
 
 
 def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, named: bool) -> str:
-    """Do a handshake with ourselves, like a peer with the same files. Returns the error, "" for success."""
+    """Run an in-memory handshake with a peer that uses the same files. Return the error, or "" on success."""
     there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
     dialler = dials.wrap_bio(back, there, server_hostname=name)
     acceptor = accepts.wrap_bio(there, back, server_side=True)
@@ -117,10 +120,10 @@ def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, name
 
 
 def _misnamed(certificate: Mapping[str, Any], name: str) -> str:
-    """The reason why `certificate` (in the form of `SSLObject.getpeercert`) is not for the server `name`, "" if it is.
+    """Return why `certificate` isn't valid for the server `name`, or "" if it is.
 
-    Nomad's certificates for other regions also have the name of a server in region global. Their own region is in the
-    common name.
+    `certificate` is a dict from `SSLObject.getpeercert`. Nomad's certificates for other regions also include the server
+    name for the "global" region, so the common name is what identifies their actual region.
     """
     names = [value for kind, value in certificate.get("subjectAltName", ()) if kind == "DNS"]
     if name.lower() not in {value.lower() for value in names}:

@@ -1,7 +1,8 @@
-"""The client protocol: a hello and a welcome, then requests with numbers that the client chooses, and their answers.
+"""The client protocol: a hello and a welcome, followed by requests and responses.
 
-Clients use the same port as peers; the first frame of a connection tells them apart. Answers come in any order. Tags
-and the order of fields are part of the protocol: a change of either needs a new CLIENT_VERSION.
+Clients connect to the same port as peers, and the first frame distinguishes them. The client numbers its requests, and
+responses can arrive in any order. Tags and field order are part of the protocol, so changing either requires a new
+CLIENT_VERSION.
 """
 
 from __future__ import annotations
@@ -29,19 +30,19 @@ CLIENT_VERSION: Final = 1
 ClientRequest = Command | Query
 
 _PACKER: Final = msgpack.Packer()
-_PACKED: Final = "msgpack"  # the key of a part's result
+_PACKED: Final = "msgpack"  # cache key for a part's packed bytes
 
 
 @dataclass(frozen=True, slots=True)
 class ClientHello:
-    """The client's first frame. `cluster_id` is the cluster that it wants, "" for any."""
+    """The client's first frame. `cluster_id` is the cluster that it expects, or "" to accept any cluster."""
 
     cluster_id: str
 
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """The server accepts requests. `leader_address` is the leader's RPC address, or ""."""
+    """Sent when the server accepts a client. `leader_address` is the leader's RPC address, or "" if it's unknown."""
 
     cluster_id: str
     server_id: str
@@ -50,14 +51,14 @@ class Welcome:
 
 @dataclass(frozen=True, slots=True)
 class Dismissal:
-    """The server refuses the client, with the reason, and closes the connection."""
+    """Sent with the reason when the server rejects a client. The server then closes the connection."""
 
     why: str
 
 
 @dataclass(slots=True)
 class Answer:
-    """The outcome of request `number`. `leader_address` is the leader that answered, "" if this server did."""
+    """The response to request `number`. `leader_address` is the leader's address if it was forwarded, or else ""."""
 
     number: int
     outcome: Outcome
@@ -70,17 +71,17 @@ _HELLOS: Final = Family[ClientHello | Welcome | Dismissal](
 
 
 def encode_hello(hello: ClientHello | Welcome | Dismissal) -> bytes:
-    """A hello, or the answer to one, as a whole frame."""
+    """Encode a hello, or the response to one, as a complete frame."""
     return frame(pack((CLIENT_MAGIC, CLIENT_VERSION, *_HELLOS.to_plain(hello))))
 
 
 def is_client(payload: bytes) -> bool:
-    """Whether the first frame of a connection comes from a client, of any version."""
+    """Return whether a connection's first frame is from a client, regardless of its protocol version."""
     return bool(packing.after_magic(payload, CLIENT_MAGIC))
 
 
 def decode_hello(payload: bytes) -> ClientHello | Welcome | Dismissal:
-    """The hello in a frame's payload. Raises ProtocolViolation."""
+    """Decode a hello from a frame's payload. Raises ProtocolViolation."""
     match unrefused(payload):
         case (str(magic), int(version), *_) if magic == CLIENT_MAGIC and version != CLIENT_VERSION:
             raise ProtocolViolation(f"it speaks client protocol {version}, this side {CLIENT_VERSION}")
@@ -90,12 +91,12 @@ def decode_hello(payload: bytes) -> ClientHello | Welcome | Dismissal:
 
 
 def encode_request(number: int, request: ClientRequest) -> bytes:
-    """A numbered request as a whole frame."""
+    """Encode a numbered request as a complete frame."""
     return frame(pack((number, REQUESTS.to_plain(request))))
 
 
 def decode_request(payload: bytes) -> tuple[int, ClientRequest]:
-    """The request in a frame's payload. Raises ProtocolViolation for requests that clients may not send."""
+    """Decode a request from a frame's payload. Raises ProtocolViolation if it isn't one that clients may send."""
     plain = unpack(payload)
     if type(plain) is tuple and len(plain) == 2:
         request = REQUESTS.from_plain(plain[1])
@@ -105,24 +106,24 @@ def decode_request(payload: bytes) -> tuple[int, ClientRequest]:
 
 
 def encode_answer(answer: Answer) -> bytes:
-    """The answer as a whole frame."""
+    """Encode a response as a complete frame."""
     return frame(pack((answer.number, OUTCOMES.to_plain(answer.outcome), answer.leader_address)))
 
 
 def encode_list(answer: Answer) -> Slices[bytes]:
-    """As `encode_answer`, for an answer with a long list."""
+    """Like `encode_answer`, but encode a response that contains a long list in time slices."""
     pieces: list[bytes] = []
     yield from _pack_list((answer.number, OUTCOMES.to_plain(answer.outcome), answer.leader_address), pieces)
     return frame(b"".join(pieces))
 
 
 def has_list(value: object) -> bool:
-    """Whether this value of an outcome has a list whose items are computed when they are read: it may be long."""
+    """Return whether an outcome's value contains a lazily computed list, which may be long."""
     return type(value) is dict and any(type(part) in (VariableList, Views) for part in value.values())
 
 
 def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
-    """Append `plain`, packed, to the pieces. Each part of a `VariableList` keeps its bytes for the next answer."""
+    """Pack `plain` and append it to `pieces`. Each part of a `VariableList` caches its bytes for later responses."""
     if type(plain) is VariableList:
         head = len(pieces)
         length = 0
@@ -154,7 +155,7 @@ def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
 
 
 def decode_answer(payload: bytes) -> Answer:
-    """The answer in a frame's payload. Raises ProtocolViolation."""
+    """Decode a response from a frame's payload. Raises ProtocolViolation."""
     plain = unpack(payload)
     if type(plain) is tuple and len(plain) == 3:
         number, outcome, leader_address = plain

@@ -1,11 +1,11 @@
-"""The key that servers share (`server.encrypt`), and how both ends of a connection prove that they have it.
+"""The shared cluster key (`server.encrypt`), and how both ends of a connection prove that they have it.
 
-Each end sends a nonce. A proof is an HMAC of the role of its sender and of all messages so far. These contain both
-nonces, the ids of the servers and the protocol versions, so a proof is worth nothing on another connection. Questions
-and their answers are proved with their content.
+Each end sends a nonce. A proof is an HMAC over the sender's role and all messages so far. Those messages contain both
+nonces, the server IDs, and the protocol versions, so a proof can't be replayed on another connection. For a one-off
+request, the proofs also cover the contents of the request and the response.
 
-This authenticates the servers when a connection begins. It neither encrypts the messages that follow nor protects
-them from changes on their way: TLS does both.
+This only authenticates the servers at the start of a connection. It doesn't encrypt later messages or protect them from
+tampering. Use TLS for that.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ from raftsim.network.wire.packing import pack
 from raftsim.network.wire.refusal import encode_refusal, unrefused
 from raftsim.raft.errors import ProtocolViolation
 
-DIALLER: Final = "dialler"  # of a link between two members
+DIALLER: Final = "dialler"  # roles on a link between two members, whose spelling is part of the protocol
 ACCEPTOR: Final = "acceptor"
-ASKER: Final = "asker"  # of a question to any server
+ASKER: Final = "asker"  # roles in a one-off request to any server
 ANSWERER: Final = "answerer"
 _CHALLENGE: Final = "raftsim-challenge"
 _PROOF: Final = "raftsim-proof"
@@ -34,31 +34,31 @@ OTHER_KEY: Final = "the two servers have different keys (server.encrypt)"
 
 
 class KeyMismatch(ProtocolViolation):
-    """The other server has no key, or another one."""
+    """The other server's key is missing or different."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterKey:
-    """`secret` b"": this server has no key. `verify`: servers without a key are refused."""
+    """A server's cluster key. `secret` is b"" if it has none. With `verify`, servers without a key are rejected."""
 
     secret: bytes = field(default=b"", repr=False)
     verify: bool = True
 
     def nonce(self) -> bytes:
-        """A nonce for a first message, b"" without a key."""
+        """Return a new nonce for the first message, or b"" if there's no key."""
         return secrets.token_bytes(_NONCE_BYTES) if self.secret else b""
 
     def demand(self, nonce: bytes) -> None:
-        """Raise KeyMismatch if the other side has sent no nonce, and so has no key, but needs one."""
+        """Raise KeyMismatch if a key is required but the other side sent no nonce, which means that it has no key."""
         if self.secret and self.verify and not nonce:
             raise KeyMismatch(ONE_KEY)
 
     def proof(self, role: str, *messages: bytes) -> bytes:
-        """The proof of this side, as a whole frame. `messages`: the payloads so far, in their order."""
+        """Return this side's proof as a complete frame. `messages` are the payloads exchanged so far, in order."""
         return frame(pack((_PROOF, self._mac(role, messages))))
 
     def check(self, payload: bytes, role: str, *messages: bytes) -> None:
-        """Raise KeyMismatch unless `payload` is the proof of the other side, which has this role."""
+        """Raise KeyMismatch unless `payload` is a valid proof from the other side, whose role is `role`."""
         match unrefused(payload):
             case (str(magic), bytes(mac)) if magic == _PROOF and hmac.compare_digest(mac, self._mac(role, messages)):
                 return
@@ -75,9 +75,10 @@ NO_KEY: Final = ClusterKey()
 
 
 class Question:
-    """The answering end of a question. `challenge`: the frame that the asker must answer with a proof; b"": none.
+    """The responder's side of the key exchange for a one-off request.
 
-    The constructor and `check` raise KeyMismatch, after telling the asker the reason with `write`.
+    `challenge` is the frame that the requester must answer with a proof, or b"" if no proof is needed. On a mismatch,
+    the constructor and `check` send the reason to the requester with `write`, then raise KeyMismatch.
     """
 
     def __init__(self, key: ClusterKey, payload: bytes, nonce: bytes, write: Callable[[bytes], None]) -> None:
@@ -92,12 +93,12 @@ class Question:
             self._messages.append(self.challenge[HEADER_BYTES:])
 
     def check(self, payload: bytes) -> None:
-        """Check that `payload` is the proof of the asker."""
+        """Verify that `payload` is the requester's proof."""
         with self._telling():
             self._key.check(payload, ASKER, *self._messages)
 
     def proved(self, answer: bytes) -> bytes:
-        """The frame `answer`, followed by the proof of this side if there was a challenge."""
+        """Return the `response` frame, followed by this side's proof if there was a challenge."""
         if not self.challenge:
             return answer
         return answer + self._key.proof(ANSWERER, *self._messages, answer[HEADER_BYTES:])
@@ -112,7 +113,10 @@ class Question:
 
 
 def is_challenge(payload: bytes) -> bool:
-    """Whether the server that was asked has a key and wants a proof. Raises ProtocolViolation if it refuses."""
+    """Return whether `payload` is a challenge, meaning that the server has a key and requires a proof.
+
+    Raises ProtocolViolation if it's a refusal.
+    """
     match unrefused(payload):
         case (str(magic), bytes()) if magic == _CHALLENGE:
             return True

@@ -1,6 +1,6 @@
 """The discovery messages: one request and one response between servers that may belong to different clusters.
 
-They use the RPC port, and the connection closes after the response. `server/discovery.py` has the protocol.
+They use the RPC port, and the connection closes after the response. The protocol is described in `server/discovery.py`.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ KNOCK_VERSION: Final = 2
 
 @dataclass(frozen=True, slots=True)
 class DiscoveryRequest:
-    """The question, with the sender's view. `joins`: also add the sender to the receiver's cluster.
+    """A discovery request, which carries the sender's view.
 
-    `nonce`: see `cluster_key.py`.
+    If `joins` is set, the receiver also adds the sender to its cluster. See `cluster_key.py` for `nonce`.
     """
 
     view: View
@@ -37,7 +37,7 @@ class DiscoveryRequest:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """`refusal` is one sentence with the reason why the sender was not added, "" otherwise."""
+    """A discovery response. `refusal` is a one-line reason if the sender wasn't added, and "" otherwise."""
 
     view: View
     refusal: str = ""
@@ -84,17 +84,17 @@ _KNOCKS: Final = Family[DiscoveryRequest | Answer](
 
 
 def encode_knock(knock: DiscoveryRequest | Answer) -> bytes:
-    """A question, or its answer, as a whole frame."""
+    """Encode a discovery request or response as a complete frame."""
     return frame(packing.pack((KNOCK_MAGIC, KNOCK_VERSION, *_KNOCKS.to_plain(knock))))
 
 
 def is_knock(payload: bytes) -> bool:
-    """Whether the first frame of a connection is a discovery question, of any version."""
+    """Return whether a connection's first frame is a discovery request, regardless of its version."""
     return bool(packing.after_magic(payload, KNOCK_MAGIC))
 
 
 def decode_knock(payload: bytes) -> DiscoveryRequest:
-    """The question in a frame's payload. Raises ProtocolViolation."""
+    """Decode a discovery request from a frame's payload. Raises ProtocolViolation."""
     knock = _decode(payload)
     if not isinstance(knock, DiscoveryRequest):
         raise ProtocolViolation("not a knock, but the answer to one")
@@ -102,7 +102,7 @@ def decode_knock(payload: bytes) -> DiscoveryRequest:
 
 
 def decode_answer(payload: bytes) -> Answer:
-    """The answer in a frame's payload. Raises ProtocolViolation."""
+    """Decode a discovery response from a frame's payload. Raises ProtocolViolation."""
     answer = _decode(payload)
     if not isinstance(answer, Answer):
         raise ProtocolViolation("not the answer to a knock")

@@ -1,4 +1,4 @@
-"""Detects programs that speak HTTP or TLS at the RPC port, and HTTP servers that were dialed by mistake."""
+"""Detects HTTP or TLS traffic sent to the RPC port, and HTTP servers that were dialed by mistake."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from typing import Final
 from raftsim.network.addresses import RPC_PORT
 from raftsim.raft.errors import ProtocolViolation
 
-# `raftsim why` finds the URL after this text, also in responses from other releases, so it must not change.
+# `raftsim why` looks for the URL after this text, including in responses from other releases, so it must not change.
 API_ADDRESS_MARKER: Final = "the API is at"
 
-# The first four bytes of each protocol. As the length of a frame they exceed every limit.
+# Each protocol is recognized by its first four bytes. Read as a frame length, they exceed every size limit.
 HEAD_BYTES: Final = 4
 _REQUESTS: Final = tuple(
     method[:HEAD_BYTES]
@@ -23,23 +23,26 @@ HTTP_PORT: Final = f"it answers in HTTP: this is an HTTP port, and servers join 
 
 
 class ForeignProtocol(ProtocolViolation):
-    """The other side speaks no peer protocol. `requests`: it sent an HTTP request, and can read an HTTP response."""
+    """The other side is speaking a different protocol.
+
+    `requests` is true if it sent an HTTP request, and can therefore read an HTTP response.
+    """
 
     def __init__(self, text: str, *, requests: bool = False) -> None:
         super().__init__(text)
         self.requests = requests
 
     def at_rpc_port(self, api_url: str) -> str:
-        """The reason with the place of the HTTP API, for the side that accepted the connection."""
+        """Return the error message for the accepting side, including the HTTP API's URL."""
         return f"{self}: this is the RPC port{_api_at(api_url)}"
 
     def response(self, api_url: str) -> bytes:
-        """The HTTP response to a request; nothing for another protocol."""
+        """Return the HTTP response to send, or b"" if the other side didn't send an HTTP request."""
         return _response(f"This is the RPC port of a server{_api_at(api_url)}") if self.requests else b""
 
 
 def foreign_protocol(head: bytes) -> ForeignProtocol | None:
-    """The protocol that begins with `head`, None if it may be that of peers."""
+    """Identify the protocol that starts with `head`. Return None if it could be the peer protocol."""
     if head.startswith(_REQUESTS):
         return ForeignProtocol("it sent an HTTP request", requests=True)
     if head.startswith(HTTP_RESPONSE):

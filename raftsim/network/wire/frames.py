@@ -1,6 +1,6 @@
-"""Frames: each payload follows its length, a four-byte big-endian number.
+"""Length-prefixed frames, in which each payload follows its length as a four-byte big-endian integer.
 
-The length is checked before any byte of the payload is stored, so a false length cannot make the receiver use memory.
+The length is checked before the payload is buffered, so a bogus length can't make the receiver allocate memory.
 """
 
 from __future__ import annotations
@@ -14,16 +14,18 @@ from raftsim.raft.errors import ProtocolViolation
 _HEADER: Final = Struct(">I")
 HEADER_BYTES: Final = _HEADER.size
 MAX_FRAME_BYTES: Final = 32 << 20
-MAX_FIRST_BYTES: Final = 16 << 10  # of a Hello or a discovery message: limits the memory that a stranger can use
+# Maximum size of a Hello or discovery message, which caps the memory that an unidentified connection can use.
+MAX_FIRST_BYTES: Final = 16 << 10
 
 
 def frame(payload: bytes) -> bytes:
-    """The payload as a whole frame."""
+    """Return `payload` as a complete frame."""
     return _HEADER.pack(len(payload)) + payload
 
 
 class FrameDecoder:
-    """Splits a stream of bytes into payloads. The limit is small for strangers and can be raised later."""
+    """Splits a byte stream into payloads. The size limit can start small and be raised once the sender is identified.
+    """
 
     def __init__(self, max_frame_bytes: int = MAX_FRAME_BYTES) -> None:
         self.max_frame_bytes = max_frame_bytes
@@ -31,11 +33,12 @@ class FrameDecoder:
 
     @property
     def in_frame(self) -> bool:
-        """Whether the last frame is incomplete."""
+        """Whether a partial frame is buffered."""
         return bool(self._buffer)
 
     def feed(self, data: bytes) -> list[bytes]:
-        """The payloads that `data` completes, in order. Raises ProtocolViolation for a frame longer than the limit."""
+        """Buffer `data` and return any completed payloads in order. Raises ProtocolViolation if a frame is too large.
+        """
         buffer = self._buffer
         buffer += data
         payloads: list[bytes] = []

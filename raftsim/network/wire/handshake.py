@@ -1,12 +1,13 @@
 """The Hello that two servers exchange when they connect, and the checks that decide whether they accept each other.
 
-A Hello is the first frame in each direction, with id, cluster and protocol version. The dialler sends first. The
-acceptor answers before it checks the Hello, so that both sides can log why they refuse. Both have the same data and
-reach the same result; only the dialler can also check the id of the server that it meant to reach.
+A Hello is the first frame in each direction, and contains the server ID, cluster ID, and protocol version. The dialer
+sends first. The acceptor replies with its own Hello even if it rejects the dialer's, so that both sides can log the
+reason. Both sides have the same data and reach the same conclusion, except that only the dialer can check that it
+reached the server it intended to.
 
-Servers of two versions can connect if each understands the other, so a cluster can be upgraded one server at a time. A
-Hello therefore begins with the server's version and the oldest one that it understands. These two fields must never
-change their place.
+Servers running different versions can connect as long as each understands the other, which allows rolling upgrades. A
+Hello therefore starts with the server's protocol version and the oldest version that it supports. These two fields must
+never move.
 """
 
 from __future__ import annotations
@@ -29,9 +30,10 @@ MAGIC: Final = "raftsim"
 
 @dataclass(frozen=True, slots=True)
 class Hello:
-    """`process`: a random text that differs between processes. `nonce`: for the proof of the shared key.
+    """The first message on a link.
 
-    Earlier releases send neither these nor the region.
+    `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key. Earlier
+    releases don't send these fields or `region`.
     """
 
     cluster_id: str
@@ -45,12 +47,15 @@ HELLOS: Final = Family[Hello]("a hello", Form(1, Hello, TEXT, INFO, TEXT, TEXT, 
 
 
 def encode_hello(hello: Hello) -> bytes:
-    """The Hello as a whole frame."""
+    """Encode a Hello as a complete frame."""
     return frame(pack((MAGIC, hello.info.peer_protocol, OLDEST_PROTOCOL, *HELLOS.to_plain(hello))))
 
 
 def read_hello(payload: bytes, mine: int = PEER_PROTOCOL) -> Hello:
-    """The Hello in `payload`. Raises ProtocolViolation if a server of version `mine` cannot talk to its sender."""
+    """Decode the Hello in `payload`.
+
+    Raises ProtocolViolation if the sender is incompatible with protocol version `own_version`.
+    """
     match unrefused(payload):
         case (str(magic), int(theirs), *rest) if magic == MAGIC:
             if theirs < OLDEST_PROTOCOL:
@@ -65,9 +70,9 @@ def read_hello(payload: bytes, mine: int = PEER_PROTOCOL) -> Hello:
 
 
 def accept_hello(payload: bytes, mine: Hello, *, expected: str | None = None) -> Hello:
-    """The Hello of a peer. `expected` is the id of the server that was dialled.
+    """Decode and validate a peer's Hello. `expected` is the ID of the server that was dialed.
 
-    Raises ProtocolViolation with the reason when this server must not connect to it.
+    Raises ProtocolViolation with the reason if this server must not connect to the peer.
     """
     hello = read_hello(payload, mine.info.peer_protocol)
     if conflict := cluster_conflict(hello.info.name, hello.cluster_id, mine.cluster_id):

@@ -1,7 +1,7 @@
-"""Encodes every message between servers as a msgpack tuple in a frame.
+"""Encodes each message between servers as a msgpack tuple in a frame.
 
-Tags and the order of fields are part of the protocol. Fields may be added at the end (`Form.later`). Other new
-messages are sent only to servers that speak the PEER_PROTOCOL which introduced them (server/rolling_upgrades.py).
+Tags and field order are part of the protocol. New fields can be appended (see `Form.later`). A new message type is only
+sent to servers that support the PEER_PROTOCOL version that introduced it (see `server/rolling_upgrades.py`).
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ def _read_entries(plain: Any) -> list[Entry]:
 def _read_meta(plain: Any) -> SnapshotMeta:
     meta = meta_from_plain(plain)
     for number in (meta.index, meta.term, meta.config_index):
-        NUMBER.read(number)  # the field allows numbers too large to increment
+        NUMBER.read(number)  # `meta_from_plain` accepts numbers that are too large to increment
     return meta
 
 
@@ -125,10 +125,10 @@ MESSAGES: Final = Family[PeerMessage](
 
 
 def encode(message: PeerMessage) -> bytes:
-    """The message as a whole frame."""
+    """Encode a message as a complete frame."""
     return frame(pack(MESSAGES.to_plain(message)))
 
 
 def decode(payload: bytes) -> PeerMessage:
-    """The message in a frame's payload. Raises ProtocolViolation for any malformed payload."""
+    """Decode a message from a frame's payload. Raises ProtocolViolation if the payload is malformed in any way."""
     return MESSAGES.from_plain(unpack(payload))

@@ -10,17 +10,23 @@ from raftsim.raft.errors import ProtocolViolation
 
 
 def pack(plain: Any) -> bytes:
-    """Plain data as msgpack. Text may contain lone surrogates: an operator's odd input must not stop a server."""
+    """Encode plain data as msgpack.
+
+    Strings may contain lone surrogates, because unusual operator input must not stop a server.
+    """
     packed: bytes
     try:
         packed = msgpack.packb(plain)
-    except UnicodeEncodeError:  # rare; the option doubles the cost of every text
+    except UnicodeEncodeError:  # only use the option when needed, since it doubles the cost of every string
         packed = msgpack.packb(plain, unicode_errors="surrogatepass")
     return packed
 
 
 def unpack(payload: bytes) -> Any:
-    """Decode msgpack. Raises ProtocolViolation for all but None, booleans, numbers, texts, bytes, tuples, dicts."""
+    """Decode msgpack.
+
+    Raises ProtocolViolation for anything other than None, booleans, numbers, strings, bytes, tuples, and dicts.
+    """
     try:
         # timestamp=1 decodes msgpack's only built-in extension as a float, so that the result is plain data.
         return msgpack.unpackb(
@@ -31,12 +37,12 @@ def unpack(payload: bytes) -> Any:
             timestamp=1,
             ext_hook=_no_extension,
         )
-    except ValueError as error:  # msgpack's errors and UnicodeDecodeError are subclasses
+    except ValueError as error:  # includes msgpack's errors and UnicodeDecodeError
         raise ProtocolViolation(f"not msgpack: {str(error) or type(error).__name__}") from None
 
 
 def after_magic(payload: bytes, magic: str) -> tuple[Any, ...] | None:
-    """The rest of a first frame that begins with `magic`; None for any other payload."""
+    """Return the values that follow `magic` in a first frame, or None if the payload doesn't start with `magic`."""
     try:
         plain = unpack(payload)
     except ProtocolViolation:

@@ -1,10 +1,10 @@
-"""Converts dataclasses to flat tuples `(tag, field, ...)` and back, checking every received field.
+"""Converts dataclasses to flat tuples `(tag, field, ...)` and back, validating every received field.
 
-A form has the checks for the fields of one dataclass, in order, and the conversion of fields that are not plain data.
-A family is a set of forms with different tags. Received data is always checked.
+A `Form` lists one dataclass's field validators in order, along with conversions for fields that aren't plain data. A
+`Family` is a set of forms with distinct tags. Received data is always validated.
 
-New fields can be added at the end of a form. An older server ignores them, and its own messages lack them: they get
-default values. So a field may be added only if it is safe to ignore.
+New fields can be appended to a form. Older servers ignore them, and messages from older servers get default values for
+them. Only add a field if it's safe to ignore.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from raftsim.raft.errors import ProtocolViolation
 
 T = TypeVar("T")
 
-MAX_NUMBER: Final = (1 << 63) - 1  # numbers can be incremented once and still be sent
+MAX_NUMBER: Final = (1 << 63) - 1  # leaves room to increment a number and still send it
 
 
 class Field(NamedTuple):
-    read: Callable[[Any], Any]  # converts to the value in the record; raises ProtocolViolation
-    write: Callable[[Any], Any] | None = None  # converts to plain data; None: it is plain already
+    read: Callable[[Any], Any]  # converts plain data to the record's value, or raises ProtocolViolation
+    write: Callable[[Any], Any] | None = None  # converts to plain data, or None if no conversion is needed
 
 
 class Form(Generic[T]):
     """The encoding of one dataclass under one tag.
 
-    `later`: default values of the fields that were added last, for messages from older servers.
+    `later` holds defaults for the most recently added fields, which messages from older servers don't include.
     """
 
     def __init__(self, tag: int, type: type[T], *columns: Field, later: tuple[Any, ...] = ()) -> None:
@@ -45,7 +45,10 @@ class Form(Generic[T]):
         self.later = later
 
     def fitted(self, plain: tuple[Any, ...]) -> tuple[Any, ...] | None:
-        """The tuple of a server of another version with this version's length; None if required fields are missing."""
+        """Pad or truncate a tuple from another version to this version's length.
+
+        Returns None if required fields are missing.
+        """
         missing = self.length - len(plain)
         if missing > len(self.later):
             return None
@@ -53,7 +56,7 @@ class Form(Generic[T]):
 
 
 class Family(Generic[T]):
-    """A set of forms with different tags."""
+    """A set of forms with distinct tags."""
 
     def __init__(self, what: str, *forms: Form[Any]) -> None:
         self._what = what
@@ -69,7 +72,7 @@ class Family(Generic[T]):
         return tuple(plain)
 
     def from_plain(self, plain: Any) -> T:
-        """The record. Raises ProtocolViolation if `plain` fits none of the forms."""
+        """Decode a record. Raises ProtocolViolation if `plain` doesn't match any of the forms."""
         if type(plain) is not tuple or not plain or type(plain[0]) is not int:
             refuse(self._what)
         form = self._by_tag.get(plain[0])
@@ -82,7 +85,7 @@ class Family(Generic[T]):
 
 
 def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
-    """A function that returns these attributes of a record, in one call if possible, because every message uses it."""
+    """Return a function that gets these attributes as a tuple. It runs for every message, so it needs to be fast."""
     if len(names) > 1:
         return attrgetter(*names)
     return lambda record: tuple(getattr(record, name) for name in names)  # attrgetter wouldn't return a tuple
@@ -117,7 +120,7 @@ def one_of(what: str, *texts: str) -> Field:
 
 
 def rows_of(item: Field, most: int, too_many: str) -> Field:
-    """A tuple of at most `most` items. `too_many`: the error for a longer one."""
+    """Return a field for a tuple of at most `limit` items. `too_many` is the error message for a longer tuple."""
 
     def read(value: Any) -> tuple[Any, ...]:
         if len(ROW.read(value)) > most:
@@ -145,4 +148,4 @@ TEXT: Final = _of_type(str, "a text")
 OPTIONAL_TEXT: Final = _optional(TEXT)
 DATA: Final = _of_type(bytes, "bytes")
 ROW: Final = _of_type(tuple, "a row of values")
-PLAIN: Final = Field(lambda value: value)  # any result of `unpack`
+PLAIN: Final = Field(lambda value: value)  # accepts anything that `unpack` returns

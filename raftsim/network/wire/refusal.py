@@ -1,4 +1,4 @@
-"""The refusal frame, which a server sends instead of a Hello to say why it rejects a connection."""
+"""The refusal frame, which a server sends instead of a Hello to explain why it's rejecting a connection."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from raftsim.raft.errors import ProtocolViolation
 
 _MAGIC: Final = "raftsim-refusal"
 _IDENTITY_TAKEN: Final = "identity taken"
-_MAX_CHARS: Final = 500  # limits a stranger's text in the log
+_MAX_CHARS: Final = 500  # limits how much untrusted text ends up in the log
 
 
 class IdentityTaken(ProtocolViolation):
-    """A peer refuses this process because another one runs with the identity of the same server."""
+    """A peer rejected this process because another process is running as the same server."""
 
 
 class OtherCluster(ProtocolViolation):
@@ -22,7 +22,7 @@ class OtherCluster(ProtocolViolation):
 
 
 def encode_refusal(why: str, *, identity_taken: bool = False) -> bytes:
-    """The refusal as a whole frame. `identity_taken`: the other side gets IdentityTaken."""
+    """Encode a refusal as a complete frame. With `identity_taken`, the other side raises IdentityTaken."""
     return frame(pack((_MAGIC, why, _IDENTITY_TAKEN) if identity_taken else (_MAGIC, why)))
 
 
@@ -30,7 +30,7 @@ NO_CLEARTEXT: Final = encode_refusal("TLS is required here")
 
 
 def unrefused(payload: bytes) -> Any:
-    """The unpacked payload. Raises ProtocolViolation if it is a refusal."""
+    """Unpack and return the payload. Raises ProtocolViolation if it's a refusal."""
     match plain := unpack(payload):
         case (str(magic), str(why), str(kind)) if magic == _MAGIC and kind == _IDENTITY_TAKEN:
             raise IdentityTaken(why[:_MAX_CHARS] if why.isprintable() else repr(why[:_MAX_CHARS]))
