@@ -24,7 +24,7 @@ def endpoint(address: str) -> tuple[str, int]:
     is_port = port.isascii() and port.isdigit() and len(port) <= 5 and 0 < int(port) <= MAX_PORT
     brackets_match = (":" in host) == host.startswith("[")  # required for IPv6 addresses, and not allowed otherwise
     if not (is_port and brackets_match and _is_host(host)):
-        raise ValueError(f"{address!r} is not an address: host:port is expected")
+        raise ValueError(f"invalid address {address!r}: expected host:port")
     return host.strip("[]"), int(port)
 
 
@@ -42,7 +42,7 @@ def host_of(text: str) -> str:
     Raises ValueError with a one-line message if it's invalid.
     """
     if not _is_host(text):
-        raise ValueError(f"{text!r} is not a host: a name or an IP address is expected")
+        raise ValueError(f"invalid host {text!r}: expected a hostname or IP address")
     return text.strip("[]")
 
 

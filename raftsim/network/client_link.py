@@ -45,9 +45,11 @@ class ClientLink:
         try:
             hello = client_protocol.decode_hello(payload)
             if not isinstance(hello, ClientHello):
-                raise ProtocolViolation("a server's answer where a client's hello was expected")
+                raise ProtocolViolation("expected a client hello, got a server's handshake response")
             if hello.cluster_id not in {"", cluster_id}:
-                raise ProtocolViolation(f"it looks for cluster {hello.cluster_id!r}, this is {cluster_id!r}")
+                raise ProtocolViolation(
+                    f"the client expects cluster {hello.cluster_id!r}, but the server belongs to cluster {cluster_id!r}"
+                )
         except ProtocolViolation as violation:
             self._transport.write(client_protocol.encode_hello(Dismissal(str(violation))))
             raise
@@ -59,7 +61,7 @@ class ClientLink:
         """Pass a request to the node. Raises ProtocolViolation."""
         number, request = client_protocol.decode_request(payload)
         if number in self._waiting:
-            raise ProtocolViolation(f"request {number} is on its way already")
+            raise ProtocolViolation(f"request {number} is already in progress")
         done = self._waiting[number] = partial(self._answer, number, isinstance(request, Command))
         if len(self._waiting) == self._limits.max_client_requests:
             self._transport.pause_reading()
@@ -79,27 +81,27 @@ class ClientLink:
         if self._waiting:
             self._service.clients_gone(set(self._waiting.values()))
 
-    def _answer(self, number: int, changes: bool, outcome: Outcome) -> None:
+    def _answer(self, number: int, is_write: bool, outcome: Outcome) -> None:
         if self._closed or number not in self._waiting or number in self._encoding:
             return
         answer = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
         if client_protocol.has_list(outcome.value):
             self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(answer))
         else:
-            self._send(answer, encode_answer(answer), changes=changes)
+            self._send(answer, encode_answer(answer), is_write=is_write)
 
     async def _encode(self, answer: Answer) -> None:
         frame = await self._time_slices.run(client_protocol.encode_list(answer))
         del self._encoding[answer.number]
-        self._send(answer, frame, changes=False)
+        self._send(answer, frame, is_write=False)
 
-    def _send(self, answer: Answer, frame: bytes, *, changes: bool) -> None:
+    def _send(self, answer: Answer, frame: bytes, *, is_write: bool) -> None:
         """Queue the frame to be sent at the end of this iteration. Set `is_write` if the request may have changed
         state.
         """
         del self._waiting[answer.number]
         if len(frame) > self._limits.max_frame_bytes:
-            instead = Outcome(UNKNOWN if changes else REFUSED, reason=TOO_LARGE, detail=len(frame))
+            instead = Outcome(UNKNOWN if is_write else REFUSED, reason=TOO_LARGE, detail=len(frame))
             frame = encode_answer(Answer(answer.number, instead, answer.leader_address))
         if not self._answers:
             asyncio.get_running_loop().call_soon(self._flush)

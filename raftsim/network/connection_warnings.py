@@ -30,7 +30,7 @@ class ConnectionWarnings:
     def tell_persistent(self, who: str, why: str) -> None:
         """Log a warning at most once every REPEAT_S per reason. Use this for problems that recur on every retry."""
         now_s = self._now()
-        self._last_logged_s = {reason: at_s for reason, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
+        self._last_logged_s = {key: at_s for key, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
         if why in self._last_logged_s:
             return
         self.tell(who, why)
@@ -42,7 +42,8 @@ class ConnectionWarnings:
         now_s = self._now()
         if now_s >= self._window_ends_s:
             if self._kept_back:
-                self._logger.warning("closed %d more connections that are not listed here", self._kept_back)
+                noun = "warning" if self._kept_back == 1 else "warnings"
+                self._logger.warning("suppressed %d more %s about closed connections", self._kept_back, noun)
             self._window_ends_s = now_s + WINDOW_S
             self._lines = 0
             self._kept_back = 0

@@ -160,7 +160,7 @@ class DiscoveryPort:
             self._assembly.rejections[address] = str(error)
             return f"{address}: {error}"
         except OSError as error:
-            _logger.debug("cannot ask %s: %s", address, error or type(error).__name__)
+            _logger.debug("can't query %s: %s", address, error or type(error).__name__)
         self._assembly.rejections.pop(address, None)
         return ""
 
@@ -198,7 +198,7 @@ class DiscoveryPort:
             self._warnings.tell(f"{host}:{port}", foreign.at_rpc_port(self._api_url))
             writer.write(foreign.response(self._api_url))
         except (OSError, ProtocolViolation) as error:
-            _logger.debug("a stranger was turned away: %s", error or type(error).__name__)
+            _logger.debug("rejected an unidentified connection: %s", error or type(error).__name__)
         finally:
             writer.transport.abort()
 

@@ -98,7 +98,7 @@ class DiskThreads:
             return
         except NoSpace as error:  # the log can continue in its preallocated files
             saved = None
-            logger.error("no space for a snapshot, so the log keeps growing: %s", error)
+            logger.error("no space for a snapshot, so the log will keep growing: %s", error)
         self._loop.call_soon_threadsafe(self._node.snapshot_saved, saved)
 
     def _until_stopped(self, state: Iterator[bytes]) -> Iterator[bytes]:

@@ -102,7 +102,7 @@ class Faults:
         """
         wanted = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
         if len(wanted) > MAX_HOLDS:
-            raise ValueError(f"at most {MAX_HOLDS} holds")
+            raise ValueError(f"too many holds (the limit is {MAX_HOLDS})")
         new_holds = {name: _hold(spec) for name, spec in wanted.items()}
 
         def wish() -> None:
@@ -118,7 +118,9 @@ class Faults:
         verb = given.get("verb")
         numbers = given.get("numbers")
         if name not in self.links.holds or verb not in RELEASES or not isinstance(numbers, list):
-            raise ValueError(f"expected a hold there is, a verb ({', '.join(RELEASES)}) and the numbers of messages")
+            raise ValueError(
+                f"expected an existing hold, a verb ({', '.join(RELEASES)}), and a list of message numbers"
+            )
         wanted = [int(number_of(number)) for number in numbers]
         return lambda: self.links.release(name, verb, wanted)
 
@@ -128,7 +130,7 @@ class Faults:
         sync = fault_json.delay_of(given["sync"]) if "sync" in given else None
         failing = _object(given.get("failing", {}))
         if not failing.keys() <= set(MUTATING) or not set(texts_of(list(failing.values()))) <= _ERRORS.keys():
-            raise ValueError(f"operations ({', '.join(MUTATING)}) fail with {', '.join(_ERRORS)}")
+            raise ValueError(f"'failing' must map operations ({', '.join(MUTATING)}) to errors ({', '.join(_ERRORS)})")
         slow = number_of(given.get("slow", 0))
         room = number_of(given["room"]) if "room" in given else float("inf")
         stalled_until = number_of(given.get("stalled_until", 0))
@@ -182,7 +184,7 @@ def _object(value: Any) -> dict[str, Any]:
 
 def _lists(value: Any, length: int) -> list[list[Any]]:
     if not isinstance(value, list) or not all(isinstance(item, list) and len(item) == length for item in value):
-        raise ValueError(f"expected a list of lists of {length}")
+        raise ValueError(f"expected a list of {length}-element lists")
     return value
 
 

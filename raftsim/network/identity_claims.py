@@ -66,10 +66,10 @@ class IdentityClaims:
     async def _settle(self, info: PeerInfo, claim: _Claim, then: Callable[[str], None]) -> None:
         while (former := self._holder(info.id, claim)) != claim:
             if await self._runs(info.id, former):
-                where = f"at {former.address} and at {claim.address}"
+                where = f"at {former.address} and {claim.address}"
                 if former.address == claim.address:
-                    where = f"both with the address {claim.address}"
-                then(f"two servers run as {info.name}, {where}: one has a copy of the other's data directory")
+                    where = f"both at {claim.address}"
+                then(f"two servers are running as {info.name} ({where}): one has a copy of the other's data directory")
                 return
             if self._claims.get(info.id) == former:
                 del self._claims[info.id]

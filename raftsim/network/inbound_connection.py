@@ -83,9 +83,9 @@ class Listener:
         if self._stopping:
             connection.drop()
         elif most and self._addresses[connection.remote] > most:
-            connection.refuse(f"more than {most} connections of this address are open")
+            connection.refuse(f"too many connections from this address (the limit is {most})")
         elif len(self.strangers) + len(self._peers) > limits.max_inbound:
-            next(iter(self.strangers)).refuse(f"more than {limits.max_inbound} connections are open")
+            next(iter(self.strangers)).refuse(f"too many connections (the limit is {limits.max_inbound})")
 
     def greeted_peer(self, connection: Inbound, peer: PeerInfo) -> None:
         former = self._peers.get(peer.id)
@@ -102,7 +102,7 @@ class Listener:
         if len(self.clients) >= most:
             idle = next((other for other in self.clients if other.client and other.client.idle), None)
             if idle is None:
-                raise ProtocolViolation(f"more than {most} clients are connected" if most else NO_CLIENTS)
+                raise ProtocolViolation(f"too many clients (the limit is {most})" if most else NO_CLIENTS)
             idle.drop()
 
     def greeted_client(self, connection: Inbound) -> None:
@@ -158,7 +158,9 @@ class Inbound(Connection):
         super().connection_made(transport)
         self.remote = str((transport.get_extra_info("peername") or ("",))[0])
         timeout_s = self.limits.handshake_timeout_s
-        self._deadline = asyncio.get_running_loop().call_later(timeout_s, self.refuse, f"no hello in {timeout_s:g} s")
+        self._deadline = asyncio.get_running_loop().call_later(
+            timeout_s, self.refuse, f"no hello received within {timeout_s:g} s"
+        )
         self._listener.made(self)
 
     def data_received(self, data: bytes) -> None:
@@ -177,7 +179,7 @@ class Inbound(Connection):
             self.refuse(str(violation), persistent=isinstance(violation, refusal.OtherCluster))
 
     def _take_nothing(self, _: bytes) -> None:
-        raise ProtocolViolation("it sent something before the answer")
+        raise ProtocolViolation("received unexpected data before the response was sent")
 
     def _greet(self, payload: bytes) -> None:
         if is_knock(payload):
@@ -219,7 +221,7 @@ class Inbound(Connection):
     def _follow_log(self, wanted: LogWanted) -> None:
         """Stream this server's log to another server. Raises ProtocolViolation if it belongs to a different cluster."""
         if wanted.cluster_id != self.mine.cluster_id:
-            raise ProtocolViolation(f"it belongs to cluster {wanted.cluster_id!r}")
+            raise ProtocolViolation(f"the peer belongs to a different cluster ({wanted.cluster_id!r})")
         self.log = LogLink(self.transport, self._port.service.log_wanted(wanted), self.proved(LOG_BEGINS))
 
     def _greet_client(self, payload: bytes) -> None:
@@ -310,7 +312,7 @@ class Inbound(Connection):
         if self.log is not None:
             self.log.closed()
         if self.frames.in_frame and not self._closing and self.client is None:
-            self._complain("it ended in the middle of a frame")
+            self._complain("connection closed in the middle of a frame")
         self._listener.lost(self)
         super().connection_lost(error)
 
@@ -339,7 +341,7 @@ class Inbound(Connection):
 
     def _complain(self, why: str, *, persistent: bool = False) -> None:
         address = self.transport.get_extra_info("peername")
-        where = f"{address[0]}:{address[1]}" if address else "a stranger"
+        where = f"{address[0]}:{address[1]}" if address else "an unknown address"
         warn = self._port.warnings.tell_persistent if persistent else self._port.warnings.tell
         warn(where if self.peer is None else f"{self.peer.id!r} at {where}", why)
 

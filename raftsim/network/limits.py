@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from raftsim.network.wire.frames import MAX_FRAME_BYTES
 
-NO_CLIENTS = "ACLs are on, and the client protocol has no tokens: use the HTTP API"
+NO_CLIENTS = "ACLs are enabled and the client protocol doesn't support tokens, so use the HTTP API instead"
 
 
 @dataclass(frozen=True, slots=True)

@@ -119,8 +119,7 @@ class LinkFaults:
         return peer in self.blocked or any(link[0] == peer for link in self.cuts)
 
     def release(self, name: str, verb: str, numbers: Iterable[int]) -> None:
-        """Deliver, drop, or duplicate the given messages in a hold, depending on `verb`. Unknown numbers are ignored.
-        """
+        """Deliver, drop, or duplicate the given messages in a hold, depending on `verb`. Unknown numbers are ignored."""
         hold = self.holds[name]
         for number in [number for number in numbers if number in hold.held]:
             _, message, hand_in = hold.held[number] if verb == "duplicate" else hold.held.pop(number)

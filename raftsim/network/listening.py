@@ -33,7 +33,7 @@ def stop_listening(server: asyncio.Server) -> None:
 def cannot_listen(error: OSError, whom: str, address: str) -> OSError:
     """Return a copy of `error` with an operator-friendly message that gives the address and omits the errno."""
     why = os.strerror(error.errno) if error.errno and error.errno > 0 else str(error)
-    return OSError(error.errno, f"cannot listen for {whom} on {address}: {why}")
+    return OSError(error.errno, f"can't listen for {whom} on {address}: {why}")
 
 
 async def listen(

@@ -36,7 +36,7 @@ class Outbound(Connection):
             for payload in self.frames.feed(data):
                 if self.greeted.done():
                     refusal.unrefused(payload)
-                    raise ProtocolViolation("it sent something after its hello, against the direction of the link")
+                    raise ProtocolViolation("the peer sent unexpected data after its hello on a one-way link")
                 self._take(payload)
         except ProtocolViolation as violation:
             self.violation = violation
@@ -63,7 +63,7 @@ class Outbound(Connection):
 
     def connection_lost(self, error: Exception | None) -> None:
         if not self.greeted.done():
-            self.greeted.set_exception(error or ConnectionResetError("closed during the handshake"))
+            self.greeted.set_exception(error or ConnectionResetError("connection closed during the handshake"))
         super().connection_lost(error)
 
     async def close(self) -> None:

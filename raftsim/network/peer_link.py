@@ -130,7 +130,7 @@ class Link:
                 self._port.warnings.tell(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)
             except (OSError, ValueError) as error:
-                logger.debug("cannot reach %r at %s: %s", self.peer_id, self.address, error or type(error).__name__)
+                logger.debug("can't reach %r at %s: %s", self.peer_id, self.address, error or type(error).__name__)
                 if self._was_up and isinstance(error, ConnectionRefusedError):
                     self._was_up = False
                     self._on_refused(self.peer_id)

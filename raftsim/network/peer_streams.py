@@ -58,7 +58,7 @@ class FrameReader:
         """Like `next`, but raise ProtocolViolation at EOF."""
         payload = await self.next()
         if payload is None:
-            raise ProtocolViolation("it ended the connection without a word")
+            raise ProtocolViolation("the peer closed the connection without responding")
         return payload
 
 

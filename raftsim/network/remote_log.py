@@ -58,10 +58,8 @@ class LogWanted:
     nonce: bytes = b""
 
 
-_LEVEL: Final = one_of("a level of the log", *LEVELS)
-_WANTED: Final = Family[LogWanted](
-    "a question for the log", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",))
-)
+_LEVEL: Final = one_of("a log level", *LEVELS)
+_WANTED: Final = Family[LogWanted]("a log request", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",)))
 LOG_BEGINS: Final = frame(pack((LOG_MAGIC, 1)))
 
 
@@ -80,7 +78,7 @@ def check_begins(payload: bytes) -> None:
     """Check the first frame of the response. Raises ProtocolViolation if the server rejected the request."""
     if frame(payload) != LOG_BEGINS:
         unrefused(payload)
-        raise ProtocolViolation("it does not tell its log")
+        raise ProtocolViolation("the peer didn't start streaming its log")
 
 
 class LogLink:

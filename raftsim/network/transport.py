@@ -129,7 +129,7 @@ class TcpNetwork:
             answer = Outcome(UNKNOWN, reason=TOO_LARGE, detail=size)
             return self._transmit(replace(message, outcome=answer))
         if size > most:
-            logger.error("a message of %d bytes to %r is lost: the limit is %d", size, message.dst, most)
+            logger.error("dropped a %d-byte message to %r: the limit is %d bytes", size, message.dst, most)
         elif link.send(frame):
             return True
         self.dropped += 1
@@ -152,8 +152,7 @@ class TcpNetwork:
         return self._faults is not None and self._faults.silences(peer)
 
     def found(self, peer: PeerInfo, process: str) -> None:
-        """Handle a server in this cluster that's known to be up at `peer.address`. If it's a peer, dial that address.
-        """
+        """Handle a server in this cluster that's known to be up at `peer.address`. If it's a peer, dial that address."""
 
         def dial_unless_rejected(conflict: str) -> None:
             if not conflict:
@@ -186,7 +185,7 @@ class TcpNetwork:
             return link
         if link is not None:
             self._close(peer_id)
-        assert self._node is not None, "the network was not started"
+        assert self._node is not None, "the network hasn't been started"
         link = Link(
             self._port,
             peer_id,
@@ -253,7 +252,7 @@ class TcpNetwork:
     def _deliver(self, peer: PeerInfo, payload: bytes) -> None:
         message = decode(payload)
         if message.src != peer.id or message.dst != self._mine.info.id:
-            raise ProtocolViolation(f"it sent a message from {message.src!r} to {message.dst!r}")
+            raise ProtocolViolation(f"received a misaddressed message from {message.src!r} to {message.dst!r}")
         if self._faults is None:
             self._hand_in(message)
         else:

@@ -82,7 +82,7 @@ def create_ca(
         name = x509.Name([x509.NameAttribute(oid, value) for oid, value in attributes])
         domains = [_dns_name(domain) for domain in permitted]
     except ValueError as error:
-        raise TlsError(f"no certificate can hold that: {error}") from None
+        raise TlsError(f"invalid certificate field: {error}") from None
     identity = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
     builder = (
         _builder(name, name, serial, days)
@@ -106,7 +106,7 @@ def create_certificate(ca: bytes, ca_key: bytes, names: Names, *, days: int = 36
         addresses = [x509.IPAddress(ipaddress.ip_address(host_of(ip))) for ip in names.ips]
         subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, names.common_name)])
     except ValueError as error:
-        raise TlsError(f"no certificate can hold that: {error}") from None
+        raise TlsError(f"invalid certificate field: {error}") from None
     _check_permitted(authority, names)
     builder = (
         _builder(subject, authority.subject, _serial(), days)
@@ -126,7 +126,7 @@ def read_certificate(pem: bytes) -> x509.Certificate:
     try:
         return x509.load_pem_x509_certificate(pem)
     except ValueError:
-        raise TlsError("no certificate in PEM form can be read") from None
+        raise TlsError("no valid PEM certificate found") from None
 
 
 def permitted_domains(certificate: x509.Certificate) -> list[str]:
@@ -145,16 +145,16 @@ def _authority(ca: bytes, ca_key: bytes) -> tuple[x509.Certificate, _SignerKey]:
     try:
         signer = serialization.load_pem_private_key(ca_key, password=None)
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        raise TlsError("the CA key is no private key in PEM form, or it is encrypted") from None
+        raise TlsError("the CA key must be an unencrypted private key in PEM format") from None
     if not isinstance(signer, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
-        raise TlsError("the CA key is neither an EC nor an RSA key")
+        raise TlsError("the CA key must be an EC or RSA key")
     if signer.public_key() != authority.public_key():
-        raise TlsError("the CA key is not the key of the CA certificate")
+        raise TlsError("the CA key doesn't match the CA certificate")
     constraints = _extension(authority, x509.BasicConstraints)
     if constraints is None or not constraints.ca:
-        raise TlsError("the CA certificate is not one of an authority")
+        raise TlsError("the CA certificate doesn't belong to a certificate authority")
     if authority.not_valid_after_utc <= datetime.now(UTC):
-        raise TlsError(f"the CA certificate has expired at {authority.not_valid_after_utc:%Y-%m-%d %H:%M:%S} UTC")
+        raise TlsError(f"the CA certificate expired at {authority.not_valid_after_utc:%Y-%m-%d %H:%M:%S} UTC")
     return authority, signer
 
 
@@ -169,7 +169,7 @@ def _check_permitted(authority: x509.Certificate, names: Names) -> None:
     permitted = permitted_domains(authority)
     for name in names.dns:
         if permitted and not any(name == domain or name.endswith(f".{domain}") for domain in permitted):
-            raise TlsError(f"the CA may not sign for {name}, only for {', '.join(permitted)}")
+            raise TlsError(f"the CA isn't permitted to sign for {name} (permitted domains: {', '.join(permitted)})")
 
 
 def _authority_identity(authority: x509.Certificate, signer: _SignerKey) -> x509.AuthorityKeyIdentifier:
@@ -181,7 +181,7 @@ def _authority_identity(authority: x509.Certificate, signer: _SignerKey) -> x509
 
 def _builder(subject: x509.Name, issuer: x509.Name, serial: int, days: int) -> x509.CertificateBuilder:
     if not 0 < days <= MAX_DAYS:
-        raise TlsError(f"a certificate is valid for 1 to {MAX_DAYS} days, not {days}")
+        raise TlsError(f"the validity period must be 1 to {MAX_DAYS} days, got {days}")
     begin = datetime.now(UTC)
     builder = x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).serial_number(serial)
     return builder.not_valid_before(begin).not_valid_after(begin + timedelta(days=days))

@@ -18,7 +18,7 @@ from typing import Any, Final, cast
 
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.contexts import client_context
-from raftsim.network.tls.handshake_errors import TLS_REQUIRED, describe_error
+from raftsim.network.tls.handshake_errors import CLOSED_IN_HANDSHAKE, TLS_REQUIRED, describe_error
 from raftsim.network.wire.foreign_protocols import HTTP_PORT, HTTP_RESPONSE
 
 LINGER_S: Final = 1.0  # keep reading for this long after a failure, because a TCP reset would discard the alert
@@ -27,7 +27,7 @@ _HANDSHAKE_RECORD: Final = 0x16
 InTheClear = Callable[[bytes], tuple[bytes, str]]
 
 # Connection phases
-_SHAKING: Final = "shaking hands"
+_SHAKING: Final = "handshaking"
 _OPEN: Final = "open"
 _ENDING: Final = "ending"  # input is ignored, but buffered output is still sent
 
@@ -86,7 +86,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._below = cast("asyncio.Transport", transport)
         if self._handshake_s is not None:
-            late = TlsError(f"no TLS handshake within {self._handshake_s:g} s")
+            late = TlsError(f"TLS handshake timed out after {self._handshake_s:g} s")
             self._timer = asyncio.get_running_loop().call_later(self._handshake_s, self._fail, late)
         self._above.connection_made(self)
         if self._dials and self._phase == _SHAKING:
@@ -113,7 +113,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
     def eof_received(self) -> bool:
         self._ended_below = True
         if self._phase == _SHAKING and self._began:
-            self._error = TlsError("it ended the connection in the TLS handshake")
+            self._error = TlsError(CLOSED_IN_HANDSHAKE)
         if self._phase != _OPEN:
             return False
         self._deliver()
@@ -122,11 +122,11 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
     def connection_lost(self, error: Exception | None) -> None:
         self._cancel_timer()
         if self._error is None and self._phase == _SHAKING and self._began and not self._closes:
-            self._error = TlsError("it ended the connection in the TLS handshake")
+            self._error = TlsError(CLOSED_IN_HANDSHAKE)
         self._phase = _ENDING
         if self._error is not None and self._complain is not None:
             address = self._below.get_extra_info("peername")
-            self._complain(f"{address[0]}:{address[1]}" if address else "a stranger", str(self._error))
+            self._complain(f"{address[0]}:{address[1]}" if address else "an unknown address", str(self._error))
         self._above.connection_lost(self._error or error)
 
     def pause_writing(self) -> None:

@@ -87,14 +87,14 @@ def _show(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
     _readable(Path(key_file))
 
     def refuse() -> NoReturn:
-        raise TlsError(f"{key_file}: the key is encrypted, and there is nobody to ask for its password")
+        raise TlsError(f"{key_file}: the key is encrypted, and password-protected keys aren't supported")
 
     try:
         context.load_cert_chain(cert_file, key_file, refuse)
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":
-            raise TlsError(f"{key_file}: this is not the key of the certificate in {cert_file}") from None
-        raise TlsError(f"{cert_file} and {key_file}: no certificate and its key in PEM form") from None
+            raise TlsError(f"{key_file}: the key doesn't match the certificate in {cert_file}") from None
+        raise TlsError(f"{cert_file} and {key_file}: expected a certificate and its key in PEM format") from None
 
 
 def _files_in(directory: Path) -> list[Path]:
@@ -103,7 +103,7 @@ def _files_in(directory: Path) -> list[Path]:
     except OSError as error:
         raise TlsError(f"lstat {directory}: {(error.strerror or str(error)).lower()}") from None
     if not 0 < len(files) <= MAX_CA_FILES:
-        raise TlsError(f"{directory}: a directory of 1 to {MAX_CA_FILES} files is expected, not {len(files)}")
+        raise TlsError(f"{directory}: expected a directory with 1 to {MAX_CA_FILES} files, found {len(files)}")
     return files
 
 

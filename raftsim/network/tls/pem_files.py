@@ -31,7 +31,8 @@ def issuing() -> ModuleType:
         from raftsim.network.tls import certificates
     except ImportError:
         raise TlsError(
-            "certificates need the library cryptography, which is not installed: pip install 'raftsim[tls]'"
+            "working with certificates requires the cryptography package (to install it, run: pip install "
+            "'raftsim[tls]')"
         ) from None
     return certificates
 
@@ -44,7 +45,7 @@ def read_pem(path: Path) -> bytes:
     except OSError as error:
         raise TlsError(f"{path}: {error.strerror}") from None
     if len(data) > MAX_FILE_BYTES:
-        raise TlsError(f"{path}: larger than {MAX_FILE_BYTES} bytes")
+        raise TlsError(f"{path}: file is larger than {MAX_FILE_BYTES} bytes")
     return data
 
 

@@ -45,7 +45,7 @@ class TlsPorts:
     def reload(self, settings: TlsSettings) -> None:
         """Reload the files for new connections. If they're invalid, raise TlsError and keep the old contexts."""
         if (settings.http, settings.rpc) != (self.http, self.rpc):
-            raise TlsError("tls.http and tls.rpc cannot be changed while the agent runs")
+            raise TlsError("tls.http and tls.rpc can't be changed while the agent is running")
         self._contexts = _load(settings, self._name)
         self._settings = settings
 
@@ -98,7 +98,7 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
     asks.check_hostname = False
     why = _rehearse(accepts, dials, name, named=settings.verify_server_hostname)
     if why:
-        raise TlsError(f"{settings.cert_file}: other servers would refuse it: {why}")
+        raise TlsError(f"{settings.cert_file}: other servers would reject this certificate: {why}")
     return _Contexts(https=https, accepting=accepts, dialling=dials, asking=asks)
 
 
@@ -127,9 +127,9 @@ def _misnamed(certificate: Mapping[str, Any], name: str) -> str:
     """
     names = [value for kind, value in certificate.get("subjectAltName", ()) if kind == "DNS"]
     if name.lower() not in {value.lower() for value in names}:
-        return f"its certificate is for {', '.join(names) or 'no name'}, not for {name}"
+        return f"the certificate is valid for {', '.join(names) or 'no DNS names'}, not {name}"
     attributes = (attribute for part in certificate.get("subject", ()) for attribute in part)
     own = next((value for kind, value in attributes if kind == "commonName"), "")
     if own.lower() != name.lower() and _SERVER.fullmatch(own.lower()):
-        return f"its certificate is for {own}, a server of another region, not for {name}"
+        return f"the certificate is for {own}, a server in another region, not {name}"
     return ""

@@ -54,7 +54,7 @@ class TlsSettings:
     def problem(self) -> str:
         """An error message for the first key that requires an unset file, or "". This doesn't read any files."""
         missing = self.missing_file()
-        return f"{missing.key} needs {missing.needs}" if missing else ""
+        return f"{missing.key} requires {missing.needs}" if missing else ""
 
     def missing_file(self) -> MissingFile | None:
         """Return the first enabled key that requires an unset file, or None."""

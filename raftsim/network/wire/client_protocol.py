@@ -84,10 +84,12 @@ def decode_hello(payload: bytes) -> ClientHello | Welcome | Dismissal:
     """Decode a hello from a frame's payload. Raises ProtocolViolation."""
     match unrefused(payload):
         case (str(magic), int(version), *_) if magic == CLIENT_MAGIC and version != CLIENT_VERSION:
-            raise ProtocolViolation(f"it speaks client protocol {version}, this side {CLIENT_VERSION}")
+            raise ProtocolViolation(
+                f"client protocol mismatch: received version {version}, expected version {CLIENT_VERSION}"
+            )
         case (str(magic), int(), *rest) if magic == CLIENT_MAGIC:
             return _HELLOS.from_plain(tuple(rest))
-    raise ProtocolViolation("it does not speak the raftsim client protocol")
+    raise ProtocolViolation("the remote side doesn't speak the raftsim client protocol")
 
 
 def encode_request(number: int, request: ClientRequest) -> bytes:
@@ -102,7 +104,7 @@ def decode_request(payload: bytes) -> tuple[int, ClientRequest]:
         request = REQUESTS.from_plain(plain[1])
         if type(request) is Command or type(request) is Query:
             return NUMBER.read(plain[0]), request
-    raise ProtocolViolation("not a request of a client")
+    raise ProtocolViolation("expected a client request")
 
 
 def encode_answer(answer: Answer) -> bytes:
@@ -160,4 +162,4 @@ def decode_answer(payload: bytes) -> Answer:
     if type(plain) is tuple and len(plain) == 3:
         number, outcome, leader_address = plain
         return Answer(NUMBER.read(number), OUTCOMES.from_plain(outcome), TEXT.read(leader_address))
-    raise ProtocolViolation("not an answer")
+    raise ProtocolViolation("expected a response")

@@ -47,39 +47,39 @@ def _read_server(value: Any) -> tuple[str, str]:
     match value:
         case (id, address):
             return ID.read(id), ADDRESS.read(address)
-    raise ProtocolViolation("not a server of a first configuration")
+    raise ProtocolViolation("expected a server ID and address in the initial configuration")
 
 
 def _read_first(value: Any) -> tuple[tuple[str, str], ...]:
     servers: tuple[tuple[str, str], ...] = _SERVERS.read(value)
     if len({id for id, _ in servers}) < len(servers):
-        raise ProtocolViolation("a server twice in a first configuration")
+        raise ProtocolViolation("duplicate server in the initial configuration")
     return servers
 
 
 def _read_url(value: Any) -> str:
     url: str = TEXT.read(value)
     if not url.startswith(("http://", "https://")):
-        raise ProtocolViolation("not the URL of an operator API")
+        raise ProtocolViolation("expected an operator API URL")
     return url
 
 
-_TOO_MANY: Final = "more servers than a cluster may begin with"
+_TOO_MANY: Final = "too many initial servers"
 _MET: Final = records.rows_of(ADDRESS, MAX_MET + 1, _TOO_MANY)
 _SERVERS: Final = records.rows_of(Field(_read_server), MAX_MET + 1, _TOO_MANY)
 _REGION_SERVERS: Final = Family[RegionServer](
-    "a server of a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
+    "a server in a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
 )
 _REGION_SERVER: Final = Field(_REGION_SERVERS.from_plain, _REGION_SERVERS.to_plain)
-_REGIONAL: Final = records.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers of other regions")
+_REGIONAL: Final = records.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers from other regions")
 _FIRST: Final = Field(_read_first)
 _VIEWS: Final = Family[View](
-    "a view",
+    "a discovery view",
     Form(1, View, INFO, TEXT, NUMBER, _MET, FLAG, _FIRST, _REGIONAL, TEXT, FLAG, FLAG, later=((), "", False, False)),
 )
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
 _KNOCKS: Final = Family[DiscoveryRequest | Answer](
-    "a knock", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
+    "a discovery message", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
 )
 
 
@@ -97,7 +97,7 @@ def decode_knock(payload: bytes) -> DiscoveryRequest:
     """Decode a discovery request from a frame's payload. Raises ProtocolViolation."""
     knock = _decode(payload)
     if not isinstance(knock, DiscoveryRequest):
-        raise ProtocolViolation("not a knock, but the answer to one")
+        raise ProtocolViolation("expected a discovery request, got a response")
     return knock
 
 
@@ -105,14 +105,16 @@ def decode_answer(payload: bytes) -> Answer:
     """Decode a discovery response from a frame's payload. Raises ProtocolViolation."""
     answer = _decode(payload)
     if not isinstance(answer, Answer):
-        raise ProtocolViolation("not the answer to a knock")
+        raise ProtocolViolation("expected a discovery response, got a request")
     return answer
 
 
 def _decode(payload: bytes) -> DiscoveryRequest | Answer:
     match unrefused(payload):
         case (str(magic), int(version), *_) if magic == KNOCK_MAGIC and version != KNOCK_VERSION:
-            raise ProtocolViolation(f"it knocks in version {version}, this server in {KNOCK_VERSION}")
+            raise ProtocolViolation(
+                f"discovery protocol mismatch: received version {version}, expected version {KNOCK_VERSION}"
+            )
         case (str(magic), int(), *rest) if magic == KNOCK_MAGIC:
             return _KNOCKS.from_plain(tuple(rest))
-    raise ProtocolViolation("it does not speak the raftsim peer protocol")
+    raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")

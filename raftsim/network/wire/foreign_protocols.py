@@ -19,7 +19,9 @@ _REQUESTS: Final = tuple(
 HTTP_RESPONSE: Final = b"HTTP"
 _TLS: Final = b"\x16\x03"
 
-HTTP_PORT: Final = f"it answers in HTTP: this is an HTTP port, and servers join at the RPC port, by default {RPC_PORT}"
+HTTP_PORT: Final = (
+    f"the remote side is an HTTP port, but servers must join through the RPC port ({RPC_PORT} by default)"
+)
 
 
 class ForeignProtocol(ProtocolViolation):
@@ -34,21 +36,21 @@ class ForeignProtocol(ProtocolViolation):
 
     def at_rpc_port(self, api_url: str) -> str:
         """Return the error message for the accepting side, including the HTTP API's URL."""
-        return f"{self}: this is the RPC port{_api_at(api_url)}"
+        return f"{self} (this is the RPC port{_api_at(api_url)})"
 
     def response(self, api_url: str) -> bytes:
         """Return the HTTP response to send, or b"" if the other side didn't send an HTTP request."""
-        return _response(f"This is the RPC port of a server{_api_at(api_url)}") if self.requests else b""
+        return _response(f"This is a server's RPC port{_api_at(api_url)}") if self.requests else b""
 
 
 def foreign_protocol(head: bytes) -> ForeignProtocol | None:
     """Identify the protocol that starts with `head`. Return None if it could be the peer protocol."""
     if head.startswith(_REQUESTS):
-        return ForeignProtocol("it sent an HTTP request", requests=True)
+        return ForeignProtocol("received an HTTP request", requests=True)
     if head.startswith(HTTP_RESPONSE):
         return ForeignProtocol(HTTP_PORT)
     if head.startswith(_TLS):
-        return ForeignProtocol("it speaks TLS, which is not spoken here")
+        return ForeignProtocol("received an unexpected TLS handshake")
     return None
 
 

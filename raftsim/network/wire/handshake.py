@@ -59,14 +59,20 @@ def read_hello(payload: bytes, mine: int = PEER_PROTOCOL) -> Hello:
     match unrefused(payload):
         case (str(magic), int(theirs), *rest) if magic == MAGIC:
             if theirs < OLDEST_PROTOCOL:
-                raise ProtocolViolation(f"it speaks peer protocol {theirs}, this server {OLDEST_PROTOCOL} to {mine}")
+                raise ProtocolViolation(
+                    f"peer protocol mismatch: the peer uses version {theirs}, but this server supports "
+                    f"{OLDEST_PROTOCOL} to {mine}"
+                )
             match rest:
                 case [int(oldest), *_] if oldest > mine:
-                    raise ProtocolViolation(f"it speaks peer protocol {oldest} to {theirs}, this server {mine}")
+                    raise ProtocolViolation(
+                        f"peer protocol mismatch: the peer supports versions {oldest} to {theirs}, but this server "
+                        f"uses {mine}"
+                    )
                 case [int(), *said]:
                     return HELLOS.from_plain(tuple(said))
-            raise ProtocolViolation("not a hello")
-    raise ProtocolViolation("it does not speak the raftsim peer protocol")
+            raise ProtocolViolation("expected a hello")
+    raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")
 
 
 def accept_hello(payload: bytes, mine: Hello, *, expected: str | None = None) -> Hello:
@@ -80,7 +86,7 @@ def accept_hello(payload: bytes, mine: Hello, *, expected: str | None = None) ->
     if conflict := region_conflict(hello.info, hello.region, mine.region):
         raise ProtocolViolation(conflict)
     if hello.info.id == mine.info.id:
-        raise ProtocolViolation(f"it has this server's own id {mine.info.id!r}")
+        raise ProtocolViolation(f"the peer has the same ID as this server ({mine.info.id!r})")
     if expected is not None and hello.info.id != expected:
-        raise ProtocolViolation(f"server {hello.info.id!r} answered where {expected!r} was expected")
+        raise ProtocolViolation(f"expected server {expected!r}, but reached {hello.info.id!r}")
     return hello

@@ -44,25 +44,25 @@ def _read_address(value: Any) -> str:
     try:
         endpoint(address)
     except ValueError as error:
-        raise ProtocolViolation(f"its hello is malformed: {error}") from None
+        raise ProtocolViolation(f"malformed hello: {error}") from None
     return address
 
 
 ADDRESS: Final = Field(_read_address)
 
 INFOS: Final = Family[PeerInfo](
-    "a description of a server",
+    "a server description",
     Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, later=(OLDEST_PROTOCOL,)),
 )
 INFO: Final = Field(INFOS.from_plain, INFOS.to_plain)
-_MARK: Final = one_of("a mark of a server", "", LEAVING, PRUNED)
-_KNOWN: Final = Family[Known]("what is known of a server", Form(1, Known, INFO, _MARK, NUMBER))
+_MARK: Final = one_of("a server status mark", "", LEAVING, PRUNED)
+_KNOWN: Final = Family[Known]("a member record", Form(1, Known, INFO, _MARK, NUMBER))
 KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"more than {MAX_SEEN} servers")
 
 
 def _read_entries(plain: Any) -> list[Entry]:
     if type(plain) is not tuple:
-        raise ProtocolViolation("not a list of entries")
+        raise ProtocolViolation("expected a list of entries")
     return [entry_from_plain(entry) for entry in plain]
 
 
@@ -78,7 +78,7 @@ def _read_changes(plain: Any) -> tuple[tuple[str, str, str], ...]:
         match change:
             case (str(op), str(id), str(address)) if op in (VOTER, LEARNER, REMOVE) and (id or address):
                 continue
-        raise ProtocolViolation("not a change of the membership")
+        raise ProtocolViolation("expected a membership change")
     changes: tuple[tuple[str, str, str], ...] = plain
     return changes
 
@@ -86,7 +86,7 @@ def _read_changes(plain: Any) -> tuple[tuple[str, str, str], ...]:
 ENTRIES: Final = Field(_read_entries, lambda entries: [entry_to_plain(entry) for entry in entries])
 META: Final = Field(_read_meta, meta_to_plain)
 CHANGES: Final = Field(_read_changes)
-OUTCOME_KIND: Final = one_of("a kind of outcome", OK, REFUSED, UNKNOWN)
+OUTCOME_KIND: Final = one_of("an outcome kind", OK, REFUSED, UNKNOWN)
 
 REQUESTS: Final = Family[Request](
     "a request",

@@ -38,7 +38,7 @@ def unpack(payload: bytes) -> Any:
             ext_hook=_no_extension,
         )
     except ValueError as error:  # includes msgpack's errors and UnicodeDecodeError
-        raise ProtocolViolation(f"not msgpack: {str(error) or type(error).__name__}") from None
+        raise ProtocolViolation(f"invalid msgpack: {str(error) or type(error).__name__}") from None
 
 
 def after_magic(payload: bytes, magic: str) -> tuple[Any, ...] | None:
@@ -51,4 +51,4 @@ def after_magic(payload: bytes, magic: str) -> tuple[Any, ...] | None:
 
 
 def _no_extension(code: int, _data: bytes) -> NoReturn:
-    raise ValueError(f"extension type {code}")
+    raise ValueError(f"unsupported extension type {code}")

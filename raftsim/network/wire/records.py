@@ -92,13 +92,13 @@ def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
 
 
 def refuse(what: str) -> NoReturn:
-    raise ProtocolViolation(f"not {what}")
+    raise ProtocolViolation(f"expected {what}")
 
 
 def _number(value: Any) -> int:
     if type(value) is int and 0 <= value <= MAX_NUMBER:
         return value
-    refuse("a number that counts something")
+    refuse("a non-negative 64-bit integer")
 
 
 def _seconds(value: Any) -> float:
@@ -136,16 +136,16 @@ def rows_of(item: Field, most: int, too_many: str) -> Field:
 def _id(value: Any) -> str:
     if type(value) is str and value:
         return value
-    refuse("an id")
+    refuse("an ID")
 
 
 NUMBER: Final = Field(_number)
 OPTIONAL_NUMBER: Final = _optional(NUMBER)
 SECONDS: Final = Field(_seconds, float)
-FLAG: Final = _of_type(bool, "a flag")
+FLAG: Final = _of_type(bool, "a boolean")
 ID: Final = Field(_id)
-TEXT: Final = _of_type(str, "a text")
+TEXT: Final = _of_type(str, "a string")
 OPTIONAL_TEXT: Final = _optional(TEXT)
 DATA: Final = _of_type(bytes, "bytes")
-ROW: Final = _of_type(tuple, "a row of values")
+ROW: Final = _of_type(tuple, "a list of values")
 PLAIN: Final = Field(lambda value: value)  # accepts anything that `unpack` returns

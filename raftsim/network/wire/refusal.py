@@ -26,7 +26,7 @@ def encode_refusal(why: str, *, identity_taken: bool = False) -> bytes:
     return frame(pack((_MAGIC, why, _IDENTITY_TAKEN) if identity_taken else (_MAGIC, why)))
 
 
-NO_CLEARTEXT: Final = encode_refusal("TLS is required here")
+NO_CLEARTEXT: Final = encode_refusal("TLS is required")
 
 
 def unrefused(payload: bytes) -> Any:
@@ -35,5 +35,5 @@ def unrefused(payload: bytes) -> Any:
         case (str(magic), str(why), str(kind)) if magic == _MAGIC and kind == _IDENTITY_TAKEN:
             raise IdentityTaken(why[:_MAX_CHARS] if why.isprintable() else repr(why[:_MAX_CHARS]))
         case (str(magic), str(why)) if magic == _MAGIC:
-            raise ProtocolViolation(f"it refuses this side: {why[:_MAX_CHARS]!r}")
+            raise ProtocolViolation(f"the remote side rejected the connection: {why[:_MAX_CHARS]!r}")
     return plain
