@@ -62,10 +62,10 @@ class ClientLink:
         number, request = client_protocol.decode_request(payload)
         if number in self._waiting:
             raise ProtocolViolation(f"request {number} is already in progress")
-        done = self._waiting[number] = partial(self._answer, number, isinstance(request, Command))
+        on_outcome = self._waiting[number] = partial(self._answer, number, isinstance(request, Command))
         if len(self._waiting) == self._limits.max_client_requests:
             self._transport.pause_reading()
-        self._service.client_request(request, done)
+        self._service.client_request(request, on_outcome)
 
     def congested(self, *, yes: bool) -> None:
         """Stop reading requests while the client isn't reading its responses."""
@@ -84,25 +84,25 @@ class ClientLink:
     def _answer(self, number: int, is_write: bool, outcome: Outcome) -> None:
         if self._closed or number not in self._waiting or number in self._encoding:
             return
-        answer = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
+        response = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
         if client_protocol.has_list(outcome.value):
-            self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(answer))
+            self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(response))
         else:
-            self._send(answer, encode_answer(answer), is_write=is_write)
+            self._send(response, encode_answer(response), is_write=is_write)
 
-    async def _encode(self, answer: Answer) -> None:
-        frame = await self._time_slices.run(client_protocol.encode_list(answer))
-        del self._encoding[answer.number]
-        self._send(answer, frame, is_write=False)
+    async def _encode(self, response: Answer) -> None:
+        frame = await self._time_slices.run(client_protocol.encode_list(response))
+        del self._encoding[response.number]
+        self._send(response, frame, is_write=False)
 
-    def _send(self, answer: Answer, frame: bytes, *, is_write: bool) -> None:
+    def _send(self, response: Answer, frame: bytes, *, is_write: bool) -> None:
         """Queue the frame to be sent at the end of this iteration. Set `is_write` if the request may have changed
         state.
         """
-        del self._waiting[answer.number]
+        del self._waiting[response.number]
         if len(frame) > self._limits.max_frame_bytes:
-            instead = Outcome(UNKNOWN if is_write else REFUSED, reason=TOO_LARGE, detail=len(frame))
-            frame = encode_answer(Answer(answer.number, instead, answer.leader_address))
+            too_large = Outcome(UNKNOWN if is_write else REFUSED, reason=TOO_LARGE, detail=len(frame))
+            frame = encode_answer(Answer(response.number, too_large, response.leader_address))
         if not self._answers:
             asyncio.get_running_loop().call_soon(self._flush)
         self._answers.append(frame)

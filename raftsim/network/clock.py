@@ -87,9 +87,9 @@ class FaultyClock(LoopClock):
         super().__init__()
         self._dial = TRUE
 
-    def set(self, dial: ClockModel) -> None:
+    def set(self, model: ClockModel) -> None:
         """Switch to `model`, which maps `time.monotonic` to the time that this clock reports."""
-        self._dial = dial
+        self._dial = model
         self._cancel_timer()
         self._set_timer()
 
@@ -97,8 +97,8 @@ class FaultyClock(LoopClock):
         return self._dial.shows(time.monotonic())
 
     def wall_ns(self) -> int:
-        true = time.monotonic()
-        return time.time_ns() + round((self._dial.shows(true) - true) * 1e9)
+        true_time = time.monotonic()
+        return time.time_ns() + round((self._dial.shows(true_time) - true_time) * 1e9)
 
     def _seconds_to(self, deadline: float) -> float:
         return self._dial.true_time(deadline) - time.monotonic()

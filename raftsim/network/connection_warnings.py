@@ -27,17 +27,17 @@ class ConnectionWarnings:
         self._kept_back = 0
         self._last_logged_s: dict[str, float] = {}  # when each persistent problem was last logged, keyed by reason
 
-    def tell_persistent(self, who: str, why: str) -> None:
+    def tell_persistent(self, remote: str, reason: str) -> None:
         """Log a warning at most once every REPEAT_S per reason. Use this for problems that recur on every retry."""
         now_s = self._now()
         self._last_logged_s = {key: at_s for key, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
-        if why in self._last_logged_s:
+        if reason in self._last_logged_s:
             return
-        self.tell(who, why)
+        self.tell(remote, reason)
         if len(self._last_logged_s) < MAX_PERSISTENT:
-            self._last_logged_s[why] = now_s
+            self._last_logged_s[reason] = now_s
 
-    def tell(self, who: str, why: str) -> None:
+    def tell(self, remote: str, reason: str) -> None:
         """Log that the connection with `remote` was closed, and why."""
         now_s = self._now()
         if now_s >= self._window_ends_s:
@@ -49,6 +49,6 @@ class ConnectionWarnings:
             self._kept_back = 0
         if self._lines < MAX_LINES:
             self._lines += 1
-            self._logger.warning("closed the connection with %s: %s", who, why)
+            self._logger.warning("closed the connection with %s: %s", remote, reason)
         else:
             self._kept_back += 1

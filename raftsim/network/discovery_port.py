@@ -46,7 +46,7 @@ class DiscoveryPort:
         self,
         assembly: Assembly,
         retry_interval_s: float,
-        tell: Callable[[str], None],
+        on_progress: Callable[[str], None],
         tls: TlsPorts | None = None,
         regions: Regions | None = None,
         key: ClusterKey = NO_KEY,
@@ -55,7 +55,7 @@ class DiscoveryPort:
         self._regions = regions
         self._api_url = regions.mine.url if regions else ""
         self._retry_interval_s = retry_interval_s
-        self._tell = tell
+        self._tell = on_progress
         self._tls = tls
         self._key = key
         self._warnings = ConnectionWarnings(_logger)
@@ -67,12 +67,12 @@ class DiscoveryPort:
         self._answering: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
         self._over = False
 
-    async def run(self, place: tuple[str, int], max_tries: int) -> Decision | None:
+    async def run(self, bind_address: tuple[str, int], max_tries: int) -> Decision | None:
         """Listen on `bind_address` until discovery reaches a decision, and return the decision. Raises OSError.
 
         Returns None after `max_tries` attempts plus the assembly's grace period. A `max_tries` of 0 means no limit.
         """
-        server = await listening.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
+        server = await listening.listen(self._connect, *bind_address, self._tls, self._warnings.tell, self._api_url)
         try:
             while self._assembly.decision is None and not self._gives_up(max_tries):
                 await self._round_until_decided()
@@ -95,36 +95,36 @@ class DiscoveryPort:
 
     async def _round_until_decided(self) -> None:
         """Run one round, but don't wait for slow or paused servers once there's a decision."""
-        running = asyncio.create_task(self._round())
+        round_task = asyncio.create_task(self._round())
         decided = asyncio.create_task(self._decided.wait())
         try:
-            await asyncio.wait((running, decided), return_when=asyncio.FIRST_COMPLETED)
-            if running.done():
-                running.result()
+            await asyncio.wait((round_task, decided), return_when=asyncio.FIRST_COMPLETED)
+            if round_task.done():
+                round_task.result()
         finally:
-            running.cancel()
+            round_task.cancel()
             decided.cancel()
-            await asyncio.gather(running, decided, return_exceptions=True)
+            await asyncio.gather(round_task, decided, return_exceptions=True)
 
     async def _round(self) -> None:
         assembly = self._assembly
         loop = asyncio.get_running_loop()
         self._news.clear()
-        trying = loop.time() >= self._next_try
-        if trying:
+        retry_due = loop.time() >= self._next_try
+        if retry_due:
             self._next_try = inf  # reset if a member dials this server during the round
-        to_try = assembly.to_try if trying else ()
+        to_try = assembly.to_try if retry_due else ()
         resolved = await asyncio.gather(*map(self._resolve, to_try))
         addresses = sorted(set(assembly.others).union(*resolved))
         problems = await asyncio.gather(*map(self._ask, addresses))
-        if trying:
+        if retry_due:
             self._tries += 1
             self._next_try = min(self._next_try, loop.time() + self._retry_interval_s)
         if assembly.decision is not None:
             return
-        if trying:
-            for text in (*filter(None, problems), assembly.waits_for):
-                self._tell(text)
+        if retry_due:
+            for message in (*filter(None, problems), assembly.waits_for):
+                self._tell(message)
         wait_s = ROUND_S if assembly.others else self._next_try - loop.time()
         with suppress(TimeoutError):
             async with asyncio.timeout(max(wait_s, 0)):
@@ -147,9 +147,9 @@ class DiscoveryPort:
         Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
         exceptions as `ask_server`.
         """
-        answer = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
-        self._hear(answer.view, address)
-        return self._assembly.obstacle_at(answer.view.info.name)
+        response = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
+        self._hear(response.view, address)
+        return self._assembly.obstacle_at(response.view.info.name)
 
     async def _ask(self, address: str) -> str:
         """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
@@ -164,14 +164,14 @@ class DiscoveryPort:
         self._assembly.rejections.pop(address, None)
         return ""
 
-    def _hear(self, view: View, asked: str) -> None:
+    def _hear(self, view: View, queried_address: str) -> None:
         if self._regions is not None:
             self._regions.hear(view.regional, time.monotonic())
-        before = self._assembly.view
-        self._assembly.hear(view, asked)
+        old_view = self._assembly.view
+        self._assembly.hear(view, queried_address)
         if self._assembly.decision is not None:
             self._decided.set()
-        elif self._assembly.view != before:
+        elif self._assembly.view != old_view:
             self._news.set()
 
     def _connect(self) -> asyncio.Protocol:
@@ -209,13 +209,13 @@ class DiscoveryPort:
         """
         payload = await frames.expect()
         if is_knock(payload):
-            question = decode_knock(payload)
-            demand_certificate(writer.transport, self._tls, writer.write, question.view.region)
-            exchange = Question(self._key, payload, question.nonce, writer.write)
+            request = decode_knock(payload)
+            demand_certificate(writer.transport, self._tls, writer.write, request.view.region)
+            exchange = Question(self._key, payload, request.nonce, writer.write)
             if exchange.challenge:
                 writer.write(exchange.challenge)
                 exchange.check(await frames.expect())
-            self._hear(question.view, "")
+            self._hear(request.view, "")
             writer.write(exchange.proved(encode_knock(Answer(self._assembly.view))))
             return
         demand_certificate(writer.transport, self._tls, writer.write)

@@ -25,14 +25,14 @@ async def addresses_of(address: str) -> list[str]:
     if not has_name(address):
         return [address]
     host, port = endpoint(address)
-    found = await asyncio.to_thread(socket.getaddrinfo, host, port, type=socket.SOCK_STREAM)
-    hosts = {f"[{place[0]}]" if family == socket.AF_INET6 else place[0] for family, _, _, _, place in found}
+    addr_infos = await asyncio.to_thread(socket.getaddrinfo, host, port, type=socket.SOCK_STREAM)
+    hosts = {
+        f"[{sockaddr[0]}]" if family == socket.AF_INET6 else sockaddr[0] for family, _, _, _, sockaddr in addr_infos
+    }
     return sorted(f"{host}:{port}" for host in hosts)[: 2 * MAX_MET]
 
 
-async def ask_server(
-    address: str, question: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
-) -> Answer:
+async def ask_server(address: str, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY) -> Answer:
     """Send `request` to the server at `address` (`host:port`), over TLS if `tls` is set.
 
     Both servers must have the same `key`. If the address uses Nomad's default gossip port and nothing is listening
@@ -43,21 +43,23 @@ async def ask_server(
     """
     host, port = endpoint(address)
     try:
-        return await _ask(host, port, question, tls, key)
+        return await _ask(host, port, request, tls, key)
     except ConnectionRefusedError:
         if port != GOSSIP_PORT:
             raise
-        return await _ask(host, RPC_PORT, question, tls, key)
+        return await _ask(host, RPC_PORT, request, tls, key)
 
 
-async def _ask(host: str, port: int, question: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey) -> Answer:
+async def _ask(host: str, port: int, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey) -> Answer:
     async with asyncio.timeout(CONNECT_S):
         reader, writer = await peer_streams.dial(host, port, tls, any_region=True)
     try:
-        asked = encode_knock(replace(question, nonce=key.nonce()))
+        request_frame = encode_knock(replace(request, nonce=key.nonce()))
         async with asyncio.timeout(ANSWER_S):
-            answer = decode_answer(await peer_streams.ask(FrameReader(reader, MAX_FIRST_BYTES), writer, asked, key))
-        demand_certificate(writer.transport, tls, writer.write, answer.view.region)
-        return answer
+            response = decode_answer(
+                await peer_streams.ask(FrameReader(reader, MAX_FIRST_BYTES), writer, request_frame, key)
+            )
+        demand_certificate(writer.transport, tls, writer.write, response.view.region)
+        return response
     finally:
         writer.transport.abort()

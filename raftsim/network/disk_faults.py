@@ -35,14 +35,14 @@ class DiskFaults(FileFaults):
         """Return the directory at `path`, wrapped so that these faults apply to it."""
         return _Directory(OsDirectory(path), self)
 
-    def fill(self, room: float) -> None:
+    def fill(self, free_bytes: float) -> None:
         """Limit the free space to `free_bytes`.
 
         Every write uses up space, even an overwrite. The log preallocates its files, so a disk that only counted new
         blocks would almost never fill up.
         """
         with self._changed:
-            self._room = room
+            self._room = free_bytes
 
     def stall(self, until: float) -> None:
         """Block all operations until the given time."""
@@ -55,8 +55,8 @@ class DiskFaults(FileFaults):
         with self._changed:
             if self._stalled_until > time.monotonic():
                 self.felt["stall"] += 1
-            while (left := self._stalled_until - time.monotonic()) > 0:
-                self._changed.wait(min(left, 3600.0))
+            while (remaining_s := self._stalled_until - time.monotonic()) > 0:
+                self._changed.wait(min(remaining_s, 3600.0))
         self.check(operation, path)
 
     def take(self, count: int) -> int:
@@ -89,16 +89,16 @@ class _File:
 
     def pwrite(self, data: bytes, offset: int) -> None:
         self._faults.begin("write", self._path)
-        fits = self._faults.take(len(data))
-        self._file.pwrite(data[:fits], offset)
-        if fits < len(data):
+        writable_bytes = self._faults.take(len(data))
+        self._file.pwrite(data[:writable_bytes], offset)
+        if writable_bytes < len(data):
             raise _full(self._path)
 
     def sync(self) -> None:
         self._faults.begin("sync", self._path)
-        began = time.monotonic()
+        start = time.monotonic()
         self._file.sync()
-        self._faults.sync_took(time.monotonic() - began)
+        self._faults.sync_took(time.monotonic() - start)
 
 
 class _Directory:

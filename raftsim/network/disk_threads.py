@@ -32,7 +32,7 @@ class Completions(Protocol):
 
     def synced(self, seq: int) -> None: ...
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
-    def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None: ...
+    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None: ...
 
 
 class _Stopped(Exception):
@@ -73,8 +73,8 @@ class DiskThreads:
     def save_snapshot(self, meta: SnapshotMeta, state: Iterator[bytes]) -> None:
         self._saver.put(lambda: self._save(meta, state))
 
-    def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None:
-        self._reader.put(lambda: self._read(wanted, max_bytes))
+    def read_chunk(self, request: ChunkWanted, max_bytes: int) -> None:
+        self._reader.put(lambda: self._read(request, max_bytes))
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
         with collector_paused():  # until the state machine finishes or stops reading
@@ -107,9 +107,9 @@ class DiskThreads:
                 raise _Stopped
             yield part
 
-    def _read(self, wanted: ChunkWanted, max_bytes: int) -> None:
-        data, last = self._data.read_chunk(wanted.index, wanted.offset, max_bytes) or (None, False)
-        self._loop.call_soon_threadsafe(self._node.chunk_read, wanted, data, last)
+    def _read(self, request: ChunkWanted, max_bytes: int) -> None:
+        data, last = self._data.read_chunk(request.index, request.offset, max_bytes) or (None, False)
+        self._loop.call_soon_threadsafe(self._node.chunk_read, request, data, last)
 
 
 def _do_each(jobs: list[Callable[[], None]]) -> None:

@@ -45,12 +45,12 @@ class Faults:
         self._felt_slow = 0
         self._messages = 0
 
-    def change(self, wishes: Mapping[str, Any]) -> None:
+    def change(self, request: Mapping[str, Any]) -> None:
         """Apply a fault request. If any section is invalid, raise ValueError without changing anything."""
-        given = mapping_of(wishes, tuple(self._readers))
-        validated = [self._readers[part](value) for part, value in given.items()]
-        for wish in validated:
-            wish()
+        sections = mapping_of(request, tuple(self._readers))
+        validated = [self._readers[section](value) for section, value in sections.items()]
+        for apply in validated:
+            apply()
 
     def report(self) -> dict[str, Any]:
         """Return the effects that the faults have had so far, as plain data."""
@@ -84,79 +84,79 @@ class Faults:
 
     def _links(self, value: Any) -> Wish:
         """Parse `{"cuts": [[src, dst], ...], "clogs": [[src, dst, until], ...], "models": {peer: model}}`."""
-        given = mapping_of(value, ("cuts", "clogs", "models"))
-        cuts = frozenset(_link(pair) for pair in _lists(given.get("cuts", []), 2))
-        clogs = {_link(clog[:2]): number_of(clog[2]) for clog in _lists(given.get("clogs", []), 3)}
-        models = {peer: fault_json.model_of(model) for peer, model in _object(given.get("models", {})).items()}
+        fields = mapping_of(value, ("cuts", "clogs", "models"))
+        cuts = frozenset(_link(pair) for pair in _lists(fields.get("cuts", []), 2))
+        clogs = {_link(clog[:2]): number_of(clog[2]) for clog in _lists(fields.get("clogs", []), 3)}
+        models = {peer: fault_json.model_of(model) for peer, model in _object(fields.get("models", {})).items()}
 
-        def wish() -> None:
+        def apply() -> None:
             self.links.cuts = cuts
             self.links.clogs = clogs
             self.links.models = models
 
-        return wish
+        return apply
 
     def _holds(self, value: Any) -> Wish:
         """Parse `{"h": {"match": {...}, "limit": 3}}`. Existing holds are kept if they're listed, and removed
         otherwise.
         """
-        wanted = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
-        if len(wanted) > MAX_HOLDS:
+        specs = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
+        if len(specs) > MAX_HOLDS:
             raise ValueError(f"too many holds (the limit is {MAX_HOLDS})")
-        new_holds = {name: _hold(spec) for name, spec in wanted.items()}
+        new_holds = {name: _hold(spec) for name, spec in specs.items()}
 
-        def wish() -> None:
+        def apply() -> None:
             existing = self.links.holds
             self.links.holds = {name: existing.get(name, hold) for name, hold in new_holds.items()}
 
-        return wish
+        return apply
 
     def _release(self, value: Any) -> Wish:
         """Parse `{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`."""
-        given = mapping_of(value, ("hold", "verb", "numbers"))
-        name = given.get("hold")
-        verb = given.get("verb")
-        numbers = given.get("numbers")
+        fields = mapping_of(value, ("hold", "verb", "numbers"))
+        name = fields.get("hold")
+        verb = fields.get("verb")
+        numbers = fields.get("numbers")
         if name not in self.links.holds or verb not in RELEASES or not isinstance(numbers, list):
             raise ValueError(
                 f"expected an existing hold, a verb ({', '.join(RELEASES)}), and a list of message numbers"
             )
-        wanted = [int(number_of(number)) for number in numbers]
-        return lambda: self.links.release(name, verb, wanted)
+        message_numbers = [int(number_of(number)) for number in numbers]
+        return lambda: self.links.release(name, verb, message_numbers)
 
     def _disk(self, value: Any) -> Wish:
         """Parse `{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`."""
-        given = mapping_of(value, ("sync", "slow", "failing", "room", "stalled_until"))
-        sync = fault_json.delay_of(given["sync"]) if "sync" in given else None
-        failing = _object(given.get("failing", {}))
+        fields = mapping_of(value, ("sync", "slow", "failing", "room", "stalled_until"))
+        sync = fault_json.delay_of(fields["sync"]) if "sync" in fields else None
+        failing = _object(fields.get("failing", {}))
         if not failing.keys() <= set(MUTATING) or not set(texts_of(list(failing.values()))) <= _ERRORS.keys():
             raise ValueError(f"'failing' must map operations ({', '.join(MUTATING)}) to errors ({', '.join(_ERRORS)})")
-        slow = number_of(given.get("slow", 0))
-        room = number_of(given["room"]) if "room" in given else float("inf")
-        stalled_until = number_of(given.get("stalled_until", 0))
+        slow = number_of(fields.get("slow", 0))
+        free_bytes = number_of(fields["room"]) if "room" in fields else float("inf")
+        stalled_until = number_of(fields.get("stalled_until", 0))
 
-        def wish() -> None:
+        def apply() -> None:
             self.disk.sync = sync
             self.disk.slow = slow > 0
             self.disk.failing = {operation: _ERRORS[name] for operation, name in failing.items()}
-            self.disk.fill(room)
+            self.disk.fill(free_bytes)
             self.disk.stall(stalled_until)
 
-        return wish
+        return apply
 
     def _clock(self, value: Any) -> Wish:
         """Parse `{"set_at": time, "shown": time, "rate": 1.1}`. An empty object restores the correct time."""
-        given = mapping_of(value, ("set_at", "shown", "rate"))
-        dial = ClockModel(*(number_of(given.get(key)) for key in ("set_at", "shown", "rate"))) if given else TRUE
-        return lambda: self.clock.set(dial)
+        fields = mapping_of(value, ("set_at", "shown", "rate"))
+        model = ClockModel(*(number_of(fields.get(key)) for key in ("set_at", "shown", "rate"))) if fields else TRUE
+        return lambda: self.clock.set(model)
 
     def _apply(self, value: Any) -> Wish:
         seconds = number_of(value, MAX_APPLY_S)
 
-        def wish() -> None:
+        def apply() -> None:
             self._apply_s = seconds
 
-        return wish
+        return apply
 
     # Event handlers
 

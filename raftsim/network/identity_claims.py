@@ -64,14 +64,17 @@ class IdentityClaims:
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     async def _settle(self, info: PeerInfo, claim: _Claim, then: Callable[[str], None]) -> None:
-        while (former := self._holder(info.id, claim)) != claim:
-            if await self._runs(info.id, former):
-                where = f"at {former.address} and {claim.address}"
-                if former.address == claim.address:
-                    where = f"both at {claim.address}"
-                then(f"two servers are running as {info.name} ({where}): one has a copy of the other's data directory")
+        while (previous := self._holder(info.id, claim)) != claim:
+            if await self._runs(info.id, previous):
+                locations = f"at {previous.address} and {claim.address}"
+                if previous.address == claim.address:
+                    locations = f"both at {claim.address}"
+                then(
+                    f"two servers are running as {info.name} ({locations}): one has a copy of the other's data "
+                    "directory"
+                )
                 return
-            if self._claims.get(info.id) == former:
+            if self._claims.get(info.id) == previous:
                 del self._claims[info.id]
         then("")
 

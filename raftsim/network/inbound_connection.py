@@ -79,30 +79,30 @@ class Listener:
         self.strangers[connection] = None
         self._addresses[connection.remote] += 1
         limits = connection.limits
-        most = limits.max_inbound_per_address
+        limit = limits.max_inbound_per_address
         if self._stopping:
             connection.drop()
-        elif most and self._addresses[connection.remote] > most:
-            connection.refuse(f"too many connections from this address (the limit is {most})")
+        elif limit and self._addresses[connection.remote] > limit:
+            connection.refuse(f"too many connections from this address (the limit is {limit})")
         elif len(self.strangers) + len(self._peers) > limits.max_inbound:
             next(iter(self.strangers)).refuse(f"too many connections (the limit is {limits.max_inbound})")
 
     def greeted_peer(self, connection: Inbound, peer: PeerInfo) -> None:
-        former = self._peers.get(peer.id)
-        if former is not None:
-            former.drop()  # the peer redialed and will only use the new connection
+        previous = self._peers.get(peer.id)
+        if previous is not None:
+            previous.drop()  # the peer redialed and will only use the new connection
         del self.strangers[connection]
         self._peers[peer.id] = connection
 
-    def make_room_for_client(self, most: int) -> None:
+    def make_room_for_client(self, limit: int) -> None:
         """If `limit` clients are connected, disconnect the one that has been idle the longest.
 
         Raises ProtocolViolation if none of them is idle.
         """
-        if len(self.clients) >= most:
+        if len(self.clients) >= limit:
             idle = next((other for other in self.clients if other.client and other.client.idle), None)
             if idle is None:
-                raise ProtocolViolation(f"too many clients (the limit is {most})" if most else NO_CLIENTS)
+                raise ProtocolViolation(f"too many clients (the limit is {limit})" if limit else NO_CLIENTS)
             idle.drop()
 
     def greeted_client(self, connection: Inbound) -> None:
@@ -183,26 +183,26 @@ class Inbound(Connection):
 
     def _greet(self, payload: bytes) -> None:
         if is_knock(payload):
-            question = decode_knock(payload)
-            demand_certificate(self.transport, self._port.tls, self.transport.write, question.view.region)
-            self._ask_proof(payload, question.nonce, lambda: self._port.service.knocked(question, self.answer))
-        elif (wanted := decode_wanted(payload)) is not None:
+            request = decode_knock(payload)
+            demand_certificate(self.transport, self._port.tls, self.transport.write, request.view.region)
+            self._ask_proof(payload, request.nonce, lambda: self._port.service.knocked(request, self.answer))
+        elif (log_request := decode_wanted(payload)) is not None:
             demand_certificate(self.transport, self._port.tls, self.transport.write)
-            self._ask_proof(payload, wanted.nonce, partial(self._follow_log, wanted))
+            self._ask_proof(payload, log_request.nonce, partial(self._follow_log, log_request))
         elif client_protocol.is_client(payload):
             self._greet_client(payload)
         else:
             demand_certificate(self.transport, self._port.tls, self.transport.write)
             self._greet_peer(payload)
 
-    def _ask_proof(self, payload: bytes, nonce: bytes, answer: Callable[[], None]) -> None:
+    def _ask_proof(self, payload: bytes, nonce: bytes, respond: Callable[[], None]) -> None:
         """Call `respond` to handle a one-off request. If both servers have a key, first require the sender's proof."""
         question = self.question = Question(self.key, payload, nonce, self.transport.write)
 
         def proceed() -> None:
             self._take = self._take_nothing
             self._cancel_deadline()
-            answer()
+            respond()
 
         def take_proof(payload: bytes) -> None:
             question.check(payload)
@@ -214,15 +214,15 @@ class Inbound(Connection):
         else:
             proceed()
 
-    def proved(self, answer: bytes) -> bytes:
+    def proved(self, response: bytes) -> bytes:
         """Return the `response` frame, followed by its key proof if one is needed."""
-        return answer if self.question is None else self.question.proved(answer)
+        return response if self.question is None else self.question.proved(response)
 
-    def _follow_log(self, wanted: LogWanted) -> None:
+    def _follow_log(self, log_request: LogWanted) -> None:
         """Stream this server's log to another server. Raises ProtocolViolation if it belongs to a different cluster."""
-        if wanted.cluster_id != self.mine.cluster_id:
-            raise ProtocolViolation(f"the peer belongs to a different cluster ({wanted.cluster_id!r})")
-        self.log = LogLink(self.transport, self._port.service.log_wanted(wanted), self.proved(LOG_BEGINS))
+        if log_request.cluster_id != self.mine.cluster_id:
+            raise ProtocolViolation(f"the peer belongs to a different cluster ({log_request.cluster_id!r})")
+        self.log = LogLink(self.transport, self._port.service.log_wanted(log_request), self.proved(LOG_BEGINS))
 
     def _greet_client(self, payload: bytes) -> None:
         """Accept a client's hello.
@@ -231,8 +231,8 @@ class Inbound(Connection):
         """
         try:
             self._listener.make_room_for_client(self.limits.max_clients)
-        except ProtocolViolation as full:
-            self.transport.write(client_protocol.encode_hello(Dismissal(str(full))))
+        except ProtocolViolation as error:
+            self.transport.write(client_protocol.encode_hello(Dismissal(str(error))))
             raise
         client = ClientLink(self.transport, self._port)
         client.greet(payload, self.mine.cluster_id, self.mine.info.id)
@@ -244,20 +244,20 @@ class Inbound(Connection):
 
     def _greet_peer(self, payload: bytes) -> None:
         """Respond to a peer's Hello. If both servers have a key, the peer's proof comes next."""
-        mine = handshake.encode_hello(self.mine)
+        own_hello = handshake.encode_hello(self.mine)
         try:
             hello = handshake.accept_hello(payload, self.mine)
         except ProtocolViolation:
-            self.transport.write(mine)  # lets the peer work out why it was rejected
+            self.transport.write(own_hello)  # lets the peer work out why it was rejected
             raise
         try:
             self.key.demand(hello.nonce)
         except KeyMismatch as mismatch:
             self.transport.write(encode_refusal(str(mismatch)))
             raise
-        self.transport.write(mine)
+        self.transport.write(own_hello)
         if self.key.secret and hello.nonce:
-            hellos = payload, mine[HEADER_BYTES:]
+            hellos = payload, own_hello[HEADER_BYTES:]
             self.transport.write(self.key.proof(cluster_key.ACCEPTOR, *hellos))
             self._take = lambda proof: self._take_proof(hello, proof, *hellos)
         else:
@@ -316,11 +316,11 @@ class Inbound(Connection):
         self._listener.lost(self)
         super().connection_lost(error)
 
-    def refuse(self, why: str, *, persistent: bool = False) -> None:
+    def refuse(self, reason: str, *, persistent: bool = False) -> None:
         """Close the connection and log a warning. Set `persistent` if the problem will recur on every retry."""
         if not self._closing:
             self._closing = True
-            self._complain(why, persistent=persistent)
+            self._complain(reason, persistent=persistent)
             self._listener.leaving(self)
             # Don't abort, because the Hello that explains the rejection may still be in the send buffer.
             self.transport.close()
@@ -339,11 +339,11 @@ class Inbound(Connection):
         self._listener.leaving(self)
         self.abort()
 
-    def _complain(self, why: str, *, persistent: bool = False) -> None:
+    def _complain(self, reason: str, *, persistent: bool = False) -> None:
         address = self.transport.get_extra_info("peername")
-        where = f"{address[0]}:{address[1]}" if address else "an unknown address"
+        remote = f"{address[0]}:{address[1]}" if address else "an unknown address"
         warn = self._port.warnings.tell_persistent if persistent else self._port.warnings.tell
-        warn(where if self.peer is None else f"{self.peer.id!r} at {where}", why)
+        warn(remote if self.peer is None else f"{self.peer.id!r} at {remote}", reason)
 
     def _cancel_deadline(self) -> None:
         if self._deadline is not None:

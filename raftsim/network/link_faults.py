@@ -39,14 +39,14 @@ class Hold:
         self._match = match
         self._limit = MAX_HELD if limit is None else limit
 
-    def takes(self, message: PeerMessage, act: Act) -> bool:
+    def takes(self, message: PeerMessage, action: Act) -> bool:
         """Hold `message` if it matches, and return whether it did. `action` is called if the message is later
         delivered.
         """
         if not isinstance(message, Message) or self.caught >= self._limit or not self._match.fits(message):
             return False
         self.caught += 1
-        self.held[self.caught] = (time.monotonic(), message, act)
+        self.held[self.caught] = (time.monotonic(), message, action)
         return True
 
 
@@ -102,17 +102,17 @@ class LinkFaults:
             self._later(copy, transmit, message)
         return True
 
-    def arrive(self, message: PeerMessage, hand_in: Act) -> None:
+    def arrive(self, message: PeerMessage, deliver: Act) -> None:
         """Call `deliver` with a received message, either immediately, later, or never."""
-        if any(hold.takes(message, hand_in) for hold in self.holds.values()):
+        if any(hold.takes(message, deliver) for hold in self.holds.values()):
             return
         link = (message.src, message.dst)
         until = self.clogs.get(link, -inf)
         if until > time.monotonic():
             self.felt[link, link_model.CLOG] += 1
-            self._later(until, lambda message: self.arrive(message, hand_in), message)
+            self._later(until, lambda message: self.arrive(message, deliver), message)
         elif not self._is_cut(message, message.src):
-            hand_in(message)
+            deliver(message)
 
     def silences(self, peer: str) -> bool:
         """Return whether nothing from this peer gets through, not even a "connection refused" error."""
@@ -122,11 +122,11 @@ class LinkFaults:
         """Deliver, drop, or duplicate the given messages in a hold, depending on `verb`. Unknown numbers are ignored."""
         hold = self.holds[name]
         for number in [number for number in numbers if number in hold.held]:
-            _, message, hand_in = hold.held[number] if verb == "duplicate" else hold.held.pop(number)
+            _, message, deliver = hold.held[number] if verb == "duplicate" else hold.held.pop(number)
             if verb == "drop":
                 self._lose(message, link_model.DROPPED)
             else:
-                _do(hand_in, message)
+                _do(deliver, message)
 
     def _is_cut(self, message: PeerMessage, peer: str) -> bool:
         blocked = peer in self.blocked
@@ -136,19 +136,19 @@ class LinkFaults:
         self._lose(message, link_model.BLOCKED if blocked else link_model.CUT)
         return True
 
-    def _lose(self, message: PeerMessage, why: LossReason) -> None:
-        self.felt[(message.src, message.dst), why] += 1
-        self._tell(DROP, (message, why))
+    def _lose(self, message: PeerMessage, reason: LossReason) -> None:
+        self.felt[(message.src, message.dst), reason] += 1
+        self._tell(DROP, (message, reason))
 
     def _tell(self, kind: str, subject: object) -> None:
         if self.observer is not None:
             self.observer(kind, subject)
 
-    def _later(self, when: float, act: Act, message: PeerMessage) -> None:
-        asyncio.get_running_loop().call_later(when - time.monotonic(), _do, act, message)
+    def _later(self, when: float, action: Act, message: PeerMessage) -> None:
+        asyncio.get_running_loop().call_later(when - time.monotonic(), _do, action, message)
 
 
-def _do(act: Act, message: PeerMessage) -> None:
+def _do(action: Act, message: PeerMessage) -> None:
     """Run `action`, ignoring any ProtocolViolation because the connection that carried the message has moved on."""
     with suppress(ProtocolViolation):
-        act(message)
+        action(message)

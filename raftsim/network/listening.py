@@ -30,10 +30,10 @@ def stop_listening(server: asyncio.Server) -> None:
     loop.call_soon(server.close)
 
 
-def cannot_listen(error: OSError, whom: str, address: str) -> OSError:
+def cannot_listen(error: OSError, audience: str, address: str) -> OSError:
     """Return a copy of `error` with an operator-friendly message that gives the address and omits the errno."""
-    why = os.strerror(error.errno) if error.errno and error.errno > 0 else str(error)
-    return OSError(error.errno, f"can't listen for {whom} on {address}: {why}")
+    reason = os.strerror(error.errno) if error.errno and error.errno > 0 else str(error)
+    return OSError(error.errno, f"can't listen for {audience} on {address}: {reason}")
 
 
 async def listen(

@@ -111,7 +111,7 @@ class Link:
 
     async def _run(self) -> None:
         wait_s = self._limits.reconnect_min_s
-        hurried_s = -math.inf
+        last_fast_redial_s = -math.inf
         while True:
             self._redial.clear()
             try:
@@ -120,8 +120,8 @@ class Link:
                 now_s = self._loop.time()
                 # Rate-limit immediate redials, or a peer that closes every connection right away would cause a busy
                 # loop.
-                if now_s - hurried_s >= wait_s:
-                    hurried_s = now_s
+                if now_s - last_fast_redial_s >= wait_s:
+                    last_fast_redial_s = now_s
                     continue
             except refusal.OtherCluster as error:
                 self._port.warnings.tell_persistent(f"{self.peer_id!r} at {self.address}", str(error))

@@ -30,9 +30,9 @@ async def dial(
     if tls is None:
         transport, _ = await loop.create_connection(lambda: protocol, host, port)
         return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
-    secured = tls.dial_peer(protocol, refusal=encode_refusal, any_region=any_region)
-    await loop.create_connection(lambda: secured, host, port)
-    return reader, asyncio.StreamWriter(secured, protocol, reader, loop)
+    tls_layer = tls.dial_peer(protocol, refusal=encode_refusal, any_region=any_region)
+    await loop.create_connection(lambda: tls_layer, host, port)
+    return reader, asyncio.StreamWriter(tls_layer, protocol, reader, loop)
 
 
 class FrameReader:
@@ -62,22 +62,22 @@ class FrameReader:
         return payload
 
 
-async def ask(frames: FrameReader, writer: asyncio.StreamWriter, question: bytes, key: ClusterKey) -> bytes:
+async def ask(frames: FrameReader, writer: asyncio.StreamWriter, request: bytes, key: ClusterKey) -> bytes:
     """Send the `request` frame and return the response payload, once both servers have proved that they have the key.
 
     Raises ProtocolViolation if the other server rejects the request, or if its key is missing or different.
     """
-    writer.write(question)
-    first = await frames.expect()
-    if not is_challenge(first):
+    writer.write(request)
+    first_payload = await frames.expect()
+    if not is_challenge(first_payload):
         key.demand(b"")
-        return first
-    messages = question[HEADER_BYTES:], first
+        return first_payload
+    messages = request[HEADER_BYTES:], first_payload
     writer.write(key.proof(cluster_key.ASKER, *messages))
-    answer = await frames.expect()
-    unrefused(answer)
-    key.check(await frames.expect(), cluster_key.ANSWERER, *messages, answer)
-    return answer
+    response = await frames.expect()
+    unrefused(response)
+    key.check(await frames.expect(), cluster_key.ANSWERER, *messages, response)
+    return response
 
 
 def demand_certificate(
@@ -87,7 +87,7 @@ def demand_certificate(
 
     Call this before acting on its message.
     """
-    objection = tls.objection(transport.get_extra_info("peercert") or {}, region) if tls is not None else ""
-    if objection:
-        write(encode_refusal(objection))
-        raise ProtocolViolation(objection)
+    reason = tls.objection(transport.get_extra_info("peercert") or {}, region) if tls is not None else ""
+    if reason:
+        write(encode_refusal(reason))
+        raise ProtocolViolation(reason)

@@ -63,9 +63,9 @@ _WANTED: Final = Family[LogWanted]("a log request", Form(1, LogWanted, TEXT, _LE
 LOG_BEGINS: Final = frame(pack((LOG_MAGIC, 1)))
 
 
-def encode_wanted(wanted: LogWanted) -> bytes:
+def encode_wanted(request: LogWanted) -> bytes:
     """Encode the request as a complete frame."""
-    return frame(pack((LOG_MAGIC, *_WANTED.to_plain(wanted))))
+    return frame(pack((LOG_MAGIC, *_WANTED.to_plain(request))))
 
 
 def decode_wanted(payload: bytes) -> LogWanted | None:
@@ -84,12 +84,12 @@ def check_begins(payload: bytes) -> None:
 class LogLink:
     """The sending end of a log stream. `first_frames` is written first. Call `closed` when the connection closes."""
 
-    def __init__(self, transport: asyncio.Transport, tap: LogTap, begins: bytes = LOG_BEGINS) -> None:
+    def __init__(self, transport: asyncio.Transport, tap: LogTap, first_frames: bytes = LOG_BEGINS) -> None:
         self._transport = transport
         self._tap = tap
         self._loop = asyncio.get_running_loop()
         self._timer = self._loop.call_later(WINDOW_S, self._tell)
-        transport.write(begins)
+        transport.write(first_frames)
 
     def closed(self) -> None:
         self._timer.cancel()
@@ -102,7 +102,7 @@ class LogLink:
 
 
 async def follow_log(
-    address: str, wanted: LogWanted, tls: TlsPorts | None, key: ClusterKey = NO_KEY
+    address: str, request: LogWanted, tls: TlsPorts | None, key: ClusterKey = NO_KEY
 ) -> AsyncGenerator[bytes, None]:
     """Yield log lines from the server at `address` until the stream ends.
 
@@ -113,7 +113,7 @@ async def follow_log(
         reader, writer = await dial(*endpoint(address), tls)
     try:
         frames = FrameReader(reader, MAX_LINES_BYTES, SILENT_S)
-        check_begins(await ask(frames, writer, encode_wanted(replace(wanted, nonce=key.nonce())), key))
+        check_begins(await ask(frames, writer, encode_wanted(replace(request, nonce=key.nonce())), key))
         yield b""
         while (lines := await frames.next()) is not None:
             yield lines

@@ -34,30 +34,30 @@ class TimeSlices:
     async def run(self, work: Slices[T]) -> T:
         """Run `work` to completion and return its result. Each step of the generator should take far less than a slice."""
         with closing(work):
-            end = None
-            taken_s = 0.0
-            while end is None and taken_s < SLICE_S:
+            result = None
+            used_s = 0.0
+            while result is None and used_s < SLICE_S:
                 while self._left_s <= 0:
                     await self._renewal.wait()
                 before_s = self._left_s
-                end = self._begin(work)
-                taken_s += before_s - self._left_s
-            while end is None:
+                result = self._begin(work)
+                used_s += before_s - self._left_s
+            while result is None:
                 async with self._turn:
                     until = time.thread_time() + TURN_S
-                    while end is None and time.thread_time() < until:
+                    while result is None and time.thread_time() < until:
                         await asyncio.sleep(0)
-                        end = _advance(work, SLICE_S)
-        return end[0]
+                        result = _advance(work, SLICE_S)
+        return result[0]
 
     def _begin(self, work: Slices[T]) -> tuple[T] | None:
         if self._left_s == SLICE_S:
             asyncio.get_running_loop().call_soon(self._renew)
-        began = time.thread_time()
+        start = time.thread_time()
         try:
             return _advance(work, self._left_s)
         finally:
-            self._left_s -= time.thread_time() - began
+            self._left_s -= time.thread_time() - start
 
     def _renew(self) -> None:
         self._left_s = SLICE_S
@@ -68,14 +68,14 @@ class TimeSlices:
 def _advance(work: Slices[T], for_s: float) -> tuple[T] | None:
     """Run `work` for `for_s` seconds of CPU time. Return its result in a tuple, or None if it hasn't finished."""
     end_s = time.thread_time() + for_s
-    look_s = time.perf_counter() + for_s  # poll the wall clock, because reading CPU time is much slower
+    next_check_s = time.perf_counter() + for_s  # poll the wall clock, because reading CPU time is much slower
     try:
         while True:
             next(work)
-            if time.perf_counter() >= look_s:
+            if time.perf_counter() >= next_check_s:
                 left_s = end_s - time.thread_time()
                 if left_s <= 0:
                     return None
-                look_s = time.perf_counter() + left_s
-    except StopIteration as end:
-        return (end.value,)
+                next_check_s = time.perf_counter() + left_s
+    except StopIteration as stop:
+        return (stop.value,)

@@ -124,12 +124,12 @@ class TcpNetwork:
             return False
         frame = encode(message)
         size = len(frame)
-        most = self._limits.max_frame_bytes
-        if size > most and isinstance(message, RelayReply):
-            answer = Outcome(UNKNOWN, reason=TOO_LARGE, detail=size)
-            return self._transmit(replace(message, outcome=answer))
-        if size > most:
-            logger.error("dropped a %d-byte message to %r: the limit is %d bytes", size, message.dst, most)
+        limit = self._limits.max_frame_bytes
+        if size > limit and isinstance(message, RelayReply):
+            too_large = Outcome(UNKNOWN, reason=TOO_LARGE, detail=size)
+            return self._transmit(replace(message, outcome=too_large))
+        if size > limit:
+            logger.error("dropped a %d-byte message to %r: the limit is %d bytes", size, message.dst, limit)
         elif link.send(frame):
             return True
         self.dropped += 1
@@ -139,9 +139,9 @@ class TcpNetwork:
         for peer_id in sorted(self._peers.keys() - addresses.keys()):
             self._close_when_idle(peer_id, self._limits.linger_s)
         # If the configuration changes a peer's address, it supersedes the address from that peer's Hello.
-        same = addresses.items() & self._peers.items()
+        unchanged = addresses.items() & self._peers.items()
         self._hello_addresses = {
-            peer_id: self._hello_addresses[peer_id] for peer_id, _ in same if peer_id in self._hello_addresses
+            peer_id: self._hello_addresses[peer_id] for peer_id, _ in unchanged if peer_id in self._hello_addresses
         }
         self._peers = dict(addresses)
         for peer_id, address in sorted(addresses.items()):

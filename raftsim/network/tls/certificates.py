@@ -61,9 +61,9 @@ class Names:
 def names_of(role: str, region: str, domain: str, *, dns: Sequence[str] = (), ips: Sequence[str] = ()) -> Names:
     """Return the given names, followed by the names that Nomad includes in certificates for `role`."""
     name = f"{role}.{region}.{domain}"
-    usual = [name, f"{role}.{region}.nomad", f"{role}.global.nomad", "localhost"]  # duplicates are removed below
-    own_ips = [] if role == _CLI else ["127.0.0.1"]
-    return Names(name, tuple(dict.fromkeys([*dns, *usual])), tuple(dict.fromkeys([*ips, *own_ips])))
+    default_dns = [name, f"{role}.{region}.nomad", f"{role}.global.nomad", "localhost"]  # duplicates are removed below
+    default_ips = [] if role == _CLI else ["127.0.0.1"]
+    return Names(name, tuple(dict.fromkeys([*dns, *default_dns])), tuple(dict.fromkeys([*ips, *default_ips])))
 
 
 def create_ca(
@@ -76,7 +76,7 @@ def create_ca(
     """
     key = ec.generate_private_key(ec.SECP256R1())
     serial = _serial()
-    attributes = [(_SUBJECT[word], value) for word, value in (subject or {}).items() if value]
+    attributes = [(_SUBJECT[field], value) for field, value in (subject or {}).items() if value]
     attributes.append((NameOID.COMMON_NAME, common_name or f"Nomad Agent CA {serial}"))
     try:
         name = x509.Name([x509.NameAttribute(oid, value) for oid, value in attributes])
@@ -137,7 +137,7 @@ def permitted_domains(certificate: x509.Certificate) -> list[str]:
 
 
 def _extension(certificate: x509.Certificate, kind: type[E]) -> E | None:
-    return next((found.value for found in certificate.extensions if isinstance(found.value, kind)), None)
+    return next((extension.value for extension in certificate.extensions if isinstance(extension.value, kind)), None)
 
 
 def _authority(ca: bytes, ca_key: bytes) -> tuple[x509.Certificate, _SignerKey]:
@@ -182,9 +182,9 @@ def _authority_identity(authority: x509.Certificate, signer: _SignerKey) -> x509
 def _builder(subject: x509.Name, issuer: x509.Name, serial: int, days: int) -> x509.CertificateBuilder:
     if not 0 < days <= MAX_DAYS:
         raise TlsError(f"the validity period must be 1 to {MAX_DAYS} days, got {days}")
-    begin = datetime.now(UTC)
+    now = datetime.now(UTC)
     builder = x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).serial_number(serial)
-    return builder.not_valid_before(begin).not_valid_after(begin + timedelta(days=days))
+    return builder.not_valid_before(now).not_valid_after(now + timedelta(days=days))
 
 
 def _key_usage(*, signs: bool) -> x509.KeyUsage:
@@ -206,8 +206,8 @@ def _serial() -> int:
 
 
 def _issued(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> Issued:
-    pem, form = serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL
-    return Issued(certificate.public_bytes(pem), key.private_bytes(pem, form, serialization.NoEncryption()))
+    pem, key_format = serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL
+    return Issued(certificate.public_bytes(pem), key.private_bytes(pem, key_format, serialization.NoEncryption()))
 
 
 def describe_ca(pem: bytes) -> list[tuple[str, str]]:

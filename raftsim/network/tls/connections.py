@@ -86,8 +86,8 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._below = cast("asyncio.Transport", transport)
         if self._handshake_s is not None:
-            late = TlsError(f"TLS handshake timed out after {self._handshake_s:g} s")
-            self._timer = asyncio.get_running_loop().call_later(self._handshake_s, self._fail, late)
+            timeout_error = TlsError(f"TLS handshake timed out after {self._handshake_s:g} s")
+            self._timer = asyncio.get_running_loop().call_later(self._handshake_s, self._fail, timeout_error)
         self._above.connection_made(self)
         if self._dials and self._phase == _SHAKING:
             self._shake_hands()
@@ -101,9 +101,9 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         if not self._began:
             self._began = True
             if data[0] != _HANDSHAKE_RECORD:
-                answer, why = self._in_the_clear(data)
-                self._below.write(answer)
-                self._fail(TlsError(why))
+                response, reason = self._in_the_clear(data)
+                self._below.write(response)
+                self._fail(TlsError(reason))
                 return
         self._incoming.write(data)
         if self._phase == _SHAKING:
@@ -205,10 +205,10 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
             return
         self._cancel_timer()
         self._phase = _OPEN
-        why = self._objection(self._tls.getpeercert() or {}) if self._objection is not None else ""
-        if why:
-            self._encrypt(self._refusal(why))
-            self._fail(TlsError(why))
+        reason = self._objection(self._tls.getpeercert() or {}) if self._objection is not None else ""
+        if reason:
+            self._encrypt(self._refusal(reason))
+            self._fail(TlsError(reason))
             return
         unsent, self._unsent = b"".join(self._unsent), []
         self._encrypt(unsent)
@@ -240,10 +240,10 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         self._flush()
 
     def _encrypt(self, data: bytes | bytearray | memoryview) -> None:
-        rest = memoryview(data)
+        remaining = memoryview(data)
         try:
-            while rest:
-                rest = rest[self._tls.write(rest) :]
+            while remaining:
+                remaining = remaining[self._tls.write(remaining) :]
         except ssl.SSLError as error:
             self._fail(TlsError(describe_error(error)))
             return

@@ -86,11 +86,11 @@ def _show(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
     _readable(Path(cert_file))
     _readable(Path(key_file))
 
-    def refuse() -> NoReturn:
+    def reject_password_prompt() -> NoReturn:
         raise TlsError(f"{key_file}: the key is encrypted, and password-protected keys aren't supported")
 
     try:
-        context.load_cert_chain(cert_file, key_file, refuse)
+        context.load_cert_chain(cert_file, key_file, reject_password_prompt)
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":
             raise TlsError(f"{key_file}: the key doesn't match the certificate in {cert_file}") from None

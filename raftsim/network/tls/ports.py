@@ -53,8 +53,8 @@ class TlsPorts:
         """Return the TLS layer for an inbound connection to the HTTP port."""
         assert self._contexts.https is not None
         context = self._contexts.https
-        limit_s = self._settings.https_handshake_s
-        return TlsLayer(above, context, handshake_s=limit_s, in_the_clear=in_the_clear, complain=complain)
+        timeout_s = self._settings.https_handshake_s
+        return TlsLayer(above, context, handshake_s=timeout_s, in_the_clear=in_the_clear, complain=complain)
 
     def accept_peer(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
         """Return the TLS layer for an inbound connection to the RPC port."""
@@ -75,9 +75,9 @@ class TlsPorts:
 
     def client(self) -> ssl.SSLContext:
         """Return the context for calling other servers' operator APIs. Raises TlsError."""
-        files = self._settings
-        context = client_context(ca_file=files.ca_file, cert_file=files.cert_file, key_file=files.key_file)
-        context.check_hostname = files.verify_server_hostname
+        settings = self._settings
+        context = client_context(ca_file=settings.ca_file, cert_file=settings.cert_file, key_file=settings.key_file)
+        context.check_hostname = settings.verify_server_hostname
         return context
 
     def objection(self, certificate: Mapping[str, Any], region: str = "") -> str:
@@ -92,22 +92,22 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
     https = accepting(settings, demands_certificate=settings.verify_https_client) if settings.http else None
     if not settings.rpc:
         return _Contexts(https)
-    accepts = accepting(settings, demands_certificate=True)
-    dials = dialling(settings)
-    asks = dialling(settings)
-    asks.check_hostname = False
-    why = _rehearse(accepts, dials, name, named=settings.verify_server_hostname)
-    if why:
-        raise TlsError(f"{settings.cert_file}: other servers would reject this certificate: {why}")
-    return _Contexts(https=https, accepting=accepts, dialling=dials, asking=asks)
+    accept_context = accepting(settings, demands_certificate=True)
+    dial_context = dialling(settings)
+    any_region_context = dialling(settings)
+    any_region_context.check_hostname = False
+    error = _rehearse(accept_context, dial_context, name, named=settings.verify_server_hostname)
+    if error:
+        raise TlsError(f"{settings.cert_file}: other servers would reject this certificate: {error}")
+    return _Contexts(https=https, accepting=accept_context, dialling=dial_context, asking=any_region_context)
 
 
-def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, named: bool) -> str:
+def _rehearse(accept_context: ssl.SSLContext, dial_context: ssl.SSLContext, name: str, *, named: bool) -> str:
     """Run an in-memory handshake with a peer that uses the same files. Return the error, or "" on success."""
-    there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
-    dialler = dials.wrap_bio(back, there, server_hostname=name)
-    acceptor = accepts.wrap_bio(there, back, server_side=True)
-    waiting = [dialler, acceptor]
+    to_acceptor, to_dialer = ssl.MemoryBIO(), ssl.MemoryBIO()
+    dialer = dial_context.wrap_bio(to_dialer, to_acceptor, server_hostname=name)
+    acceptor = accept_context.wrap_bio(to_acceptor, to_dialer, server_side=True)
+    waiting = [dialer, acceptor]
     while waiting:
         side = waiting.pop(0)
         try:
@@ -116,7 +116,7 @@ def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, name
             waiting.append(side)
         except ssl.SSLError as error:
             return describe_error(error)
-    return _misnamed(dialler.getpeercert() or {}, name) if named else ""
+    return _misnamed(dialer.getpeercert() or {}, name) if named else ""
 
 
 def _misnamed(certificate: Mapping[str, Any], name: str) -> str:
@@ -129,7 +129,7 @@ def _misnamed(certificate: Mapping[str, Any], name: str) -> str:
     if name.lower() not in {value.lower() for value in names}:
         return f"the certificate is valid for {', '.join(names) or 'no DNS names'}, not {name}"
     attributes = (attribute for part in certificate.get("subject", ()) for attribute in part)
-    own = next((value for kind, value in attributes if kind == "commonName"), "")
-    if own.lower() != name.lower() and _SERVER.fullmatch(own.lower()):
-        return f"the certificate is for {own}, a server in another region, not {name}"
+    common_name = next((value for kind, value in attributes if kind == "commonName"), "")
+    if common_name.lower() != name.lower() and _SERVER.fullmatch(common_name.lower()):
+        return f"the certificate is for {common_name}, a server in another region, not {name}"
     return ""

@@ -107,15 +107,15 @@ def decode_request(payload: bytes) -> tuple[int, ClientRequest]:
     raise ProtocolViolation("expected a client request")
 
 
-def encode_answer(answer: Answer) -> bytes:
+def encode_answer(response: Answer) -> bytes:
     """Encode a response as a complete frame."""
-    return frame(pack((answer.number, OUTCOMES.to_plain(answer.outcome), answer.leader_address)))
+    return frame(pack((response.number, OUTCOMES.to_plain(response.outcome), response.leader_address)))
 
 
-def encode_list(answer: Answer) -> Slices[bytes]:
+def encode_list(response: Answer) -> Slices[bytes]:
     """Like `encode_answer`, but encode a response that contains a long list in time slices."""
     pieces: list[bytes] = []
-    yield from _pack_list((answer.number, OUTCOMES.to_plain(answer.outcome), answer.leader_address), pieces)
+    yield from _pack_list((response.number, OUTCOMES.to_plain(response.outcome), response.leader_address), pieces)
     return frame(b"".join(pieces))
 
 
@@ -127,7 +127,7 @@ def has_list(value: object) -> bool:
 def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
     """Pack `plain` and append it to `pieces`. Each part of a `VariableList` caches its bytes for later responses."""
     if type(plain) is VariableList:
-        head = len(pieces)
+        header_index = len(pieces)
         length = 0
         pieces.append(b"")
         for part in plain.parts():
@@ -137,7 +137,7 @@ def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
             pieces.append(packed)
             length += len(part)
             yield
-        pieces[head] = _PACKER.pack_array_header(length)
+        pieces[header_index] = _PACKER.pack_array_header(length)
     elif type(plain) is Views:
         pieces.append(_PACKER.pack_array_header(len(plain)))
         for view in plain:

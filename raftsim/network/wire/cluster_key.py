@@ -97,11 +97,11 @@ class Question:
         with self._telling():
             self._key.check(payload, ASKER, *self._messages)
 
-    def proved(self, answer: bytes) -> bytes:
+    def proved(self, response: bytes) -> bytes:
         """Return the `response` frame, followed by this side's proof if there was a challenge."""
         if not self.challenge:
-            return answer
-        return answer + self._key.proof(ANSWERER, *self._messages, answer[HEADER_BYTES:])
+            return response
+        return response + self._key.proof(ANSWERER, *self._messages, response[HEADER_BYTES:])
 
     @contextmanager
     def _telling(self) -> Iterator[None]:

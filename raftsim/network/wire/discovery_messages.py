@@ -83,9 +83,9 @@ _KNOCKS: Final = Family[DiscoveryRequest | Answer](
 )
 
 
-def encode_knock(knock: DiscoveryRequest | Answer) -> bytes:
+def encode_knock(message: DiscoveryRequest | Answer) -> bytes:
     """Encode a discovery request or response as a complete frame."""
-    return frame(packing.pack((KNOCK_MAGIC, KNOCK_VERSION, *_KNOCKS.to_plain(knock))))
+    return frame(packing.pack((KNOCK_MAGIC, KNOCK_VERSION, *_KNOCKS.to_plain(message))))
 
 
 def is_knock(payload: bytes) -> bool:
@@ -95,18 +95,18 @@ def is_knock(payload: bytes) -> bool:
 
 def decode_knock(payload: bytes) -> DiscoveryRequest:
     """Decode a discovery request from a frame's payload. Raises ProtocolViolation."""
-    knock = _decode(payload)
-    if not isinstance(knock, DiscoveryRequest):
+    message = _decode(payload)
+    if not isinstance(message, DiscoveryRequest):
         raise ProtocolViolation("expected a discovery request, got a response")
-    return knock
+    return message
 
 
 def decode_answer(payload: bytes) -> Answer:
     """Decode a discovery response from a frame's payload. Raises ProtocolViolation."""
-    answer = _decode(payload)
-    if not isinstance(answer, Answer):
+    message = _decode(payload)
+    if not isinstance(message, Answer):
         raise ProtocolViolation("expected a discovery response, got a request")
-    return answer
+    return message
 
 
 def _decode(payload: bytes) -> DiscoveryRequest | Answer:

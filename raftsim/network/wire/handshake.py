@@ -51,26 +51,26 @@ def encode_hello(hello: Hello) -> bytes:
     return frame(pack((MAGIC, hello.info.peer_protocol, OLDEST_PROTOCOL, *HELLOS.to_plain(hello))))
 
 
-def read_hello(payload: bytes, mine: int = PEER_PROTOCOL) -> Hello:
+def read_hello(payload: bytes, own_version: int = PEER_PROTOCOL) -> Hello:
     """Decode the Hello in `payload`.
 
     Raises ProtocolViolation if the sender is incompatible with protocol version `own_version`.
     """
     match unrefused(payload):
-        case (str(magic), int(theirs), *rest) if magic == MAGIC:
-            if theirs < OLDEST_PROTOCOL:
+        case (str(magic), int(peer_version), *rest) if magic == MAGIC:
+            if peer_version < OLDEST_PROTOCOL:
                 raise ProtocolViolation(
-                    f"peer protocol mismatch: the peer uses version {theirs}, but this server supports "
-                    f"{OLDEST_PROTOCOL} to {mine}"
+                    f"peer protocol mismatch: the peer uses version {peer_version}, but this server supports "
+                    f"{OLDEST_PROTOCOL} to {own_version}"
                 )
             match rest:
-                case [int(oldest), *_] if oldest > mine:
+                case [int(oldest), *_] if oldest > own_version:
                     raise ProtocolViolation(
-                        f"peer protocol mismatch: the peer supports versions {oldest} to {theirs}, but this server "
-                        f"uses {mine}"
+                        f"peer protocol mismatch: the peer supports versions {oldest} to {peer_version}, but this server "
+                        f"uses {own_version}"
                     )
-                case [int(), *said]:
-                    return HELLOS.from_plain(tuple(said))
+                case [int(), *fields]:
+                    return HELLOS.from_plain(tuple(fields))
             raise ProtocolViolation("expected a hello")
     raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")
 

@@ -40,7 +40,7 @@ class Form(Generic[T]):
         assert len(names) == len(columns), type
         self.values = _getter(names)
         self.reads = tuple(column.read for column in columns)
-        self.writes = [(place, column.write) for place, column in enumerate(columns, 1) if column.write]
+        self.writes = [(index, column.write) for index, column in enumerate(columns, 1) if column.write]
         self.length = len(columns) + 1
         self.later = later
 
@@ -58,8 +58,8 @@ class Form(Generic[T]):
 class Family(Generic[T]):
     """A set of forms with distinct tags."""
 
-    def __init__(self, what: str, *forms: Form[Any]) -> None:
-        self._what = what
+    def __init__(self, description: str, *forms: Form[Any]) -> None:
+        self._what = description
         self._by_tag = {form.tag: form for form in forms}
         self._by_type = {form.type: form for form in forms}
         assert len(self._by_tag) == len(self._by_type) == len(forms)
@@ -67,8 +67,8 @@ class Family(Generic[T]):
     def to_plain(self, record: T) -> tuple[Any, ...]:
         form = self._by_type[type(record)]
         plain = [form.tag, *form.values(record)]
-        for place, write in form.writes:
-            plain[place] = write(plain[place])
+        for index, write in form.writes:
+            plain[index] = write(plain[index])
         return tuple(plain)
 
     def from_plain(self, plain: Any) -> T:
@@ -91,8 +91,8 @@ def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
     return lambda record: tuple(getattr(record, name) for name in names)  # attrgetter wouldn't return a tuple
 
 
-def refuse(what: str) -> NoReturn:
-    raise ProtocolViolation(f"expected {what}")
+def refuse(description: str) -> NoReturn:
+    raise ProtocolViolation(f"expected {description}")
 
 
 def _number(value: Any) -> int:
@@ -107,23 +107,23 @@ def _seconds(value: Any) -> float:
     refuse("a number of seconds")
 
 
-def _of_type(wanted: type, what: str) -> Field:
-    return Field(lambda value: value if type(value) is wanted else refuse(what))
+def _of_type(expected_type: type, description: str) -> Field:
+    return Field(lambda value: value if type(value) is expected_type else refuse(description))
 
 
 def _optional(field: Field) -> Field:
     return Field(lambda value: None if value is None else field.read(value))
 
 
-def one_of(what: str, *texts: str) -> Field:
-    return Field(lambda value: value if type(value) is str and value in texts else refuse(what))
+def one_of(description: str, *choices: str) -> Field:
+    return Field(lambda value: value if type(value) is str and value in choices else refuse(description))
 
 
-def rows_of(item: Field, most: int, too_many: str) -> Field:
+def rows_of(item: Field, limit: int, too_many: str) -> Field:
     """Return a field for a tuple of at most `limit` items. `too_many` is the error message for a longer tuple."""
 
     def read(value: Any) -> tuple[Any, ...]:
-        if len(ROW.read(value)) > most:
+        if len(ROW.read(value)) > limit:
             raise ProtocolViolation(too_many)
         return tuple(map(item.read, value))
 

@@ -21,9 +21,9 @@ class OtherCluster(ProtocolViolation):
     """The peer belongs to another cluster. Every retry fails the same way until an operator steps in."""
 
 
-def encode_refusal(why: str, *, identity_taken: bool = False) -> bytes:
+def encode_refusal(reason: str, *, identity_taken: bool = False) -> bytes:
     """Encode a refusal as a complete frame. With `identity_taken`, the other side raises IdentityTaken."""
-    return frame(pack((_MAGIC, why, _IDENTITY_TAKEN) if identity_taken else (_MAGIC, why)))
+    return frame(pack((_MAGIC, reason, _IDENTITY_TAKEN) if identity_taken else (_MAGIC, reason)))
 
 
 NO_CLEARTEXT: Final = encode_refusal("TLS is required")
@@ -32,8 +32,8 @@ NO_CLEARTEXT: Final = encode_refusal("TLS is required")
 def unrefused(payload: bytes) -> Any:
     """Unpack and return the payload. Raises ProtocolViolation if it's a refusal."""
     match plain := unpack(payload):
-        case (str(magic), str(why), str(kind)) if magic == _MAGIC and kind == _IDENTITY_TAKEN:
-            raise IdentityTaken(why[:_MAX_CHARS] if why.isprintable() else repr(why[:_MAX_CHARS]))
-        case (str(magic), str(why)) if magic == _MAGIC:
-            raise ProtocolViolation(f"the remote side rejected the connection: {why[:_MAX_CHARS]!r}")
+        case (str(magic), str(reason), str(kind)) if magic == _MAGIC and kind == _IDENTITY_TAKEN:
+            raise IdentityTaken(reason[:_MAX_CHARS] if reason.isprintable() else repr(reason[:_MAX_CHARS]))
+        case (str(magic), str(reason)) if magic == _MAGIC:
+            raise ProtocolViolation(f"the remote side rejected the connection: {reason[:_MAX_CHARS]!r}")
     return plain
