@@ -87,8 +87,9 @@ def _compiler() -> list[str]:
 
 
 def _has_gcc() -> bool:
-    """Return whether the compiler is GCC. On some systems, `gcc` is really Clang, which needs different profiling
-    tools.
+    """Return whether the compiler is GCC.
+
+    On some systems, `gcc` is really Clang, which needs different profiling tools.
     """
     version = subprocess.run([*_compiler(), "--version"], capture_output=True, text=True, check=False)
     return "Free Software Foundation" in version.stdout

@@ -96,8 +96,9 @@ class ClientLink:
         self._send(response, frame, is_write=False)
 
     def _send(self, response: Answer, frame: bytes, *, is_write: bool) -> None:
-        """Queue the frame to be sent at the end of this iteration. Set `is_write` if the request may have changed
-        state.
+        """Queue the frame to be sent at the end of this iteration.
+
+        Set `is_write` if the request may have changed state.
         """
         del self._waiting[response.number]
         if len(frame) > self._limits.max_frame_bytes:

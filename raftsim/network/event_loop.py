@@ -28,7 +28,7 @@ def run(main: Coroutine[Any, Any, T]) -> T:
 
 
 def first_result() -> tuple[asyncio.Future[Outcome], Callable[[Outcome], None]]:
-    """Return a future and a callback that resolves it. The callback does nothing once the future is done or canceled."""
+    """Return a future and a callback that resolves it. The callback is a no-op once the future is done or canceled."""
     future: asyncio.Future[Outcome] = asyncio.get_running_loop().create_future()
 
     def set_result(outcome: Outcome) -> None:

@@ -97,8 +97,9 @@ class Faults:
         return apply
 
     def _holds(self, value: Any) -> Wish:
-        """Parse `{"h": {"match": {...}, "limit": 3}}`. Existing holds are kept if they're listed, and removed
-        otherwise.
+        """Parse `{"h": {"match": {...}, "limit": 3}}`.
+
+        Existing holds are kept if they're listed, and removed otherwise.
         """
         specs = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
         if len(specs) > MAX_HOLDS:

@@ -40,8 +40,9 @@ class Hold:
         self._limit = MAX_HELD if limit is None else limit
 
     def takes(self, message: PeerMessage, action: Act) -> bool:
-        """Hold `message` if it matches, and return whether it did. `action` is called if the message is later
-        delivered.
+        """Hold `message` if it matches, and return whether it did.
+
+        `action` is called if the message is later delivered.
         """
         if not isinstance(message, Message) or self.caught >= self._limit or not self._match.fits(message):
             return False
@@ -119,7 +120,7 @@ class LinkFaults:
         return peer in self.blocked or any(link[0] == peer for link in self.cuts)
 
     def release(self, name: str, verb: str, numbers: Iterable[int]) -> None:
-        """Deliver, drop, or duplicate the given messages in a hold, depending on `verb`. Unknown numbers are ignored."""
+        """Deliver, drop, or duplicate messages in a hold, depending on `verb`. Unknown numbers are ignored."""
         hold = self.holds[name]
         for number in [number for number in numbers if number in hold.held]:
             _, message, deliver = hold.held[number] if verb == "duplicate" else hold.held.pop(number)

@@ -32,7 +32,7 @@ class TimeSlices:
         self._turn = asyncio.Lock()
 
     async def run(self, work: Slices[T]) -> T:
-        """Run `work` to completion and return its result. Each step of the generator should take far less than a slice."""
+        """Run `work` and return its result. Each step of the generator should take far less than a slice."""
         with closing(work):
             result = None
             used_s = 0.0

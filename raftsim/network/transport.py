@@ -152,7 +152,7 @@ class TcpNetwork:
         return self._faults is not None and self._faults.silences(peer)
 
     def found(self, peer: PeerInfo, process: str) -> None:
-        """Handle a server in this cluster that's known to be up at `peer.address`. If it's a peer, dial that address."""
+        """Handle a server from this cluster that's known to be up. If it's a peer, dial it at `peer.address`."""
 
         def dial_unless_rejected(conflict: str) -> None:
             if not conflict:

@@ -138,8 +138,9 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
     # Calls from the protocol above
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """Return info from the underlying transport. `peercert` is the remote certificate as a dict, or None if not
-        open.
+        """Return info from the underlying transport.
+
+        `peercert` is the remote certificate as a dict, or None if the connection isn't open.
         """
         if name == "peercert":
             return self._tls.getpeercert() if self._phase == _OPEN else None

@@ -24,7 +24,7 @@ def frame(payload: bytes) -> bytes:
 
 
 class FrameDecoder:
-    """Splits a byte stream into payloads. The size limit can start small and be raised once the sender is identified."""
+    """Splits a byte stream into payloads. The size limit starts small and is raised once the sender is identified."""
 
     def __init__(self, max_frame_bytes: int = MAX_FRAME_BYTES) -> None:
         self.max_frame_bytes = max_frame_bytes
@@ -36,7 +36,7 @@ class FrameDecoder:
         return bool(self._buffer)
 
     def feed(self, data: bytes) -> list[bytes]:
-        """Buffer `data` and return any completed payloads in order. Raises ProtocolViolation if a frame is too large."""
+        """Buffer `data` and return completed payloads in order. Raises ProtocolViolation if a frame is too large."""
         buffer = self._buffer
         buffer += data
         payloads: list[bytes] = []

@@ -66,8 +66,8 @@ def read_hello(payload: bytes, own_version: int = PEER_PROTOCOL) -> Hello:
             match rest:
                 case [int(oldest), *_] if oldest > own_version:
                     raise ProtocolViolation(
-                        f"peer protocol mismatch: the peer supports versions {oldest} to {peer_version}, but this server "
-                        f"uses {own_version}"
+                        f"peer protocol mismatch: the peer supports versions {oldest} to {peer_version}, "
+                        f"but this server uses {own_version}"
                     )
                 case [int(), *fields]:
                     return HELLOS.from_plain(tuple(fields))

@@ -55,7 +55,7 @@ INFOS: Final = Family[PeerInfo](
     Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, later=(OLDEST_PROTOCOL,)),
 )
 INFO: Final = Field(INFOS.from_plain, INFOS.to_plain)
-_MARK: Final = one_of("a server status mark", "", LEAVING, PRUNED)
+_MARK: Final = one_of("a member status", "", LEAVING, PRUNED)
 _KNOWN: Final = Family[Known]("a member record", Form(1, Known, INFO, _MARK, NUMBER))
 KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"more than {MAX_SEEN} servers")
 
