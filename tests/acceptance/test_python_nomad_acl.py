@@ -127,5 +127,5 @@ def test_a_lost_token_is_made_anew_on_the_server_with_the_file(cluster: LocalClu
 @pytest.mark.slow
 async def test_the_client_protocol_which_has_no_tokens_is_not_served(cluster: LocalCluster) -> None:
     async with Client([cluster.nodes["n1"].plan.rpc_address], timeout_s=0.1) as mine:
-        with pytest.raises(Refused, match="ACLs are on"):
+        with pytest.raises(Refused, match="ACLs are enabled"):
             await mine.get("app/x")

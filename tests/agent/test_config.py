@@ -152,7 +152,7 @@ def test_lease_reads_and_clock_drift_bound(tmp_path: Path) -> None:
             SERVER | {"raftsim": {"election_timeout_min": "300ms", "election_timeout_max": "200ms"}},
             "raftsim.election_timeout_max must not be less than raftsim.election_timeout_min",
         ),
-        (SERVER | {"tls": {"http": True}}, "a.json:1: tls.http needs tls.cert_file and tls.key_file"),
+        (SERVER | {"tls": {"http": True}}, "a.json:1: tls.http requires tls.cert_file and tls.key_file"),
         (
             SERVER | {"raftsim": {"lease_reads": True}},
             "raftsim.lease_reads can't be combined with raftsim.fast_failover",

@@ -322,7 +322,7 @@ def test_cloned_server_stops_but_a_restarted_or_moved_one_does_not(tmp_path: Pat
         elsewhere = f"-http-port={ports[0]}", f"-rpc-port={ports[1]}"
         with running(*machines.agent(3, 1, expect=3), f"-data-dir={tmp_path / 'copy'}", *elsewhere) as copy:
             assert copy.wait() == 1
-        told = f"two servers run as n3.global, at {machines.rpc[2]} and at 127.0.0.1:{ports[1]}"
+        told = f"two servers are running as n3.global (at {machines.rpc[2]} and 127.0.0.1:{ports[1]})"
         assert f"stopping the server: {told}" in copy.output
         assert sum("closed the connection" in line for line in copy.lines) < 10
         agents[1].wait_for(told)

@@ -224,8 +224,8 @@ def test_wrong_port_is_reported_in_both_directions(tmp_path: Path, stack: ExitSt
     for address, url in ((rpc, machines.http[0]), (machines.rpc[1], machines.http[1])):
         asked = raftsim("server", "members", env={"NOMAD_ADDR": f"http://{address}"})
         assert asked.returncode == 1
-        assert f"This is the RPC port of a server; the API is at http://{url}" in asked.stderr
-    logged = "it sent an HTTP request: this is the RPC port; the API is at http://"
+        assert f"This is a server's RPC port; the API is at http://{url}" in asked.stderr
+    logged = "received an HTTP request (this is the RPC port; the API is at http://"
     single.wait_for(logged + machines.http[0])
     waiting.end(signal.SIGTERM)  # it keeps its log back until it has joined
     waiting.wait_for(logged + machines.http[1])

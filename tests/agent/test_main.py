@@ -188,7 +188,7 @@ def test_port_in_use_is_a_one_line_error(tmp_path: Path, key: str, what: str) ->
     with socket.create_server(("127.0.0.1", port)):
         result = raftsim("agent", f"-config={path}")
     assert result.returncode == 1
-    expected = f"==> Error starting agent: cannot listen for {what} on 127.0.0.1:{port}: Address already in use\n"
+    expected = f"==> Error starting agent: can't listen for {what} on 127.0.0.1:{port}: Address already in use\n"
     assert result.stderr == expected
 
 
@@ -240,7 +240,7 @@ def test_corrupt_log_is_rejected(tmp_path: Path) -> None:
         pytest.param(
             ("-dev", "-data-dir=/proc/nowhere"), "/proc/nowhere: No such file or directory", marks=pytest.mark.linux
         ),
-        (("-dev", "-bind=192.0.2.1", "-rpc-port=5"), "cannot listen for peers on 192.0.2.1:5: "),
+        (("-dev", "-bind=192.0.2.1", "-rpc-port=5"), "can't listen for peers on 192.0.2.1:5: "),
     ],
 )
 def test_startup_errors_give_the_reason(args: tuple[str, ...], expected: str) -> None:

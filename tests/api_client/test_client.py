@@ -30,19 +30,19 @@ def dead_address() -> Iterator[str]:
 
 def test_a_server_that_is_down(dead_address: str) -> None:
     args = ("operator", "raft", "list-peers")
-    error = f"Failed to retrieve raft configuration: cannot reach {dead_address}: Connection refused\n"
+    error = f"Failed to retrieve raft configuration: can't reach {dead_address}: Connection refused\n"
     assert run(*args, NOMAD_ADDR=dead_address) == (1, "", error)
     code, shown = run_on_terminal(*args, NOMAD_ADDR=dead_address)
     assert code == 1
-    assert shown.startswith(error + "Hint: is it running?")
+    assert shown.startswith(error + "Hint: is the server running?")
 
 
 @pytest.mark.parametrize(
     ("address", "error"),
     [
-        ("http://", 'invalid address "http://": it has the form http://host:port'),
+        ("http://", 'invalid address "http://": expected the form http://host:port'),
         ("http://h:99999", 'invalid address "http://h:99999": Port out of range 0-65535'),
-        ("ftp://h:1", 'invalid address "ftp://h:1": it has the form http://host:port'),
+        ("ftp://h:1", 'invalid address "ftp://h:1": expected the form http://host:port'),
     ],
 )
 def test_a_bad_address(address: str, error: str) -> None:
@@ -62,7 +62,7 @@ def test_a_server_that_does_not_speak_http() -> None:
                 peer.sendall(b"SSH-2.0-x\r\n")
             _, err = process.communicate(timeout=TIMEOUT_S)
     assert process.returncode == 1
-    assert err.startswith(f"Error retrieving vars: {address} does not speak HTTP: ")
+    assert err.startswith(f"Error retrieving vars: {address} sent an invalid HTTP response: ")
     assert err.count("\n") == 1
 
 
@@ -70,7 +70,7 @@ def test_a_server_that_hangs(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys
     monkeypatch.setattr("raftsim.api_client.client.TIMEOUT_S", 0.01)
     stub.hold = "/v1/vars"
     assert main(["var", "list", f"-address={stub.address}"]) == 1
-    error = f"Error retrieving vars: no answer from {stub.address} within 0.01 s\n"
+    error = f"Error retrieving vars: no response from {stub.address} within 0.01 s\n"
     assert capsys.readouterr() == ("", error)
 
 
@@ -78,7 +78,7 @@ def test_a_server_that_hangs(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys
 def test_a_token_that_cannot_be_sent(stub: Stub, token: str) -> None:
     code, out, err = run("var", "list", f"-token={token}", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
-    assert err == "Error initializing client: the token has a character that an HTTP header cannot have\n"
+    assert err == "Error initializing client: the token contains a character that isn't allowed in an HTTP header\n"
     assert not stub.requests
 
 
@@ -134,7 +134,7 @@ def test_a_command_gives_up_although_single_bytes_come(
         monkeypatch.setattr(module, "TIMEOUT_S", 0.2)
     with dripping(begin, drip) as address:
         assert main([*command.split(), f"-address={address}"]) == 1
-    assert capsys.readouterr().err.endswith(f"no answer from {address} within 0.2 s\n")
+    assert capsys.readouterr().err.endswith(f"no response from {address} within 0.2 s\n")
 
 
 def test_a_monitored_log_without_a_whole_line_ends(
@@ -143,7 +143,7 @@ def test_a_monitored_log_without_a_whole_line_ends(
     monkeypatch.setattr(log_stream, "FRAME_TIMEOUT_S", 0.2)
     with dripping(LONG, b" ") as address:
         assert main(["monitor", f"-address={address}"]) == 1
-    error = "Error monitoring the log: the server sent no whole line of its log within 0.2 s\n"
+    error = "Error monitoring the log: the server didn't send a complete log line within 0.2 s\n"
     assert capsys.readouterr().err == error
 
 
@@ -173,7 +173,7 @@ def test_a_snapshot_may_take_long_while_it_makes_progress(
         thread.start()
         received = 0
         pieces = Client(f"http://127.0.0.1:{listening.getsockname()[1]}").download("/v1/operator/snapshot")
-        with nullcontext() if complete else pytest.raises(ApiError, match=r"no answer from \S+ within 600 s"):
+        with nullcontext() if complete else pytest.raises(ApiError, match=r"no response from \S+ within 600 s"):
             for piece in pieces:
                 received += len(piece)
                 if received % part == 0:

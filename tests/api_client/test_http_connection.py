@@ -86,17 +86,17 @@ def test_a_redirect_repeats_the_request() -> None:
 @pytest.mark.parametrize(
     ("response", "problem"),
     [
-        (b"", r"cannot reach \S+: Remote end closed connection without response"),
-        (OK + b"Content-Length: 9\r\n\r\n[1]", r"the connection to \S+ was lost"),
-        (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", r"the connection to \S+ was lost"),
-        (OK + b"Content-Le", r"the connection to \S+ was lost"),
+        (b"", r"can't reach \S+: Remote end closed connection without response"),
+        (OK + b"Content-Length: 9\r\n\r\n[1]", r"lost the connection to \S+"),
+        (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", r"lost the connection to \S+"),
+        (OK + b"Content-Le", r"lost the connection to \S+"),
         (
             OK + b"Transfer-Encoding: chunked\r\n\r\nx\r\n",
-            r"\S+ does not speak HTTP: .*'x' is not the size of a chunk.*",
+            r"\S+ sent an invalid HTTP response: .*invalid chunk size 'x'.*",
         ),
-        (b"SSH-2.0-x\r\n", r"\S+ does not speak HTTP: BadStatusLine\('SSH-2.0-x\\r\\n'\)"),
-        (OK + b"A: b\r\n" * 101 + b"\r\n", r"\S+ does not speak HTTP: .*more than 100 headers.*"),
-        (OK + b"A: " + b"b" * (64 << 10), r"\S+ does not speak HTTP: .*a line has more than 65536 bytes.*"),
+        (b"SSH-2.0-x\r\n", r"\S+ sent an invalid HTTP response: BadStatusLine\('SSH-2.0-x\\r\\n'\)"),
+        (OK + b"A: b\r\n" * 101 + b"\r\n", r"\S+ sent an invalid HTTP response: .*more than 100 headers.*"),
+        (OK + b"A: " + b"b" * (64 << 10), r"\S+ sent an invalid HTTP response: .*line is longer than 65536 bytes.*"),
     ],
     ids=["none", "short", "short in chunks", "short head", "odd chunk", "other protocol", "headers", "long header"],
 )
@@ -121,7 +121,7 @@ def test_a_unix_socket(tmp_path: Path) -> None:
         assert Client(address).read("/v1/x") is True
     assert requests[0].startswith(b"GET /v1/x HTTP/1.1\r\nHost: 127.0.0.1\r\n")
     Path(path).unlink()
-    with pytest.raises(ApiError, match=f"cannot reach unix://{path}: No such file or directory"):
+    with pytest.raises(ApiError, match=f"can't reach unix://{path}: No such file or directory"):
         Client(f"unix://{path}").read("/v1/x")
 
 

@@ -66,9 +66,9 @@ def test_errors_name_the_proxy(monkeypatch: pytest.MonkeyPatch, capsys: pytest.C
         monkeypatch.setenv("HTTPS_PROXY", address)
         assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
     where = address.removeprefix("http://")
-    assert f"the proxy {where} refuses: 407 Proxy Authentication Required" in capsys.readouterr().err
+    assert f"proxy {where} rejected the connection: 407 Proxy Authentication Required" in capsys.readouterr().err
     assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
-    assert f"the proxy {where}: Connection refused" in capsys.readouterr().err
+    assert f"can't connect to proxy {where}: Connection refused" in capsys.readouterr().err
     monkeypatch.setenv("HTTPS_PROXY", "socks5://127.0.0.1:1080")
     with pytest.raises(Failure, match="HTTPS_PROXY must have the form http://host:port"):
         Client("https://nomad.invalid:4646")

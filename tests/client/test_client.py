@@ -188,7 +188,9 @@ async def test_the_error_names_all_servers_that_are_down(cluster: Cluster) -> No
 
 async def test_another_cluster_is_refused(cluster: Cluster) -> None:
     async with Client(addresses(cluster), cluster_id="another", settings=IMPATIENT) as client:
-        with pytest.raises(Refused, match="it looks for cluster 'another', this is 'c'"):
+        with pytest.raises(
+            Refused, match="the client expects cluster 'another', but the server belongs to cluster 'c'"
+        ):
             await client.put("key", {})
 
 

@@ -198,7 +198,7 @@ def test_waiting_behind_successful_writes_does_not_use_up_the_retry_time() -> No
 def test_the_error_explains_a_silent_server() -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with Client(addresses(cluster, [cluster.pause("n1")]), timeout_s=2) as client:
-            with pytest.raises(Refused, match=r":\d+: no answer$"):
+            with pytest.raises(Refused, match=r":\d+: no response$"):
                 await client.get("key")
 
     simulate(main)

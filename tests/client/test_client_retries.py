@@ -57,7 +57,7 @@ async def test_without_a_session_an_unknown_command_is_not_repeated() -> None:
         scripted(script(BUSY_NOW, IN_DOUBT, DONE)) as server,
         Client([server.address], session=False, settings=QUICK) as client,
     ):
-        with pytest.raises(Unknown, match="leadership lost: it may have happened"):
+        with pytest.raises(Unknown, match="leadership lost: the request may have taken effect"):
             await client.delete("key")
         assert len(server.asked) == 2
 
@@ -126,9 +126,9 @@ async def test_the_connection_to_a_frozen_server_is_closed() -> None:
 @pytest.mark.parametrize(
     ("hello", "why"),
     [
-        (encode_hello(Dismissal("no room")), "turned this client away: no room"),
-        (frame(b"\x93\x01\x02\x03"), "does not speak the raftsim client protocol"),
-        (frame(b"\xc1"), "not msgpack"),
+        (encode_hello(Dismissal("no room")), "rejected this client: no room"),
+        (frame(b"\x93\x01\x02\x03"), "doesn't speak the raftsim client protocol"),
+        (frame(b"\xc1"), "invalid msgpack"),
         (b"\xff\xff\xff\xff", "exceeds the limit"),
     ],
 )
@@ -203,7 +203,7 @@ async def test_a_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -
 
 async def test_a_command_is_refused_if_only_the_session_registration_is_in_doubt() -> None:
     async with scripted(script(IN_DOUBT)) as server, Client([server.address], settings=IMPATIENT) as client:
-        with pytest.raises(Refused, match="no session could be opened"):
+        with pytest.raises(Refused, match="can't open a session"):
             await client.delete("key")
 
 
@@ -233,7 +233,7 @@ async def test_the_client_tries_another_server_after_a_lost_connection() -> None
 
 async def test_a_machine_without_sessions_is_an_error() -> None:
     async with scripted(script(Outcome(OK, 5))) as server, Client([server.address], settings=QUICK) as client:
-        with pytest.raises(ClientError, match="has no sessions"):
+        with pytest.raises(ClientError, match="doesn't support sessions"):
             await client.command(b"x")
 
 

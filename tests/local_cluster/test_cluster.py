@@ -130,7 +130,7 @@ def test_failed_node_start_stops_the_other_nodes(cluster: LocalCluster) -> None:
     with (
         socket.create_server(("127.0.0.1", port)),
         pytest.raises(
-            ClusterError, match=f"^n2 failed to start: cannot listen for clients on 127.0.0.1:{port}: "
+            ClusterError, match=f"^n2 failed to start: can't listen for clients on 127.0.0.1:{port}: "
         ) as raised,
     ):
         cluster.start()

@@ -37,7 +37,7 @@ def test_addresses(address: str, expected: tuple[str, int]) -> None:
     ],
 )
 def test_no_addresses(address: str) -> None:
-    with pytest.raises(ValueError, match="is not an address"):
+    with pytest.raises(ValueError, match="invalid address"):
         endpoint(address)
 
 
@@ -48,5 +48,5 @@ def test_hosts(text: str) -> None:
 
 @pytest.mark.parametrize("text", ["", "n1:80", "[::1]:80", "http://n1", "n1,n2", "n1 ", "10.0.0", "[n1]", "a\0", ":::"])
 def test_no_hosts(text: str) -> None:
-    with pytest.raises(ValueError, match="is not a host"):
+    with pytest.raises(ValueError, match="invalid host"):
         host_of(text)

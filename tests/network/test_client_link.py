@@ -81,10 +81,13 @@ async def test_a_number_in_use_ends_the_connection(one: Cluster) -> None:
 @pytest.mark.parametrize(
     ("hello", "why"),
     [
-        (encode_hello(ClientHello("another")), "it looks for cluster 'another', this is 'c'"),
-        (encode_hello(Welcome("c", "n1", "")), "a server's answer"),
-        (frame(pack((CLIENT_MAGIC, 99, 1, ""))), "it speaks client protocol 99, this side 1"),
-        (frame(pack((CLIENT_MAGIC, 1, 1))), "not a hello"),
+        (
+            encode_hello(ClientHello("another")),
+            "the client expects cluster 'another', but the server belongs to cluster 'c'",
+        ),
+        (encode_hello(Welcome("c", "n1", "")), "got a server's handshake response"),
+        (frame(pack((CLIENT_MAGIC, 99, 1, ""))), "client protocol mismatch: received version 99, expected version 1"),
+        (frame(pack((CLIENT_MAGIC, 1, 1))), "expected a hello"),
     ],
 )
 async def test_who_is_turned_away_is_told_why(one: Cluster, hello: bytes, why: str) -> None:
@@ -114,7 +117,7 @@ async def test_one_client_too_many_takes_the_place_of_an_idle_one(one: Cluster) 
     fourth = await Raw.connect(address(one, "n1"))
     payload = await fourth.payload()
     assert payload is not None
-    assert decode_hello(payload) == Dismissal("more than 2 clients are connected")
+    assert decode_hello(payload) == Dismissal("too many clients (the limit is 2)")
     for raw in (idle, busy, third, fourth):
         await raw.close()
 

@@ -208,7 +208,7 @@ async def test_a_snapshot_without_space_is_given_up(bench: Bench, caplog: pytest
     bench.data.error = NoSpace("snapshots/5: No space left on device")
     bench.disk.save_snapshot(META, iter([b"one"]))
     await eventually(lambda: bench.saved == [None])
-    assert "no space for a snapshot, so the log keeps growing: snapshots/5: No space left" in caplog.text
+    assert "no space for a snapshot, so the log will keep growing: snapshots/5: No space left" in caplog.text
     bench.data.error = None
     bench.data.may_keep.release()
     bench.disk.save_snapshot(META, iter([b"one"]))

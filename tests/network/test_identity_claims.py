@@ -53,7 +53,7 @@ async def test_a_copy_is_refused_and_the_first_process_keeps_its_links(
     copy = Process("n2", ports[2])
     await copy.start(n1=ports[0])
     await eventually(lambda: copy.taken, "the copy learns of the other process")
-    told = f"two servers run as n2.global, at 127.0.0.1:{ports[1]} and at 127.0.0.1:{ports[2]}: one has a copy"
+    told = f"two servers are running as n2.global (at 127.0.0.1:{ports[1]} and 127.0.0.1:{ports[2]}): one has a copy"
     assert copy.taken[0].startswith(told)
     assert first.rejected["n2"].startswith(told)
     copy.network.send(vote("n2", "n1", term=9))
@@ -98,6 +98,6 @@ async def test_a_copy_cannot_take_the_place_of_a_server_by_a_discovery_message(
     first.network.found(info_of("n2", ports[2]), "another")
     first.network.check_identity(info_of("n2", ports[2]), "another", conflicts.append)
     await eventually(lambda: conflicts)
-    assert "two servers run as n2.global" in conflicts[0]
+    assert "two servers are running as n2.global" in conflicts[0]
     assert first.network._links["n2"].address == f"127.0.0.1:{ports[1]}"
     assert first.lost == second.lost == []

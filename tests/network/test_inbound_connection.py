@@ -90,22 +90,22 @@ async def attack(port: int, data: bytes, *, greeted: bool = False, then_close: b
 
 # name: (after a handshake?, the data, the warning)
 ATTACKS = {
-    "http": (False, b"GET /v1/status/leader HTTP/1.1\r\n\r\n", "it sent an HTTP request: this is the RPC port"),
-    "tls": (False, b"\x16\x03\x01\x02\x00\x01", "it speaks TLS, which is not spoken here: this is the RPC port"),
+    "http": (False, b"GET /v1/status/leader HTTP/1.1\r\n\r\n", "received an HTTP request (this is the RPC port"),
+    "tls": (False, b"\x16\x03\x01\x02\x00\x01", "received an unexpected TLS handshake (this is the RPC port"),
     "oversize": (False, b"\xff\xff\xff\xff", "a frame of 4294967295 bytes exceeds"),
-    "not msgpack": (False, frame(b"\xc1\xc1"), "not msgpack"),
-    "not raftsim": (False, frame(b"\x90"), "it does not speak the raftsim peer protocol"),
+    "not msgpack": (False, frame(b"\xc1\xc1"), "invalid msgpack"),
+    "not raftsim": (False, frame(b"\x90"), "the remote side doesn't speak the raftsim peer protocol"),
     "foreign cluster": (
         False,
         hello("cluster-b"),
         "belongs to cluster 'cluster-b', but this server belongs to 'cluster-a'",
     ),
-    "my own id": (False, hello(id="n1"), "it has this server's own id 'n1'"),
-    "a second hello": (True, hello(), "not a message"),
-    "garbage later": (True, frame(b"\xff\xff\xff"), "not msgpack"),
+    "my own id": (False, hello(id="n1"), "the peer has the same ID as this server"),
+    "a second hello": (True, hello(), "expected a message"),
+    "garbage later": (True, frame(b"\xff\xff\xff"), "invalid msgpack"),
     "oversize later": (True, b"\x00\x01\x00\x00", "a frame of 65536 bytes exceeds the limit of 10000"),
-    "in another's name": (True, encode(vote("n2", "n1")), "it sent a message from 'n2' to 'n1'"),
-    "to another": (True, encode(vote("n3", "n2")), "it sent a message from 'n3' to 'n2'"),
+    "in another's name": (True, encode(vote("n2", "n1")), "received a misaddressed message from 'n2' to 'n1'"),
+    "to another": (True, encode(vote("n3", "n2")), "received a misaddressed message from 'n3' to 'n2'"),
 }
 
 
@@ -128,7 +128,7 @@ async def test_a_truncated_frame(data: bytes, greeted: bool, pair: Pair, caplog:
     await attack(pair.ports[0], data, greeted=greeted, then_close=True)
     await eventually(lambda: warnings(caplog))
     (line,) = warnings(caplog)
-    assert line.endswith("it ended in the middle of a frame")
+    assert line.endswith("connection closed in the middle of a frame")
     await pair.check_undisturbed()
 
 
@@ -171,7 +171,7 @@ async def test_a_server_of_a_foreign_cluster_hears_why(ports: list[int], caplog:
 
 async def test_the_wrong_server_at_an_address(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
     pair.networks[0].set_peers({"n2": f"127.0.0.1:{pair.ports[1]}", "n7": f"127.0.0.1:{pair.ports[1]}"})
-    await eventually(lambda: any("server 'n2' answered where 'n7' was expected" in line for line in warnings(caplog)))
+    await eventually(lambda: any("expected server 'n7', but reached 'n2'" in line for line in warnings(caplog)))
     assert not pair.networks[0].send(vote("n1", "n7"))
 
 
@@ -189,7 +189,7 @@ async def test_a_peer_that_talks_back_over_the_link_it_was_dialled_on(
     node = FakeNode()
     await network.start(node, ("127.0.0.1", ports[0]))
     network.set_peers({"n3": f"127.0.0.1:{ports[2]}"})
-    await eventually(lambda: any("against the direction of the link" in line for line in warnings(caplog)))
+    await eventually(lambda: any("on a one-way link" in line for line in warnings(caplog)))
     assert node.received == []
     await network.stop()
     stop_listening(server)
@@ -201,7 +201,7 @@ async def test_a_hello_that_does_not_come(ports: list[int], caplog: pytest.LogCa
     await pair.start()
     await attack(ports[0], hello()[:3])
     (line,) = warnings(caplog)
-    assert line.endswith("no hello in 0.3 s")
+    assert line.endswith("no hello received within 0.3 s")
     await pair.check_undisturbed()
     await pair.stop()
 
@@ -253,14 +253,14 @@ def test_a_flood_of_complaints_is_counted_and_summed_up(caplog: pytest.LogCaptur
     now_s = 100.0
     complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
     for _ in range(500):
-        complaints.tell("a stranger", "why not")
+        complaints.tell("an unknown address", "why not")
     assert len(warnings(caplog)) == MAX_LINES
     caplog.clear()
     now_s += WINDOW_S
-    complaints.tell("a stranger", "again")
+    complaints.tell("an unknown address", "again")
     assert warnings(caplog) == [
-        f"closed {500 - MAX_LINES} more connections that are not listed here",
-        "closed the connection with a stranger: again",
+        f"suppressed {500 - MAX_LINES} more warnings about closed connections",
+        "closed the connection with an unknown address: again",
     ]
 
 
@@ -287,6 +287,6 @@ async def test_one_address_may_have_so_many_connections(ports: list[int], caplog
         await first.readexactly(4)  # it was accepted
         kept.close()
         refused.close()
-    assert ["more than 2 connections of this address are open" in line for line in warnings(caplog)] == [True]
+    assert ["too many connections from this address (the limit is 2)" in line for line in warnings(caplog)] == [True]
     await pair.check_undisturbed()
     await pair.stop()

@@ -189,7 +189,7 @@ async def test_an_internal_error_stops_the_server(
     monkeypatch.setattr(cluster.servers[leader]._node.router._machine, "apply", broken)
     assert await cluster.put(leader, "a") == Outcome(UNKNOWN, reason=STOPPED)
     assert cluster.failures == [(leader, "internal error: AssertionError('an invariant is broken')")]
-    assert "an internal error stops this server" in caplog.text
+    assert "stopping this server because of an internal error" in caplog.text
     await cluster.stop()
 
 
@@ -234,7 +234,7 @@ async def test_a_port_that_is_taken(tmp_path: Path, ports: list[int]) -> None:
     await cluster.start("n1")
     cluster.ports["n2"] = cluster.ports["n1"]
     second = cluster.make("n2")
-    with pytest.raises(OSError, match=f"cannot listen for peers on 127.0.0.1:{ports[0]}: Address already in use"):
+    with pytest.raises(OSError, match=f"can't listen for peers on 127.0.0.1:{ports[0]}: Address already in use"):
         await second.start()
     await second.stop()
     DataDir.open(tmp_path / "n2", cluster_id="c", server_id="n2").close()  # the lock was released

@@ -65,7 +65,7 @@ async def test_a_peer_that_is_late_and_dials_nobody_is_found_all_the_same(
     a = await peers.start("n1", knows="n2")
     await eventually(lambda: len(caplog.messages) >= 4, "some attempts failed")
     assert set(caplog.messages) == {caplog.messages[0]}
-    assert caplog.messages[0].startswith(f"cannot reach 'n2' at 127.0.0.1:{peers.ports[1]}: ")
+    assert caplog.messages[0].startswith(f"can't reach 'n2' at 127.0.0.1:{peers.ports[1]}: ")
     await peers.start("n2")
     await connected(a)
 
@@ -168,7 +168,7 @@ async def test_a_full_link_and_a_message_too_long_are_refused_and_counted(
     await connected(a)
     assert not a.network.send(Append(1, "n1", "n2", 0, 0, [Entry(1, COMMAND, b"x" * 5_000)]))
     assert a.network.dropped == 1
-    assert "bytes to 'n2' is lost: the limit is 5000" in caplog.text
+    assert "-byte message to 'n2': the limit is 5000 bytes" in caplog.text
     large = Append(1, "n1", "n2", 0, 0, [Entry(1, COMMAND, b"x" * 4_000)])
     assert [a.network.send(large) for _ in range(4)] == [True, True, False, False]
     assert a.network.dropped == 3
@@ -210,6 +210,6 @@ async def test_blocked_peers_lose_messages_both_ways_and_nobody_notices(peers: P
 async def test_a_port_that_is_taken_is_named(peers: Peers) -> None:
     a = await peers.start("n1")
     other = TcpNetwork(info_of("n9", a.port), "c")
-    with pytest.raises(OSError, match=f"cannot listen for peers on 127.0.0.1:{a.port}: Address already in use"):
+    with pytest.raises(OSError, match=f"can't listen for peers on 127.0.0.1:{a.port}: Address already in use"):
         await other.start(FakeNode(), ("127.0.0.1", a.port))
     await other.stop()

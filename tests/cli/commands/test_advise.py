@@ -80,7 +80,7 @@ def test_no_server_is_queried_when_latency_is_given(stub: Stub) -> None:
         (measured(configuration={"servers": [{"voter": True}]}), "is the only voter"),
         (status(NEVER, times(3, 1, 2, 3, 4, 5), NEVER), "has measured 3 of the 20 round trips needed"),
         ({}, "isn't a raftsim server status"),
-        ([], "not what Nomad's API says"),
+        ([], "the response doesn't match Nomad's API"),
     ],
 )
 def test_measurement_errors(

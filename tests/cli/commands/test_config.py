@@ -209,7 +209,7 @@ def test_only_the_agent_needs_the_interfaces(good: Path, line: str, capsys: pyte
 @pytest.mark.parametrize(
     ("value", "problem"),
     [
-        ('{{ GetInterfaceIP "none0" }}:port', "is not an address"),
+        ('{{ GetInterfaceIP "none0" }}:port', "invalid address"),
         ('{{ GetInterfaceIP "none0" }}{{ GetNothing }}', "unsupported template"),
         ('{{ GetAllInterfaces | include "name" "none0" | include "network" "ten" | attr "address" }}', "'ten'"),
     ],

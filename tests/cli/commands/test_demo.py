@@ -150,7 +150,7 @@ def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     with socket.create_server(("127.0.0.1", rpc + 20)):
         result = raftsim("demo", f"-http-port={http}", f"-rpc-port={rpc}")
     assert result.returncode == 1
-    reason = f"n3 failed to start: cannot listen for peers on 127.0.0.1:{rpc + 20}: Address already in use"
+    reason = f"n3 failed to start: can't listen for peers on 127.0.0.1:{rpc + 20}: Address already in use"
     assert result.stderr == f"{reason}; choose free ports with -http-port=0 -rpc-port=0\n"
     assert is_free(http)
     assert is_free(rpc)

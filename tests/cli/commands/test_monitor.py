@@ -10,7 +10,7 @@ from tests.cli.stub import Stub
 from tests.cli.terminal import run
 
 PATH = "/v1/agent/monitor"
-ODD = "Error monitoring the log: the answer is not what Nomad's API says\n"
+ODD = "Error monitoring the log: the response doesn't match Nomad's API\n"
 
 
 def frame(text: bytes) -> str:
@@ -50,4 +50,4 @@ def test_errors(stub: Stub) -> None:
     stub.close()
     code, out, err = run("monitor", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
-    assert err.startswith(f"Error monitoring the log: cannot reach {stub.address}: ")
+    assert err.startswith(f"Error monitoring the log: can't reach {stub.address}: ")

@@ -171,7 +171,7 @@ def test_verbose_prints_the_headers(stub: Stub) -> None:
             ["http://elsewhere:1/v1/x"],
             "http://elsewhere:1/v1/x doesn't match the server address {address}. Use -address",
         ),
-        (["-X=G\nT", "/x"], "Error querying: the request cannot be sent: "),
+        (["-X=G\nT", "/x"], "Error querying: can't send the request: "),
     ],
 )
 def test_errors(stub: Stub, args: list[str], message: str) -> None:
@@ -186,4 +186,4 @@ def test_no_server_at_the_address() -> None:
         address = f"http://127.0.0.1:{closed}"
         code, out, err = run("operator", "api", "-X=GET", "/v1/x", NOMAD_ADDR=address)
     assert (code, out) == (1, "")
-    assert err == f"Error querying: cannot reach {address}: Connection refused\n"
+    assert err == f"Error querying: can't reach {address}: Connection refused\n"

@@ -133,7 +133,7 @@ def test_errors_of_set_config(stub: Stub) -> None:
     told = f"Error querying for Autopilot configuration: {failed}"
     assert run(*change, NOMAD_ADDR=stub.address) == (1, "", told)
     stub.on("GET", CONFIGURATION, {})
-    told = "Error querying for Autopilot configuration: the answer is not what Nomad's API says\n"
+    told = "Error querying for Autopilot configuration: the response doesn't match Nomad's API\n"
     assert run(*change, NOMAD_ADDR=stub.address) == (1, "", told)
     stub.on("GET", CONFIGURATION, CONFIG)
     stub.on("PUT", CONFIGURATION, "No cluster leader", status=500)

@@ -155,8 +155,8 @@ def test_empty_configuration_prints_only_the_header(stub: Stub) -> None:
         (502, "", "Unexpected response code: 502"),
         (307, "", "Unexpected response code: 307"),
         (200, "<html>", "invalid JSON"),
-        (200, "[]", "the answer is not what Nomad's API says"),
-        (200, '{"Servers": [1]}', "the answer is not what Nomad's API says"),
+        (200, "[]", "the response doesn't match Nomad's API"),
+        (200, '{"Servers": [1]}', "the response doesn't match Nomad's API"),
     ],
 )
 def test_an_error_is_one_line_on_stderr(stub: Stub, status: int, body: str, error: str) -> None:
@@ -255,7 +255,7 @@ def test_hints_are_only_shown_in_a_terminal(stub: Stub) -> None:
     assert run_on_terminal(*args, NOMAD_ADDR=stub.address, NOMAD_CLI_SHOW_HINTS="0") == (1, error)
     code, shown = run_on_terminal(*args, NOMAD_ADDR=stub.address)
     assert code == 1
-    assert shown.startswith(error + "Hint: this needs a leader")
+    assert shown.startswith(error + "Hint: this request requires a leader")
 
 
 # add-peer, promote-peer, demote-peer, replace-peers

@@ -108,8 +108,8 @@ def test_without_a_leader_members_are_shown_and_the_command_fails(stub: Stub) ->
     ("status", "body", "error"),
     [
         (403, "Permission denied", "Unexpected response code: 403 (Permission denied)"),
-        (200, "[]", "the answer is not what Nomad's API says"),
-        (200, '{"Members": [{"Tags": 1}], "stats": {"raft": 1}}', "the answer is not what Nomad's API says"),
+        (200, "[]", "the response doesn't match Nomad's API"),
+        (200, '{"Members": [{"Tags": 1}], "stats": {"raft": 1}}', "the response doesn't match Nomad's API"),
     ],
 )
 def test_an_error_is_one_line_on_stderr(

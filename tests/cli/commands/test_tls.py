@@ -129,7 +129,10 @@ def test_ca_with_name_constraints(tls: Said) -> None:
     assert tls("cert create -client -domain=example.com -additional-dnsname=example.net") == (
         1,
         "",
-        "the CA may not sign for example.net, only for example.com, localhost, nomad, example.org\n",
+        (
+            "the CA isn't permitted to sign for example.net (permitted domains: example.com, localhost, nomad, "
+            "example.org)\n"
+        ),
     )
 
 
@@ -174,9 +177,9 @@ def test_nothing_is_overwritten(tls: Said, here: Path) -> None:
         ("ca create -domain=x.com", "Please provide the -name-constraint flag to use a custom domain constraint"),
         ("ca create -name-constraint", "Please provide the -domain flag if you want to enable custom domain"),
         ("ca create -additional-domain=x", "Please provide the -name-constraint flag to use additional domains"),
-        ("ca create -days=0", "a certificate is valid for 1 to 36500 days, not 0"),
+        ("ca create -days=0", "the validity period must be 1 to 36500 days, got 0"),
         ("ca create -days=x", "Invalid value for -days"),
-        ("ca create -country=Finland", "no certificate can hold that: "),
+        ("ca create -country=Finland", "invalid certificate field: "),
         ("ca create -domain=../x -name-constraint", "invalid file name '../x-agent-ca.pem'"),
         ("ca info nix.pem", "Error reading CA file: nix.pem: No such file or directory"),
         ("ca info", "This command takes one argument: <CA file>"),
@@ -185,8 +188,8 @@ def test_nothing_is_overwritten(tls: Said, here: Path) -> None:
         ("cert create -server", "Error reading CA: nomad-agent-ca.pem: No such file or directory"),
         ("cert create -server -ca=/dev/null", "Error reading CA key: nomad-agent-ca-key.pem: No such file"),
         ("cert create -server -region=../eu", "invalid file name '../eu-server-nomad.pem'"),
-        ("cert create -server -ca=/dev/null -key=/dev/null", "no certificate in PEM form can be read"),
-        ("cert info /dev/null", "Error reading certificate file: no certificate in PEM form can be read"),
+        ("cert create -server -ca=/dev/null -key=/dev/null", "no valid PEM certificate found"),
+        ("cert info /dev/null", "Error reading certificate file: no valid PEM certificate found"),
     ],
 )
 def test_invalid_arguments(tls: Said, here: Path, line: str, error: str) -> None:
@@ -200,15 +203,15 @@ def test_invalid_arguments(tls: Said, here: Path, line: str, error: str) -> None
 @pytest.mark.parametrize(
     ("line", "error"),
     [
-        ("cert create -server -additional-ipaddress=nix", "no certificate can hold that: 'nix' does not appear"),
-        ("cert create -server -additional-dnsname=é", "no certificate can hold that: "),
-        ("cert create -server -additional-dnsname=a,b", "no certificate can hold that: 'a,b' is not a host"),
-        ("cert create -server -additional-dnsname=http://a", "no certificate can hold that: 'http://a' is not a host"),
-        ("cert create -server -key=nomad-agent-ca.pem", "the CA key is no private key in PEM form"),
-        ("cert create -server -ca=global-cli-nomad.pem", "the CA key is not the key of the CA certificate"),
+        ("cert create -server -additional-ipaddress=nix", "invalid certificate field: 'nix' does not appear"),
+        ("cert create -server -additional-dnsname=é", "invalid certificate field: "),
+        ("cert create -server -additional-dnsname=a,b", "invalid certificate field: invalid host 'a,b'"),
+        ("cert create -server -additional-dnsname=http://a", "invalid certificate field: invalid host 'http://a'"),
+        ("cert create -server -key=nomad-agent-ca.pem", "the CA key must be an unencrypted private key in PEM format"),
+        ("cert create -server -ca=global-cli-nomad.pem", "the CA key doesn't match the CA certificate"),
         (
             "cert create -server -ca=global-cli-nomad.pem -key=global-cli-nomad-key.pem",
-            "the CA certificate is not one of an authority",
+            "the CA certificate doesn't belong to a certificate authority",
         ),
     ],
 )
@@ -224,5 +227,7 @@ def test_names_that_the_authority_may_not_sign(tls: Said, here: Path, line: str,
 def test_missing_library_error_mentions_the_extra(tls: Said, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
-    error = "certificates need the library cryptography, which is not installed: pip install 'raftsim[tls]'\n"
+    error = (
+        "working with certificates requires the cryptography package (to install it, run: pip install 'raftsim[tls]')\n"
+    )
     assert tls("ca create") == (1, "", error)

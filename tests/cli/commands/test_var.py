@@ -198,7 +198,7 @@ def test_get_a_missing_variable(stub: Stub) -> None:
 @pytest.mark.parametrize("body", ["[]", '{"Items": [1]}'])
 def test_get_with_a_malformed_answer(stub: Stub, body: str) -> None:
     stub.on("GET", PATH, body)
-    failed = (1, "", "Error retrieving variable: the answer is not what Nomad's API says\n")
+    failed = (1, "", "Error retrieving variable: the response doesn't match Nomad's API\n")
     assert run("var", "get", "app/config", NOMAD_ADDR=stub.address) == failed
 
 

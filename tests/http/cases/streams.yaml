@@ -45,7 +45,7 @@ monitor-another-server:
   dialect: [2, 3]
   status: 200
   has: {Content-Type: text/plain}
-  stream: {s: 5, has: 'the log is followed from another server'}
+  stream: {s: 5, has: 'streaming the log to another server'}
   waits: true
 
 monitor-dead-server:

@@ -74,7 +74,7 @@ MEMBERS_CASES = [
     Case(
         PUT,
         400,
-        "change 1: 'n4' is not an address: host:port is expected",
+        "change 1: invalid address 'n4': expected host:port",
         TEXT,
         send=body({"op": "voter", "id": "n4"}),
     ),

@@ -67,7 +67,7 @@ async def test_a_cluster_elects_replicates_and_survives(cluster: LocalCluster) -
 
     for node in cluster.plan.nodes:
         assert in_the_clear(node.http_port, b"GET /v1/vars HTTP/1.1\r\n\r\n") == PLAIN
-        assert in_the_clear(node.rpc_port, b"\0\0\0\1x") == encode_refusal("TLS is required here")
+        assert in_the_clear(node.rpc_port, b"\0\0\0\1x") == encode_refusal("TLS is required")
         api = f"the API is at https://{node.http_address}\n".encode()
         assert in_the_clear(node.rpc_port, b"GET /v1/vars HTTP/1.1\r\n\r\n").endswith(api)
 
@@ -109,5 +109,5 @@ def test_without_the_library_the_extra_is_named(tmp_path: Path, monkeypatch: pyt
     with pytest.raises(ClusterError, match=r"pip install 'raftsim\[tls\]'"):
         LocalCluster.create(tmp_path / "c", ClusterSpec(tls=True))
     assert not (tmp_path / "c").exists()
-    with pytest.raises(TlsError, match="cryptography, which is not installed"):
+    with pytest.raises(TlsError, match="requires the cryptography package"):
         issuing()

@@ -194,9 +194,9 @@ async def raw(server: TlsEchoServer, data: bytes) -> bytes:
     ("sent", "answer", "complaint"),
     [
         (b"", b"", None),
-        (b"GET / HTTP/1.1\r\n\r\n" * 10_000, IN_THE_CLEAR, "it does not speak TLS, which is required here"),
-        (b"\x00", IN_THE_CLEAR, "it does not speak TLS, which is required here"),
-        (b"\x16\x03\x01", b"", "it ended the connection in the TLS handshake"),
+        (b"GET / HTTP/1.1\r\n\r\n" * 10_000, IN_THE_CLEAR, "TLS is required, but the remote side isn't using it"),
+        (b"\x00", IN_THE_CLEAR, "TLS is required, but the remote side isn't using it"),
+        (b"\x16\x03\x01", b"", "the remote side closed the connection during the TLS handshake"),
     ],
 )
 def test_what_is_no_handshake(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
@@ -217,7 +217,7 @@ def test_garbage_in_the_handshake_is_answered_with_an_alert(run: Run, pki: Pki) 
             answer = await raw(server, b"\x16\x03\x01\x00\x05garbage and more")
             assert answer[:1] == b"\x15"  # the type of an alert
             (complaint,) = server.complaints
-            assert complaint.startswith("127.0.0.1 TLS failed: ")
+            assert complaint.startswith("127.0.0.1 TLS error: ")
 
     run(main())
 
@@ -230,7 +230,7 @@ def test_who_does_not_come_to_an_end_with_the_handshake_is_given_up(
     async def main() -> None:
         async with TlsEchoServer(pki, handshake_s=0.05) as server:
             _, writer = await asyncio.open_connection("127.0.0.1", server.port)  # and sends nothing
-            await eventually(lambda: server.complaints == ["127.0.0.1 no TLS handshake within 0.05 s"])
+            await eventually(lambda: server.complaints == ["127.0.0.1 TLS handshake timed out after 0.05 s"])
             writer.close()
 
     run(main())
@@ -254,7 +254,7 @@ def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pyte
         async with TlsEchoServer(pki, demands_certificate=True) as server:
             await asyncio.to_thread(send_and_listen, server.port)
             await eventually(lambda: server.complaints)
-            assert server.complaints == ["127.0.0.1 it showed no certificate, and one is required"]
+            assert server.complaints == ["127.0.0.1 a certificate is required, but the remote side didn't present one"]
             assert isinstance(server.echoes[0].lost[0], TlsError)
 
     run(main())
@@ -289,6 +289,6 @@ def test_old_versions_of_tls_are_refused(run: Run, pki: Pki) -> None:
             with pytest.raises(ssl.SSLError, match="PROTOCOL_VERSION"):
                 await secure(server, context)
             await eventually(lambda: server.complaints)
-            assert server.complaints == ["127.0.0.1 no version of TLS is common to both sides"]
+            assert server.complaints == ["127.0.0.1 the two sides have no TLS version in common"]
 
     run(main())

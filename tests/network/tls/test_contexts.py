@@ -35,11 +35,11 @@ def error_of(settings: TlsSettings) -> str:
 
 def test_what_a_port_needs(pki: Pki) -> None:
     mine = TlsSettings(cert_file=pki.file("server"), key_file=pki.key("server"))
-    assert error_of(TlsSettings(http=True)) == "tls.http needs tls.cert_file and tls.key_file"
-    assert error_of(TlsSettings(rpc=True, ca_file="x")) == "tls.rpc needs tls.cert_file and tls.key_file"
-    assert error_of(dataclasses.replace(mine, rpc=True)) == "tls.rpc needs tls.ca_file"
+    assert error_of(TlsSettings(http=True)) == "tls.http requires tls.cert_file and tls.key_file"
+    assert error_of(TlsSettings(rpc=True, ca_file="x")) == "tls.rpc requires tls.cert_file and tls.key_file"
+    assert error_of(dataclasses.replace(mine, rpc=True)) == "tls.rpc requires tls.ca_file"
     assert error_of(dataclasses.replace(mine, http=True, verify_https_client=True)) == (
-        "tls.verify_https_client needs tls.ca_file"
+        "tls.verify_https_client requires tls.ca_file"
     )
     TlsPorts(dataclasses.replace(mine, http=True), "global")
     TlsPorts(TlsSettings(), "global")  # no port with TLS
@@ -50,9 +50,9 @@ def test_a_certificate_that_peers_would_refuse_is_refused_at_once(pki: Pki) -> N
         ("expired", "certificate has expired"),
         ("foreign", "(unable to get local issuer|self-signed) certificate.*"),
         ("cli", "Hostname mismatch, certificate is not valid for 'server.global.nomad'"),
-        ("eu", "its certificate is for server.eu.nomad, a server of another region"),
+        ("eu", "the certificate is for server.eu.nomad, a server in another region"),
     ):
-        with pytest.raises(TlsError, match=rf"{kind}.pem: other servers would refuse it: .*{why}"):
+        with pytest.raises(TlsError, match=rf"{kind}.pem: other servers would reject this certificate: .*{why}"):
             TlsPorts(pki.settings(kind), "global")
     TlsPorts(pki.settings("cli", verify_server_hostname=False), "global")
 
@@ -62,13 +62,16 @@ def test_files_that_are_no_good(pki: Pki, tmp_path: Path) -> None:
     missing, empty = str(tmp_path / "missing.pem"), str(tmp_path / "empty.pem")
     Path(empty).touch()
     replace = dataclasses.replace
-    no_key = f"{pki.key('cli')}: this is not the key of the certificate in {good.cert_file}"
+    no_key = f"{pki.key('cli')}: the key doesn't match the certificate in {good.cert_file}"
     for settings, error in (
         (replace(good, ca_file=missing), f"open {missing}: no such file or directory"),
         (replace(good, cert_file=missing), f"open {missing}: no such file or directory"),
         (replace(good, key_file=str(tmp_path)), f"open {tmp_path}: is a directory"),
         (replace(good, ca_file=empty), f"Couldn't parse PEM in: {empty}"),
-        (replace(good, cert_file=empty), f"{empty} and {good.key_file}: no certificate and its key in PEM form"),
+        (
+            replace(good, cert_file=empty),
+            f"{empty} and {good.key_file}: expected a certificate and its key in PEM format",
+        ),
         (replace(good, key_file=pki.key("cli")), no_key),
     ):
         assert error_of(settings) == error
@@ -86,7 +89,7 @@ def test_an_encrypted_key_is_not_asked_about(pki: Pki, tmp_path: Path) -> None:
 def test_a_reload_keeps_what_it_cannot_replace(pki: Pki) -> None:
     ports = TlsPorts(pki.settings(), "global")
     before = ports._contexts
-    with pytest.raises(TlsError, match="cannot be changed"):
+    with pytest.raises(TlsError, match="can't be changed"):
         ports.reload(dataclasses.replace(pki.settings(), http=False))
     with pytest.raises(TlsError, match="certificate has expired"):
         ports.reload(pki.settings("expired"))
@@ -150,12 +153,12 @@ def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
         (tmp_path / "mine.pem").write_text("half a fi")
         reload(agent, 1)
         agent.wait_for("==> Error reloading TLS, keeping the previous configuration: ")
-        agent.wait_for("mine-key.pem: no certificate and its key in PEM form")
+        agent.wait_for("mine-key.pem: expected a certificate and its key in PEM format")
         assert files.serial() == old
 
         files.use("foreign")
         reload(agent, 2)
-        agent.wait_for("mine.pem: other servers would refuse it: its certificate is no good: ")
+        agent.wait_for("mine.pem: other servers would reject this certificate: certificate verification failed: ")
         assert files.serial() == old
 
         pki.issue("newer", directory=tmp_path)
@@ -182,8 +185,8 @@ def test_an_agent_does_not_start_with_files_that_are_no_good(pki: Pki, tmp_path:
     ended = raftsim("agent", f"-config={files.config}")
     assert ended.returncode == 1
     assert ended.stderr == (
-        f"==> Error starting agent: {tmp_path}/mine.pem: other servers would refuse it:"
-        " its certificate is no good: certificate has expired\n"
+        f"==> Error starting agent: {tmp_path}/mine.pem: other servers would reject this certificate:"
+        " certificate verification failed: certificate has expired\n"
     )
 
 

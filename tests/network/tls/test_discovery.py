@@ -40,9 +40,9 @@ async def test_a_server_answers_servers_and_nobody_else(
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
     address, question = peers.addresses["n1"], DiscoveryRequest(View(info_of("n9", 1)))
     assert await ask_server(address, question, knocking(pki)) == Answer(question.view, "nobody is at home")
-    assert "its certificate is for client.global.nomad" in await refused(address, knocking(pki, "client"))
+    assert "the certificate is valid for client.global.nomad" in await refused(address, knocking(pki, "client"))
     assert "certificate" in await refused(address, knocking(pki, "expired"))
-    assert "TLS is required here" in await refused(address, None)
+    assert "TLS is required" in await refused(address, None)
 
 
 async def test_so_does_a_server_without_a_cluster(pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
@@ -58,8 +58,8 @@ async def test_so_does_a_server_without_a_cluster(pki: Pki, ports: list[int], mo
                 break
             except ConnectionRefusedError:
                 await asyncio.sleep(0.01)
-    assert "its certificate is for client.global.nomad" in said
-    assert "TLS is required here" in await refused(address, None)
+    assert "the certificate is valid for client.global.nomad" in said
+    assert "TLS is required" in await refused(address, None)
     assert not deciding.done()
     answer = await ask_server(address, DiscoveryRequest(View(info_of("n2", ports[1]), "c")), knocking(pki))
     assert answer.view.cluster_id == ""
@@ -88,7 +88,7 @@ async def test_a_server_speaks_for_the_region_of_its_certificate(pki: Pki, ports
 
     assert await ask("eu") == "global"
     with pytest.raises(
-        ProtocolViolation, match=r"its certificate is for server\.eu\.nomad, a server of another region"
+        ProtocolViolation, match=r"the certificate is for server\.eu\.nomad, a server in another region"
     ):
         await ask("global")
     assert assembly.decision is None

@@ -92,7 +92,7 @@ def command(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
 
 
 def refusal(port: int, why: str) -> tuple[int, str, str]:
-    return 1, "", f"Error querying servers: cannot reach https://127.0.0.1:{port}: {why}\n"
+    return 1, "", f"Error querying servers: can't reach https://127.0.0.1:{port}: {why}\n"
 
 
 def test_options_and_environment_lead_in(mutual: int, pki: Pki, command: Command) -> None:
@@ -197,26 +197,32 @@ def test_a_server_that_is_not_trusted(one_sided: int, pki: Pki, command: Command
     for ca in ("", pki.file("foreign-ca")):
         code, _, err = command(NOMAD_ADDR=address, NOMAD_CACERT=ca)
         assert code == 1
-        assert re.search("its certificate is no good: (unable to get local issuer certificate|self-signed)", err), err
+        assert re.search(
+            "certificate verification failed: (unable to get local issuer certificate|self-signed)", err
+        ), err
     assert command(NOMAD_ADDR=address, NOMAD_SKIP_VERIFY="true")[0] == 0
     assert command("-insecure", NOMAD_ADDR=address)[0] == 0
     misnamed = command("-tls-server-name=server.eu.nomad", NOMAD_ADDR=address, NOMAD_CACERT=pki.file("ca"))
-    why = "its certificate is no good: Hostname mismatch, certificate is not valid for 'server.eu.nomad'"
+    why = "certificate verification failed: Hostname mismatch, certificate is not valid for 'server.eu.nomad'"
     assert misnamed == refusal(one_sided, why)
 
 
 def test_a_server_whose_certificate_has_expired(pki: Pki, command: Command) -> None:
     with serving(TlsSettings(http=True, cert_file=pki.file("expired"), key_file=pki.key("expired"))) as port:
         found = command(f"-address=https://127.0.0.1:{port}", f"-ca-cert={pki.file('ca')}")
-    assert found == refusal(port, "its certificate is no good: certificate has expired")
+    assert found == refusal(port, "certificate verification failed: certificate has expired")
 
 
 @pytest.mark.parametrize(
     ("kind", "theirs", "ours"),
     [
-        ("", "it requires a certificate, and none was shown", "it showed no certificate, and one is required"),
-        ("expired", "certificate expired", "its certificate is no good: certificate has expired"),
-        ("foreign", "unknown ca", "its certificate is no good: unable to get local issuer certificate"),
+        (
+            "",
+            "the remote side requires a client certificate",
+            "a certificate is required, but the remote side didn't present one",
+        ),
+        ("expired", "certificate expired", "certificate verification failed: certificate has expired"),
+        ("foreign", "unknown ca", "certificate verification failed: unable to get local issuer certificate"),
     ],
 )
 def test_a_client_that_is_not_trusted(
@@ -225,7 +231,7 @@ def test_a_client_that_is_not_trusted(
     caplog.set_level(logging.WARNING, "raftsim.http")
     shown = (f"-client-cert={pki.file(kind)}", f"-client-key={pki.key(kind)}") if kind else ()
     if kind:
-        theirs = f"it refuses the certificate or the handshake of this side: {theirs}"
+        theirs = f"the remote side rejected the certificate or handshake: {theirs}"
     found = command(f"-address=https://127.0.0.1:{mutual}", f"-ca-cert={pki.file('ca')}", *shown)
     assert found == refusal(mutual, theirs)
     wait_until(lambda: caplog.records)
@@ -245,7 +251,7 @@ def test_plain_http_to_a_port_with_tls(mutual: int, command: Command) -> None:
 
 def test_https_to_a_port_without_tls(command: Command) -> None:
     with serving(None) as port:
-        assert command(f"-address=https://127.0.0.1:{port}") == refusal(port, "it does not speak TLS")
+        assert command(f"-address=https://127.0.0.1:{port}") == refusal(port, "the remote side isn't using TLS")
 
 
 @pytest.mark.parametrize(
@@ -254,7 +260,10 @@ def test_https_to_a_port_without_tls(command: Command) -> None:
         (("-ca-cert=/nowhere.pem",), "Error loading CA File: open /nowhere.pem: no such file or directory"),
         (("-ca-path=/nowhere",), "lstat /nowhere: no such file or directory"),
         (("-client-cert=x",), "Both client cert and client key must be provided"),
-        (("-client-cert=/dev/null", "-client-key=/dev/null"), "/dev/null and /dev/null: no certificate and its key"),
+        (
+            ("-client-cert=/dev/null", "-client-key=/dev/null"),
+            "/dev/null and /dev/null: expected a certificate and its key",
+        ),
     ],
 )
 def test_files_that_are_no_good(command: Command, options: tuple[str, ...], error: str) -> None:
@@ -269,7 +278,7 @@ def test_hints_for_a_person(mutual: int, one_sided: int, pki: Pki) -> None:
     for address, options, hint in (
         (f"https://127.0.0.1:{one_sided}", (ca, "-tls-server-name=x"), "-tls-server-name or NOMAD_TLS_SERVER_NAME"),
         (f"https://127.0.0.1:{mutual}", (ca,), "-client-cert and -client-key, or NOMAD_CLIENT_CERT"),
-        (f"http://127.0.0.1:{mutual}", (), "the server has TLS: its address begins with https"),
+        (f"http://127.0.0.1:{mutual}", (), "the server uses TLS, so its address must start with https://"),
     ):
         _, shown = run_on_terminal("server", "members", f"-address={address}", *options)
         assert f"Hint: {hint}" in shown

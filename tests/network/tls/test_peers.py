@@ -23,8 +23,8 @@ from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Member, Peers, connected, received
 from tests.network.tls.pki import Pki
 
-SERVER = "not for server.global.nomad"
-BAD = "refuses the certificate or the handshake of this side"
+SERVER = "not server.global.nomad"
+BAD = "rejected the certificate or handshake"
 
 
 class Unnamed(TlsPorts):
@@ -78,10 +78,20 @@ async def test_servers_of_one_authority_talk(pki: Pki, peers: Peers) -> None:
 @pytest.mark.parametrize(
     ("kind", "ca", "objection", "verdict"),
     [
-        ("cli", "ca", rf"its certificate is for cli\.global\.nomad, localhost, {SERVER}", "Hostname mismatch"),
-        ("client", "ca", rf"its certificate is for client\.global\.nomad, localhost, {SERVER}", "Hostname mismatch"),
-        ("foreign", "both-cas", "its certificate is no good: self-signed certificate in", "unable to get local issuer"),
-        ("expired", "ca", "its certificate is no good: certificate has expired", "certificate has expired"),
+        ("cli", "ca", rf"the certificate is valid for cli\.global\.nomad, localhost, {SERVER}", "Hostname mismatch"),
+        (
+            "client",
+            "ca",
+            rf"the certificate is valid for client\.global\.nomad, localhost, {SERVER}",
+            "Hostname mismatch",
+        ),
+        (
+            "foreign",
+            "both-cas",
+            "certificate verification failed: self-signed certificate in",
+            "unable to get local issuer",
+        ),
+        ("expired", "ca", "certificate verification failed: certificate has expired", "certificate has expired"),
     ],
 )
 async def test_who_is_no_server_of_this_cluster_is_refused_both_ways(
@@ -100,13 +110,13 @@ async def test_who_is_no_server_of_this_cluster_is_refused_both_ways(
     two = await peers.start("n2", knows="n1", tls=wrong)
     addresses = peers.addresses
     verdict = verdict if kind != "foreign" else "(unable to get local issuer|self-signed certificate)"
-    objection = objection if kind != "foreign" else f"its certificate is no good: {verdict}"
+    objection = objection if kind != "foreign" else f"certificate verification failed: {verdict}"
     await told(
         lines,
-        rf"closed the connection with 'n2' at {addresses['n2']}: its certificate is no good: {verdict}",  # n1 dials
+        rf"closed the connection with 'n2' at {addresses['n2']}: certificate verification failed: {verdict}",  # n1 dials
         rf"closed the connection with 127\.0\.0\.1:\d+: it {BAD}",  # n2 accepts
         rf"closed the connection with 127\.0\.0\.1:\d+: {objection}",  # n1 accepts
-        rf"closed the connection with 'n1' at {addresses['n1']}: it refuses",  # n2 dials
+        rf"closed the connection with 'n1' at {addresses['n1']}: the remote side rejected",  # n2 dials
     )
     nothing_came_through(one, two)
 
@@ -120,13 +130,13 @@ async def test_a_server_of_another_region_is_refused_both_ways(
     strange = TlsPorts(pki.settings("eu", verify_server_hostname=False), "global")
     two = await peers.start("n2", knows="n1", tls=strange)
     addresses = peers.addresses
-    why = r"its certificate is for server\.eu\.nomad, a server of another region, not for server\.global\.nomad"
+    why = r"the certificate is for server\.eu\.nomad, a server in another region, not server\.global\.nomad"
     await told(
         lines,
         rf"'n2' at {addresses['n2']}: {why}",
-        rf"closed the connection with 127\.0\.0\.1:\d+: it refuses this side: '{why}'",
+        rf"closed the connection with 127\.0\.0\.1:\d+: the remote side rejected the connection: '{why}'",
         rf"closed the connection with 127\.0\.0\.1:\d+: {why}",
-        rf"'n1' at {addresses['n1']}: it refuses this side: '{why}'",
+        rf"'n1' at {addresses['n1']}: the remote side rejected the connection: '{why}'",
     )
     nothing_came_through(one, two)
 
@@ -137,10 +147,10 @@ async def test_a_cluster_of_another_region_refuses_both_ways(pki: Pki, peers: Pe
     addresses = peers.addresses
     await told(
         lines,
-        rf"'n2' at {addresses['n2']}: its certificate is no good: Hostname mismatch.*'server\.eu\.nomad'",
+        rf"'n2' at {addresses['n2']}: certificate verification failed: Hostname mismatch.*'server\.eu\.nomad'",
         rf"closed the connection with 127\.0\.0\.1:\d+: it {BAD}",
-        r"closed the connection with 127\.0\.0\.1:\d+: its certificate is for .*, not for server\.eu\.nomad",
-        rf"'n1' at {addresses['n1']}: its certificate is for server\.eu\.nomad, a server of another region",
+        r"closed the connection with 127\.0\.0\.1:\d+: the certificate is valid for .*, not server\.eu\.nomad",
+        rf"'n1' at {addresses['n1']}: the certificate is for server\.eu\.nomad, a server in another region",
     )
     nothing_came_through(one, two)
 
@@ -150,8 +160,8 @@ async def test_a_server_that_shows_no_certificate_is_refused(pki: Pki, peers: Pe
     two = await peers.start("n2", knows="n1", tls=Unnamed(pki.settings(), "global"))
     await told(
         lines,
-        r"closed the connection with 127\.0\.0\.1:\d+: it showed no certificate, and one is required",
-        rf"'n1' at {peers.addresses['n1']}: it requires a certificate, and none was shown",
+        r"closed the connection with 127\.0\.0\.1:\d+: a certificate is required, but the remote side didn't present one",
+        rf"'n1' at {peers.addresses['n1']}: the remote side requires a client certificate",
     )
     nothing_came_through(one, two)
 
@@ -162,10 +172,10 @@ async def test_a_server_in_the_clear_is_refused_both_ways(pki: Pki, peers: Peers
     addresses = peers.addresses
     await told(
         lines,
-        rf"'n2' at {addresses['n2']}: (it ended the connection in the TLS handshake|it does not speak TLS)",
-        r"closed the connection with 127\.0\.0\.1:\d+: it speaks TLS, which is not spoken here",
-        r"closed the connection with 127\.0\.0\.1:\d+: it does not speak TLS, which is required here",
-        rf"'n1' at {addresses['n1']}: it refuses this side: 'TLS is required here'",
+        rf"'n2' at {addresses['n2']}: (the remote side closed the connection during the TLS handshake|the remote side isn't using TLS)",
+        r"closed the connection with 127\.0\.0\.1:\d+: received an unexpected TLS handshake",
+        r"closed the connection with 127\.0\.0\.1:\d+: TLS is required, but the remote side isn't using it",
+        rf"'n1' at {addresses['n1']}: the remote side rejected the connection: 'TLS is required'",
     )
     nothing_came_through(one, two)
 
@@ -209,18 +219,18 @@ async def test_the_python_client_shows_a_certificate_of_any_role(pki: Pki, peers
     async with Client([f"127.0.0.1:{one.port}"], tls=known) as client:
         await client.query(("get", "default", "a"))
     assert len(one.node.asked) == 1
-    assert "TLS is required here" in await ask(one.port, None)
-    assert "it requires a certificate, and none was shown" in await ask(one.port, ClientTls(ca_file=pki.file("ca")))
+    assert "TLS is required" in await ask(one.port, None)
+    assert "the remote side requires a client certificate" in await ask(one.port, ClientTls(ca_file=pki.file("ca")))
     strange = ClientTls(ca_file=pki.file("foreign-ca"), cert_file=pki.file("cli"), key_file=pki.key("cli"))
-    assert "its certificate is no good" in await ask(one.port, strange)
+    assert "certificate verification failed" in await ask(one.port, strange)
     other = ClientTls(ca_file=pki.file("ca"), cert_file=pki.file("foreign"), key_file=pki.key("foreign"))
-    assert "it refuses the certificate" in await ask(one.port, other)
+    assert "the remote side rejected the certificate" in await ask(one.port, other)
     misnamed = ClientTls(
         ca_file=pki.file("ca"), cert_file=pki.file("cli"), key_file=pki.key("cli"), server_name="server.eu.nomad"
     )
     assert "Hostname mismatch" in await ask(one.port, misnamed)
     assert len(one.node.asked) == 1
-    await told(lines, "it showed no certificate", "it does not speak TLS")
+    await told(lines, "the remote side didn't present one", "the remote side isn't using TLS")
 
 
 def test_peers_speak_tls_1_2_at_least(pki: Pki) -> None:
@@ -240,5 +250,5 @@ async def test_the_http_port_of_a_server(pki: Pki, ports: list[int]) -> None:
 
     question = DiscoveryRequest(View(info_of("n9", 1)))
     async with await asyncio.start_server(respond, "127.0.0.1", ports[0]):
-        with pytest.raises(TlsError, match="it answers in HTTP"):
+        with pytest.raises(TlsError, match="the remote side is an HTTP port"):
             await ask_server(f"127.0.0.1:{ports[0]}", question, TlsPorts(pki.settings(), "global"))

@@ -87,7 +87,7 @@ async def test_a_server_without_a_cluster_hears_only_servers_with_its_key(ports:
     address = f"127.0.0.1:{ports[0]}"
     await asyncio.wait_for(told.wait(), BOUND_S)  # it listens before its first try
     for key in (NO_KEY, OTHER):
-        with pytest.raises(ProtocolViolation, match="refuses this side"):
+        with pytest.raises(ProtocolViolation, match="rejected the connection"):
             await ask_server(address, question_of(ports[1]), None, key)
     assert assembly.decision is None
     await ask_server(address, question_of(ports[1]), None, KEY)
@@ -100,7 +100,7 @@ async def test_a_stranger_at_the_address_of_a_peer_cannot_stop_a_server(peers: P
     """Only a peer that has proved the key may say that another process runs as this server."""
 
     async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        writer.write(encode_refusal("two servers run as n1", identity_taken=True))
+        writer.write(encode_refusal("two servers are running as n1", identity_taken=True))
         writer.close()
 
     stranger = await asyncio.start_server(answer, "127.0.0.1", peers.ports[1])

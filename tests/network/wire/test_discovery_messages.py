@@ -49,9 +49,9 @@ def test_what_is_said_arrives(knock: DiscoveryRequest, answer: Answer) -> None:
 
 
 def test_a_question_is_no_answer() -> None:
-    with pytest.raises(ProtocolViolation, match="not the answer to a knock"):
+    with pytest.raises(ProtocolViolation, match="expected a discovery response"):
         decode_answer(payload_of(DiscoveryRequest(View(INFO))))
-    with pytest.raises(ProtocolViolation, match="not a knock"):
+    with pytest.raises(ProtocolViolation, match="expected a discovery request"):
         decode_knock(payload_of(Answer(View(INFO))))
 
 
@@ -74,10 +74,10 @@ def test_what_no_server_says(view: View) -> None:
 @pytest.mark.parametrize(
     ("plain", "reason"),
     [
-        (("raftsim-knock", 1, "whatever"), "it knocks in version 1, this server in 2"),
-        (("raftsim-knock", 2), "not a knock"),
-        (("raftsim", 1), "it does not speak the raftsim peer protocol"),
-        (7, "it does not speak"),
+        (("raftsim-knock", 1, "whatever"), "discovery protocol mismatch: received version 1, expected version 2"),
+        (("raftsim-knock", 2), "expected a discovery message"),
+        (("raftsim", 1), "the remote side doesn't speak the raftsim peer protocol"),
+        (7, "doesn't speak"),
     ],
 )
 def test_strangers(plain: Any, reason: str) -> None:

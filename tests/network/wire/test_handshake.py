@@ -37,11 +37,11 @@ def test_a_peer_says_who_it_is() -> None:
             replace(THEIRS, cluster_id="cluster-b"),
             "belongs to cluster 'cluster-b', but this server belongs to 'cluster-a'",
         ),
-        (replace(THEIRS, info=MINE.info), "it has this server's own id 'n1'"),
-        (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "server 'n3' answered where 'n2' was expected"),
-        (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "'nowhere' is not an address"),
+        (replace(THEIRS, info=MINE.info), "the peer has the same ID as this server"),
+        (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "expected server 'n2', but reached 'n3'"),
+        (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "invalid address 'nowhere'"),
         (replace(THEIRS, info=replace(THEIRS.info, raft_protocol=-1)), "not a number"),
-        (replace(THEIRS, info=replace(THEIRS.info, id="")), "not an id"),
+        (replace(THEIRS, info=replace(THEIRS.info, id="")), "expected an ID"),
     ],
 )
 def test_reasons_to_part(theirs: Hello, reason: str) -> None:
@@ -65,13 +65,13 @@ def test_a_server_of_an_earlier_release_in_the_same_region_is_accepted() -> None
 @pytest.mark.parametrize(
     ("plain", "reason"),
     [
-        (("raftsim", 10, 9, "whatever", "comes", "then"), "it speaks peer protocol 9 to 10, this server 8"),
-        (("raftsim", 5, "cluster-a", ()), "it speaks peer protocol 5, this server 6 to 8"),
-        (("redis", 1, "cluster-a"), "it does not speak the raftsim peer protocol"),
-        (("raftsim",), "it does not speak the raftsim peer protocol"),
-        (("raftsim", 7, 6, "cluster-a"), "not a hello"),
-        (("raftsim", 7), "not a hello"),
-        ({"raftsim": 1}, "it does not speak"),
+        (("raftsim", 10, 9, "whatever", "comes", "then"), "the peer supports versions 9 to 10, but this server uses 8"),
+        (("raftsim", 5, "cluster-a", ()), "the peer uses version 5, but this server supports 6 to 8"),
+        (("redis", 1, "cluster-a"), "the remote side doesn't speak the raftsim peer protocol"),
+        (("raftsim",), "the remote side doesn't speak the raftsim peer protocol"),
+        (("raftsim", 7, 6, "cluster-a"), "expected a hello"),
+        (("raftsim", 7), "expected a hello"),
+        ({"raftsim": 1}, "doesn't speak"),
     ],
 )
 def test_strangers(plain: Any, reason: str) -> None:
@@ -87,7 +87,7 @@ def test_neighbours_of_two_versions_accept_each_other() -> None:
     info = (*INFOS.to_plain(THEIRS.info), "news")
     newer = ("raftsim", PEER_PROTOCOL + 1, PEER_PROTOCOL, tag, cluster, info, *rest, 0)
     assert accept_hello(msgpack.packb(newer), MINE) == THEIRS
-    with pytest.raises(ProtocolViolation, match="it speaks peer protocol 8 to 9, this server 6"):
+    with pytest.raises(ProtocolViolation, match="the peer supports versions 8 to 9, but this server uses 6"):
         accept_hello(msgpack.packb(newer), older)
 
 

@@ -184,7 +184,7 @@ BROKEN = {
     "    - {id: c, address: 'c:1', voter: false}\n    - {id: d, address: 'c:1'}\nsteps:\n  - crash: a\n": [
         '3:11: error: the leader must be a voter and must be up, got "b"',
         '5:24: error: a server ID must be a UUID in Raft protocol 3, got "7"',
-        "5:38: error: 'a' is not an address: host:port is expected",
+        "5:38: error: invalid address 'a': expected host:port",
         "8:24: error: 'c:1' is used by more than one server",
     ],
     "name: x\ncluster: {nodes: [{id: a, voter: false}]}\nsteps:\n  - crash: a\n": [

@@ -53,7 +53,7 @@ PARSER_ONLY = (
     "unknown client group",
     "no earlier step",
     "must be a UUID",
-    "is not an address",
+    "invalid address",
     "the leader must be",
 )
 
