@@ -167,7 +167,7 @@ class Client:
     def stream(self, path: str, **query: str) -> Iterator[str]:
         """GET `path` and yield the body as ASCII chunks as they arrive. The timeout restarts after each chunk."""
         with self._connected() as connection:
-            for chunk in self._begun(connection, path, query).pieces():
+            for chunk in self._start_get(connection, path, query).pieces():
                 yield chunk.decode("ascii", "replace")
                 connection.limit.restart()
 
@@ -177,7 +177,7 @@ class Client:
         Raises ApiError after the last chunk if the body doesn't match the Digest header.
         """
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
-            response = self._begun(connection, path, query)
+            response = self._start_get(connection, path, query)
             digest, expected = _digest(response.header("Digest"))
             part_bytes = 0
             for chunk in response.pieces():
@@ -190,7 +190,7 @@ class Client:
             if digest.digest() != expected:
                 raise ApiError("mismatch checksum")
 
-    def _begun(self, connection: HttpConnection, path: str, query: Mapping[str, str]) -> HttpResponse:
+    def _start_get(self, connection: HttpConnection, path: str, query: Mapping[str, str]) -> HttpResponse:
         response = self._request(connection, "GET", path, query)
         if response.status != HTTPStatus.OK:
             raise _unexpected(response.status, _body(response))

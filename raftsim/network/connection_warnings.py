@@ -24,10 +24,10 @@ class ConnectionWarnings:
         self._now = now
         self._window_ends_s = 0.0
         self._lines = 0
-        self._kept_back = 0
+        self._suppressed = 0
         self._last_logged_s: dict[str, float] = {}  # when each persistent problem was last logged, keyed by reason
 
-    def tell_persistent(self, remote: str, reason: str) -> None:
+    def warn_persistent(self, remote: str, reason: str) -> None:
         """Log a warning at most once every REPEAT_S per reason. Use this for problems that recur on every retry."""
         now_s = self._now()
         self._last_logged_s = {key: at_s for key, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
@@ -41,14 +41,14 @@ class ConnectionWarnings:
         """Log that the connection with `remote` was closed, and why."""
         now_s = self._now()
         if now_s >= self._window_ends_s:
-            if self._kept_back:
-                noun = "warning" if self._kept_back == 1 else "warnings"
-                self._logger.warning("suppressed %d more %s about closed connections", self._kept_back, noun)
+            if self._suppressed:
+                noun = "warning" if self._suppressed == 1 else "warnings"
+                self._logger.warning("suppressed %d more %s about closed connections", self._suppressed, noun)
             self._window_ends_s = now_s + WINDOW_S
             self._lines = 0
-            self._kept_back = 0
+            self._suppressed = 0
         if self._lines < MAX_LINES:
             self._lines += 1
             self._logger.warning("closed the connection with %s: %s", remote, reason)
         else:
-            self._kept_back += 1
+            self._suppressed += 1

@@ -27,7 +27,7 @@ MAX_HOLDS: Final = 100
 MAX_APPLY_S: Final = 10.0  # the server is blocked for the duration
 _ERRORS: Final = {name: getattr(errno, name) for name in ("EIO", "ENOSPC", "EROFS")}
 
-Wish = Callable[[], object]  # a validated change that hasn't been applied yet
+PendingChange = Callable[[], object]  # a validated change that hasn't been applied yet
 
 
 class Faults:
@@ -42,13 +42,13 @@ class Faults:
         self.clock = FaultyClock()
         self.acts: Final[Mapping[str, Callable[[Any], None]]] = {APPLY: self._applied, DELIVER: self._delivered}
         self._apply_s = 0.0
-        self._felt_slow = 0
+        self._slow_applies = 0
         self._messages = 0
 
     def change(self, request: Mapping[str, Any]) -> None:
         """Apply a fault request. If any section is invalid, raise ValueError without changing anything."""
-        sections = mapping_of(request, tuple(self._readers))
-        validated = [self._readers[section](value) for section, value in sections.items()]
+        sections = mapping_of(request, tuple(self._parsers))
+        validated = [self._parsers[section](value) for section, value in sections.items()]
         for apply in validated:
             apply()
 
@@ -65,14 +65,14 @@ class Faults:
                 for name, hold in self.links.holds.items()
             },
             "disk": {fault: count for fault, count in sorted(self.disk.felt.items()) if count},
-            "applied_slowly": self._felt_slow,
+            "applied_slowly": self._slow_applies,
             "messages": self._messages,
         }
 
     # Parsers for each section of a request
 
     @property
-    def _readers(self) -> dict[str, Callable[[Any], Wish]]:
+    def _parsers(self) -> dict[str, Callable[[Any], PendingChange]]:
         return {
             "links": self._links,
             "holds": self._holds,
@@ -82,7 +82,7 @@ class Faults:
             "apply_s": self._apply,
         }
 
-    def _links(self, value: Any) -> Wish:
+    def _links(self, value: Any) -> PendingChange:
         """Parse `{"cuts": [[src, dst], ...], "clogs": [[src, dst, until], ...], "models": {peer: model}}`."""
         fields = mapping_of(value, ("cuts", "clogs", "models"))
         cuts = frozenset(_link(pair) for pair in _lists(fields.get("cuts", []), 2))
@@ -96,7 +96,7 @@ class Faults:
 
         return apply
 
-    def _holds(self, value: Any) -> Wish:
+    def _holds(self, value: Any) -> PendingChange:
         """Parse `{"h": {"match": {...}, "limit": 3}}`.
 
         Existing holds are kept if they're listed, and removed otherwise.
@@ -112,7 +112,7 @@ class Faults:
 
         return apply
 
-    def _release(self, value: Any) -> Wish:
+    def _release(self, value: Any) -> PendingChange:
         """Parse `{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`."""
         fields = mapping_of(value, ("hold", "verb", "numbers"))
         name = fields.get("hold")
@@ -125,7 +125,7 @@ class Faults:
         message_numbers = [int(number_of(number)) for number in numbers]
         return lambda: self.links.release(name, verb, message_numbers)
 
-    def _disk(self, value: Any) -> Wish:
+    def _disk(self, value: Any) -> PendingChange:
         """Parse `{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`."""
         fields = mapping_of(value, ("sync", "slow", "failing", "room", "stalled_until"))
         sync = fault_json.delay_of(fields["sync"]) if "sync" in fields else None
@@ -145,13 +145,13 @@ class Faults:
 
         return apply
 
-    def _clock(self, value: Any) -> Wish:
+    def _clock(self, value: Any) -> PendingChange:
         """Parse `{"set_at": time, "shown": time, "rate": 1.1}`. An empty object restores the correct time."""
         fields = mapping_of(value, ("set_at", "shown", "rate"))
         model = ClockModel(*(number_of(fields.get(key)) for key in ("set_at", "shown", "rate"))) if fields else TRUE
         return lambda: self.clock.set(model)
 
-    def _apply(self, value: Any) -> Wish:
+    def _apply(self, value: Any) -> PendingChange:
         seconds = number_of(value, MAX_APPLY_S)
 
         def apply() -> None:
@@ -163,7 +163,7 @@ class Faults:
 
     def _applied(self, _subject: object) -> None:
         if self._apply_s:
-            self._felt_slow += 1
+            self._slow_applies += 1
             time.sleep(self._apply_s)  # block the turn, as real work would
 
     def _delivered(self, message: object) -> None:

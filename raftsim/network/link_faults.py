@@ -27,7 +27,7 @@ from raftsim.trace.events import DROP, DUPLICATE
 
 MAX_HELD: Final = 10_000  # messages beyond this limit aren't held
 
-Act = Callable[[PeerMessage], object]  # the final step for a message, which either sends or delivers it
+Action = Callable[[PeerMessage], object]  # the final step for a message, which either sends or delivers it
 
 
 class Hold:
@@ -35,11 +35,11 @@ class Hold:
 
     def __init__(self, match: Match, limit: int | None) -> None:
         self.caught = 0
-        self.held: dict[int, tuple[float, PeerMessage, Act]] = {}
+        self.held: dict[int, tuple[float, PeerMessage, Action]] = {}
         self._match = match
         self._limit = MAX_HELD if limit is None else limit
 
-    def takes(self, message: PeerMessage, action: Act) -> bool:
+    def takes(self, message: PeerMessage, action: Action) -> bool:
         """Hold `message` if it matches, and return whether it did.
 
         `action` is called if the message is later delivered.
@@ -72,7 +72,7 @@ class LinkFaults:
         self.dropped = 0
         self.felt: Counter[tuple[Link, str]] = Counter()
         self.observer: Observer | None = None
-        self._journeys = LinkModel(Random())
+        self._link_model = LinkModel(Random())
 
     def block(self, peer_ids: Iterable[str]) -> None:
         """Block exactly these peers. An empty list unblocks all peers."""
@@ -89,12 +89,12 @@ class LinkFaults:
         now = time.monotonic()
         self.felt[link, link_model.SENT] += 1
         if type(message) in link_model.RELAYED:
-            self._later(self._journeys.in_order(link, model, now), transmit, message)
+            self._later(self._link_model.in_order(link, model, now), transmit, message)
             return True
-        copies = self._journeys.send(link, model, message, now)
+        copies = self._link_model.send(link, model, message, now)
         if len(copies) > 1:
             self.felt[link, DUPLICATE] += 1
-            self._tell(DUPLICATE, message)
+            self._notify(DUPLICATE, message)
         for copy in copies:
             if isinstance(copy, str):
                 self._lose(message, copy)
@@ -103,7 +103,7 @@ class LinkFaults:
             self._later(copy, transmit, message)
         return True
 
-    def arrive(self, message: PeerMessage, deliver: Act) -> None:
+    def arrive(self, message: PeerMessage, deliver: Action) -> None:
         """Call `deliver` with a received message, either immediately, later, or never."""
         if any(hold.takes(message, deliver) for hold in self.holds.values()):
             return
@@ -127,7 +127,7 @@ class LinkFaults:
             if verb == "drop":
                 self._lose(message, link_model.DROPPED)
             else:
-                _do(deliver, message)
+                _run_action(deliver, message)
 
     def _is_cut(self, message: PeerMessage, peer: str) -> bool:
         blocked = peer in self.blocked
@@ -139,17 +139,17 @@ class LinkFaults:
 
     def _lose(self, message: PeerMessage, reason: LossReason) -> None:
         self.felt[(message.src, message.dst), reason] += 1
-        self._tell(DROP, (message, reason))
+        self._notify(DROP, (message, reason))
 
-    def _tell(self, kind: str, subject: object) -> None:
+    def _notify(self, kind: str, subject: object) -> None:
         if self.observer is not None:
             self.observer(kind, subject)
 
-    def _later(self, when: float, action: Act, message: PeerMessage) -> None:
-        asyncio.get_running_loop().call_later(when - time.monotonic(), _do, action, message)
+    def _later(self, when: float, action: Action, message: PeerMessage) -> None:
+        asyncio.get_running_loop().call_later(when - time.monotonic(), _run_action, action, message)
 
 
-def _do(action: Act, message: PeerMessage) -> None:
+def _run_action(action: Action, message: PeerMessage) -> None:
     """Run `action`, ignoring any ProtocolViolation because the connection that carried the message has moved on."""
     with suppress(ProtocolViolation):
         action(message)

@@ -19,7 +19,7 @@ from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.packing import after_magic, pack
 from raftsim.network.wire.records import DATA, FLAG, TEXT, Family, Form, one_of
-from raftsim.network.wire.refusal import unrefused
+from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 
 LOG_MAGIC: Final = "raftsim-log"
@@ -59,46 +59,46 @@ class LogWanted:
 
 
 _LEVEL: Final = one_of("a log level", *LEVELS)
-_WANTED: Final = Family[LogWanted]("a log request", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",)))
-LOG_BEGINS: Final = frame(pack((LOG_MAGIC, 1)))
+_LOG_REQUEST: Final = Family[LogWanted]("a log request", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",)))
+STREAM_START: Final = frame(pack((LOG_MAGIC, 1)))
 
 
-def encode_wanted(request: LogWanted) -> bytes:
+def encode_log_request(request: LogWanted) -> bytes:
     """Encode the request as a complete frame."""
-    return frame(pack((LOG_MAGIC, *_WANTED.to_plain(request))))
+    return frame(pack((LOG_MAGIC, *_LOG_REQUEST.to_plain(request))))
 
 
-def decode_wanted(payload: bytes) -> LogWanted | None:
+def decode_log_request(payload: bytes) -> LogWanted | None:
     """Decode a log request, or return None for any other message. Raises ProtocolViolation if it's malformed."""
     plain = after_magic(payload, LOG_MAGIC)
-    return None if plain is None else _WANTED.from_plain(plain)
+    return None if plain is None else _LOG_REQUEST.from_plain(plain)
 
 
-def check_begins(payload: bytes) -> None:
+def check_stream_start(payload: bytes) -> None:
     """Check the first frame of the response. Raises ProtocolViolation if the server rejected the request."""
-    if frame(payload) != LOG_BEGINS:
-        unrefused(payload)
+    if frame(payload) != STREAM_START:
+        unpack_unless_refused(payload)
         raise ProtocolViolation("the peer didn't start streaming its log")
 
 
 class LogLink:
     """The sending end of a log stream. `first_frames` is written first. Call `closed` when the connection closes."""
 
-    def __init__(self, transport: asyncio.Transport, tap: LogTap, first_frames: bytes = LOG_BEGINS) -> None:
+    def __init__(self, transport: asyncio.Transport, tap: LogTap, first_frames: bytes = STREAM_START) -> None:
         self._transport = transport
         self._tap = tap
         self._loop = asyncio.get_running_loop()
-        self._timer = self._loop.call_later(WINDOW_S, self._tell)
+        self._timer = self._loop.call_later(WINDOW_S, self._send_window)
         transport.write(first_frames)
 
     def closed(self) -> None:
         self._timer.cancel()
         self._tap.close()
 
-    def _tell(self) -> None:
+    def _send_window(self) -> None:
         if self._transport.get_write_buffer_size() < _MAX_UNREAD_BYTES:
             self._transport.write(frame(self._tap.take()))
-        self._timer = self._loop.call_later(WINDOW_S, self._tell)
+        self._timer = self._loop.call_later(WINDOW_S, self._send_window)
 
 
 async def follow_log(
@@ -113,7 +113,7 @@ async def follow_log(
         reader, writer = await dial(*endpoint(address), tls)
     try:
         frames = FrameReader(reader, MAX_LINES_BYTES, SILENT_S)
-        check_begins(await ask(frames, writer, encode_wanted(replace(request, nonce=key.nonce())), key))
+        check_stream_start(await ask(frames, writer, encode_log_request(replace(request, nonce=key.nonce())), key))
         yield b""
         while (lines := await frames.next()) is not None:
             yield lines
