@@ -59,7 +59,9 @@ class LogWanted:
 
 
 _LEVEL: Final = one_of("a log level", *LEVELS)
-_LOG_REQUEST: Final = Family[LogWanted]("a log request", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",)))
+_LOG_REQUEST: Final = Family[LogWanted](
+    "a log request", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",))
+)
 STREAM_START: Final = frame(pack((LOG_MAGIC, 1)))
 
 
