@@ -110,7 +110,7 @@ class HttpConnection:
             self._reader = BufferedReader(_TimedReader(self._socket, self.limit))
         # A server may reject the request before reading all of it. Its response still explains why.
         with suppress(BrokenPipeError, ConnectionResetError):
-            for piece in _sent(head, body, chunked="Transfer-Encoding" in framing):
+            for piece in _request_chunks(head, body, chunked="Transfer-Encoding" in framing):
                 self._send(self._socket, piece)
                 if not isinstance(body, bytes):
                     self.limit.restart()
@@ -236,7 +236,7 @@ def _head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
     return "\r\n".join([*lines, "", ""]).encode("latin-1")
 
 
-def _sent(head: bytes, body: bytes | BinaryIO, *, chunked: bool) -> Iterator[bytes]:
+def _request_chunks(head: bytes, body: bytes | BinaryIO, *, chunked: bool) -> Iterator[bytes]:
     """Yield the encoded request in chunks."""
     if isinstance(body, bytes):
         yield head + body

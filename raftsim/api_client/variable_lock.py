@@ -17,7 +17,7 @@ from raftsim.api_client.client import ApiError, Client, record
 from raftsim.base.errors import Failure
 
 ACQUIRE_EVERY_S: Final = 1.0  # polling interval while another client holds the lock
-AGAIN_S: Final = 1.0  # delay before retrying after an error
+RETRY_DELAY_S: Final = 1.0  # delay before retrying after an error
 RENEWALS: Final = 3  # per TTL
 
 _FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)  # if a renewal returns one of these, the lock is lost
@@ -38,7 +38,7 @@ class Lock:
         self._client = client
         self._path = path
         self._ttl_s = ttl_s
-        self._wanted = {"ID": self.id, "TTL": ttl, "LockDelay": delay}
+        self._lock_request = {"ID": self.id, "TTL": ttl, "LockDelay": delay}
 
     def acquire(self, retries: int, notify: Callable[[str], None], *, waits: bool) -> bool:
         """Acquire the lock, and return whether that succeeded.
@@ -51,7 +51,7 @@ class Lock:
         while True:
             sent_at = time.monotonic()
             try:
-                response = record(self._ask("lock-acquire", self._wanted))
+                response = record(self._ask("lock-acquire", self._lock_request))
             except ApiError as error:
                 if error.status == HTTPStatus.CONFLICT:
                     if not waits:
@@ -65,7 +65,7 @@ class Lock:
                 failures += 1
                 if failures > retries or 0 < error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
                     raise
-                time.sleep(AGAIN_S)
+                time.sleep(RETRY_DELAY_S)
                 continue
             # The server may assign a different ID, which renewals must then use.
             self.id = str(record(response.get("Lock")).get("ID"))
@@ -84,7 +84,7 @@ class Lock:
                 if isinstance(error, ApiError) and error.status in _FINAL:
                     self.lost = str(error)
                     return
-                delay_s = AGAIN_S
+                delay_s = RETRY_DELAY_S
             else:
                 self.until = sent_at + self._ttl_s
                 delay_s = self._ttl_s / RENEWALS

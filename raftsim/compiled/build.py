@@ -25,8 +25,8 @@ from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerpri
 
 KEPT: Final = 3  # number of builds to keep, so that other checkouts and Python versions don't lose theirs
 _SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that only use `bisect_left` on lists of floats
-_COUNTING: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
-_COUNTED: Final = (
+_PROFILE_GENERATE: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
+_PROFILE_USE: Final = (
     "-flto=auto",
     "-flto-partition=one",  # optimize all modules as one unit, which compiles more slowly but runs 4% faster
     "-fprofile-use",
@@ -34,7 +34,7 @@ _COUNTED: Final = (
     "-Wno-missing-profile",
 )
 _PROGRESS: Final = re.compile(r"(?P<done>\d+)/(?P<total>\d+)\n")  # printed by extensions.py
-_SHOWN: Final = 10  # lines of compiler output to include in an error
+_ERROR_LINES: Final = 10  # lines of compiler output to include in an error
 
 
 class CannotBuild(Exception):
@@ -52,7 +52,7 @@ def build(builds: Path, on_progress: Callable[[str], None]) -> Path:
     directory = builds / fingerprint()
     with TemporaryDirectory(prefix="new-", dir=builds) as work_dir:
         _copy_sources(Path(work_dir))
-        profile_options = _count(work_dir, on_progress) if _has_gcc() else ()
+        profile_options = _collect_profile(work_dir, on_progress) if _has_gcc() else ()
         _compile(work_dir, "built", profile_options, on_progress)
         if directory.exists():
             shutil.rmtree(directory)
@@ -108,20 +108,20 @@ def _copy_sources(work_dir: Path) -> None:
         copy.write_text(source, encoding="utf-8")
 
 
-def _count(work_dir: str, on_progress: Callable[[str], None]) -> Sequence[str]:
+def _collect_profile(work_dir: str, on_progress: Callable[[str], None]) -> Sequence[str]:
     """Collect a profile and return the compiler options that use it.
 
     Returns no options if the compiler can't produce an instrumented build.
     """
     try:
-        _compile(work_dir, "instrumented", _COUNTING, on_progress)
+        _compile(work_dir, "instrumented", _PROFILE_GENERATE, on_progress)
     except CannotBuild:
         return ()  # if profiling wasn't the problem, the second build will fail and report it
     on_progress("running simulations")
     instrumented = str(Path(work_dir, "instrumented").resolve())
     # Run next to the full package, because the work directory only has part of it.
     _run([sys.executable, "-m", f"{PACKAGE}.compiled.training_run", instrumented], SOURCES.parent)
-    return _COUNTED
+    return _PROFILE_USE
 
 
 def _compile(work_dir: str, directory: str, options: Sequence[str], on_progress: Callable[[str], None]) -> None:
@@ -148,4 +148,4 @@ def _run(command: list[str], directory: str | Path, on_progress: Callable[[str],
             else:
                 output.append(line)
     if process.returncode:
-        raise CannotBuild("compilation failed:\n" + "".join(output[-_SHOWN:]).rstrip())
+        raise CannotBuild("compilation failed:\n" + "".join(output[-_ERROR_LINES:]).rstrip())

@@ -67,10 +67,10 @@ class ClientLink:
             self._transport.pause_reading()
         self._service.client_request(request, on_outcome)
 
-    def congested(self, *, yes: bool) -> None:
+    def set_congested(self, *, congested: bool) -> None:
         """Stop reading requests while the client isn't reading its responses."""
-        self._congested = yes
-        self._read_on()
+        self._congested = congested
+        self._update_reading()
 
     def closed(self) -> None:
         """Clean up after the connection closes. The node may still execute this client's pending requests."""
@@ -113,9 +113,9 @@ class ClientLink:
             return
         self._transport.write(b"".join(self._answers))
         self._answers.clear()
-        self._read_on()
+        self._update_reading()
 
-    def _read_on(self) -> None:
+    def _update_reading(self) -> None:
         if self._closed or self._transport.is_closing():
             return
         if self._congested or len(self._waiting) >= self._limits.max_client_requests:

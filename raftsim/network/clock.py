@@ -56,7 +56,7 @@ class LoopClock:
         if self._turn is not None:
             self._turn()
 
-    def _ring(self) -> None:
+    def _on_timer(self) -> None:
         self._timer = None
         self._timer_due = math.inf
         if self._deadline <= self.now():
@@ -67,7 +67,7 @@ class LoopClock:
     def _set_timer(self) -> None:
         if self._turn is not None and self._deadline < math.inf:
             self._timer_due = self._deadline
-            self._timer = self._loop.call_later(max(0.0, self._seconds_to(self._deadline)), self._ring)
+            self._timer = self._loop.call_later(max(0.0, self._seconds_to(self._deadline)), self._on_timer)
 
     def _seconds_to(self, deadline: float) -> float:
         """Return the number of real seconds until this clock reaches `deadline`."""
@@ -85,20 +85,20 @@ class FaultyClock(LoopClock):
 
     def __init__(self) -> None:
         super().__init__()
-        self._dial = TRUE
+        self._model = TRUE
 
     def set(self, model: ClockModel) -> None:
         """Switch to `model`, which maps `time.monotonic` to the time that this clock reports."""
-        self._dial = model
+        self._model = model
         self._cancel_timer()
         self._set_timer()
 
     def now(self) -> float:
-        return self._dial.shows(time.monotonic())
+        return self._model.shows(time.monotonic())
 
     def wall_ns(self) -> int:
         true_time = time.monotonic()
-        return time.time_ns() + round((self._dial.shows(true_time) - true_time) * 1e9)
+        return time.time_ns() + round((self._model.shows(true_time) - true_time) * 1e9)
 
     def _seconds_to(self, deadline: float) -> float:
-        return self._dial.true_time(deadline) - time.monotonic()
+        return self._model.true_time(deadline) - time.monotonic()

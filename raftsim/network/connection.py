@@ -19,18 +19,18 @@ class Connection(asyncio.Protocol):
     """Handles socket options, frame decoding, and shutdown. The `ended` event is set when the connection closes."""
 
     def __init__(self, port: RpcPort) -> None:
-        self.mine = replace(port.mine, nonce=port.key.nonce())
+        self.own_hello = replace(port.own_hello, nonce=port.key.nonce())
         self.key = port.key
         self.hellos: tuple[bytes, ...] = ()  # both Hello payloads, kept while waiting for the key proof
         self.limits = port.limits
         self.ended = asyncio.Event()
         self.transport: asyncio.Transport  # set once the connection is established
-        self._is_made = False
+        self._is_connected = False
         self.frames = FrameDecoder(MAX_FIRST_BYTES)
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast("asyncio.Transport", transport)
-        self._is_made = True
+        self._is_connected = True
         sock = transport.get_extra_info("socket")
         with contextlib.suppress(OSError):  # the peer may have already closed the socket
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -43,5 +43,5 @@ class Connection(asyncio.Protocol):
 
     def abort(self) -> None:
         """Close the connection immediately, discarding any unsent data."""
-        if self._is_made:
+        if self._is_connected:
             self.transport.abort()

@@ -17,11 +17,17 @@ from raftsim.network import listening
 from raftsim.network.addresses import has_name
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.discovery_request import addresses_of, ask_server
-from raftsim.network.peer_streams import FrameReader, demand_certificate
+from raftsim.network.peer_streams import FrameReader, require_certificate
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.ports import TlsPorts
-from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey, KeyMismatch, Question
-from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_knock, encode_knock, is_knock
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey, KeyChallenge, KeyMismatch
+from raftsim.network.wire.discovery_messages import (
+    Answer,
+    DiscoveryRequest,
+    decode_discovery_request,
+    encode_discovery,
+    is_discovery_message,
+)
 from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.network.wire.handshake import read_hello
@@ -31,7 +37,7 @@ from raftsim.server.regions import Regions
 
 ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
 MAX_QUESTIONS: Final = 64  # maximum concurrent incoming requests, beyond which connections are dropped
-_QUESTION_S: Final = 5.0  # time allowed from accepting a connection to finishing the response
+_REQUEST_TIMEOUT_S: Final = 5.0  # time allowed from accepting a connection to finishing the response
 _logger: Final = logging.getLogger("raftsim.rpc")
 
 
@@ -55,17 +61,17 @@ class DiscoveryPort:
         self._regions = regions
         self._api_url = regions.mine.url if regions else ""
         self._retry_interval_s = retry_interval_s
-        self._tell = on_progress
+        self._on_progress = on_progress
         self._tls = tls
         self._key = key
         self._warnings = ConnectionWarnings(_logger)
         self._next_try = -inf
         self._tries = 0
         self._out_of_tries_at = inf
-        self._news = asyncio.Event()
+        self._view_changed = asyncio.Event()
         self._decided = asyncio.Event()
         self._answering: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
-        self._over = False
+        self._stopped = False
 
     async def run(self, bind_address: tuple[str, int], max_tries: int) -> Decision | None:
         """Listen on `bind_address` until discovery reaches a decision, and return the decision. Raises OSError.
@@ -74,11 +80,11 @@ class DiscoveryPort:
         """
         server = await listening.listen(self._connect, *bind_address, self._tls, self._warnings.tell, self._api_url)
         try:
-            while self._assembly.decision is None and not self._gives_up(max_tries):
+            while self._assembly.decision is None and not self._should_give_up(max_tries):
                 await self._round_until_decided()
             return self._assembly.decision
         finally:
-            self._over = True
+            self._stopped = True
             listening.stop_listening(server)
             for task, writer in self._answering.items():
                 task.cancel()
@@ -86,7 +92,7 @@ class DiscoveryPort:
             await asyncio.gather(*self._answering, return_exceptions=True)
             await server.wait_closed()
 
-    def _gives_up(self, max_tries: int) -> bool:
+    def _should_give_up(self, max_tries: int) -> bool:
         if not 0 < max_tries <= self._tries:
             return False
         now = asyncio.get_running_loop().time()
@@ -109,7 +115,7 @@ class DiscoveryPort:
     async def _round(self) -> None:
         assembly = self._assembly
         loop = asyncio.get_running_loop()
-        self._news.clear()
+        self._view_changed.clear()
         retry_due = loop.time() >= self._next_try
         if retry_due:
             self._next_try = inf  # reset if a member dials this server during the round
@@ -124,11 +130,11 @@ class DiscoveryPort:
             return
         if retry_due:
             for message in (*filter(None, problems), assembly.waits_for):
-                self._tell(message)
+                self._on_progress(message)
         wait_s = ROUND_S if assembly.others else self._next_try - loop.time()
         with suppress(TimeoutError):
             async with asyncio.timeout(max(wait_s, 0)):
-                await self._news.wait()
+                await self._view_changed.wait()
 
     async def _resolve(self, address: str) -> list[str]:
         """Resolve a configured address to the addresses that should be queried."""
@@ -148,7 +154,7 @@ class DiscoveryPort:
         exceptions as `ask_server`.
         """
         response = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
-        self._hear(response.view, address)
+        self._record_view(response.view, address)
         return self._assembly.obstacle_at(response.view.info.name)
 
     async def _ask(self, address: str) -> str:
@@ -164,7 +170,7 @@ class DiscoveryPort:
         self._assembly.rejections.pop(address, None)
         return ""
 
-    def _hear(self, view: View, queried_address: str) -> None:
+    def _record_view(self, view: View, queried_address: str) -> None:
         if self._regions is not None:
             self._regions.hear(view.regional, time.monotonic())
         old_view = self._assembly.view
@@ -172,13 +178,13 @@ class DiscoveryPort:
         if self._assembly.decision is not None:
             self._decided.set()
         elif self._assembly.view != old_view:
-            self._news.set()
+            self._view_changed.set()
 
     def _connect(self) -> asyncio.Protocol:
         return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._admit)
 
     def _admit(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self._over or len(self._answering) >= MAX_QUESTIONS:
+        if self._stopped or len(self._answering) >= MAX_QUESTIONS:
             writer.transport.abort()
             return
         task = asyncio.get_running_loop().create_task(self._serve(reader, writer))
@@ -187,7 +193,7 @@ class DiscoveryPort:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            async with asyncio.timeout(_QUESTION_S):
+            async with asyncio.timeout(_REQUEST_TIMEOUT_S):
                 await self._answer(FrameReader(reader, MAX_FIRST_BYTES), writer)
                 writer.close()
                 await writer.wait_closed()
@@ -208,19 +214,19 @@ class DiscoveryPort:
         Raises ProtocolViolation.
         """
         payload = await frames.expect()
-        if is_knock(payload):
-            request = decode_knock(payload)
-            demand_certificate(writer.transport, self._tls, writer.write, request.view.region)
-            exchange = Question(self._key, payload, request.nonce, writer.write)
+        if is_discovery_message(payload):
+            request = decode_discovery_request(payload)
+            require_certificate(writer.transport, self._tls, writer.write, request.view.region)
+            exchange = KeyChallenge(self._key, payload, request.nonce, writer.write)
             if exchange.challenge:
                 writer.write(exchange.challenge)
                 exchange.check(await frames.expect())
-            self._hear(request.view, "")
-            writer.write(exchange.proved(encode_knock(Answer(self._assembly.view))))
+            self._record_view(request.view, "")
+            writer.write(exchange.with_proof(encode_discovery(Answer(self._assembly.view))))
             return
-        demand_certificate(writer.transport, self._tls, writer.write)
+        require_certificate(writer.transport, self._tls, writer.write)
         address = read_hello(payload).info.address
         if address not in self._assembly.missing:
             self._assembly.hear_of(address)
             self._next_try = -inf
-            self._news.set()
+            self._view_changed.set()

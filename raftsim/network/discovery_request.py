@@ -9,10 +9,10 @@ from typing import Final
 
 from raftsim.network import peer_streams
 from raftsim.network.addresses import GOSSIP_PORT, RPC_PORT, endpoint, has_name
-from raftsim.network.peer_streams import FrameReader, demand_certificate
+from raftsim.network.peer_streams import FrameReader, require_certificate
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
-from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_answer, encode_knock
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_answer, encode_discovery
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.server.discovery import MAX_MET
 
@@ -54,12 +54,12 @@ async def _ask(host: str, port: int, request: DiscoveryRequest, tls: TlsPorts | 
     async with asyncio.timeout(CONNECT_S):
         reader, writer = await peer_streams.dial(host, port, tls, any_region=True)
     try:
-        request_frame = encode_knock(replace(request, nonce=key.nonce()))
+        request_frame = encode_discovery(replace(request, nonce=key.nonce()))
         async with asyncio.timeout(ANSWER_S):
             response = decode_answer(
                 await peer_streams.ask(FrameReader(reader, MAX_FIRST_BYTES), writer, request_frame, key)
             )
-        demand_certificate(writer.transport, tls, writer.write, response.view.region)
+        require_certificate(writer.transport, tls, writer.write, response.view.region)
         return response
     finally:
         writer.transport.abort()

@@ -27,7 +27,7 @@ class DiskFaults(FileFaults):
         self.sync: Delay | None = None
         self.slow = False
         self._rng = Random()
-        self._room = inf  # free space in bytes
+        self._free_bytes = inf  # free space in bytes
         self._stalled_until = -inf
         self._changed = Condition()
 
@@ -42,7 +42,7 @@ class DiskFaults(FileFaults):
         blocks would almost never fill up.
         """
         with self._changed:
-            self._room = free_bytes
+            self._free_bytes = free_bytes
 
     def stall(self, until: float) -> None:
         """Block all operations until the given time."""
@@ -62,8 +62,8 @@ class DiskFaults(FileFaults):
     def take(self, count: int) -> int:
         """Consume up to `count` bytes of free space, and return the number of bytes that fit."""
         with self._changed:
-            taken = int(min(count, self._room))
-            self._room -= taken
+            taken = int(min(count, self._free_bytes))
+            self._free_bytes -= taken
             self.felt["fill"] += int(taken < count)
             return taken
 

@@ -35,23 +35,23 @@ class _Claim:
 class IdentityClaims:
     """Tracks which process is running as each server, to the best of this server's knowledge."""
 
-    def __init__(self, mine: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
-        self._question = DiscoveryRequest(View(mine.info, mine.cluster_id, process=mine.process))
+    def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
+        self._request = DiscoveryRequest(View(own_hello.info, own_hello.cluster_id, process=own_hello.process))
         self._tls = tls
         self._key = key
         self._claims: dict[str, _Claim] = {}  # keyed by server ID
         self._tasks: set[asyncio.Task[None]] = set()
 
-    def check(self, info: PeerInfo, process: str, then: Callable[[str], None]) -> None:
-        """Call `then` with "" if this is the server's only process, or otherwise with the reason to reject it.
+    def check(self, info: PeerInfo, process: str, on_result: Callable[[str], None]) -> None:
+        """Call `on_result` with "" if this is the server's only process, or otherwise with the reason to reject it.
 
         `process` is "" if the peer runs a release that doesn't send it, in which case the check is skipped.
         """
         claim = _Claim(process, info.address)
         if not process or self._holder(info.id, claim) == claim:
-            then("")
+            on_result("")
             return
-        task = asyncio.get_running_loop().create_task(self._settle(info, claim, then))
+        task = asyncio.get_running_loop().create_task(self._settle(info, claim, on_result))
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
@@ -63,20 +63,20 @@ class IdentityClaims:
         self.abort()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    async def _settle(self, info: PeerInfo, claim: _Claim, then: Callable[[str], None]) -> None:
+    async def _settle(self, info: PeerInfo, claim: _Claim, on_result: Callable[[str], None]) -> None:
         while (previous := self._holder(info.id, claim)) != claim:
-            if await self._runs(info.id, previous):
+            if await self._is_alive(info.id, previous):
                 locations = f"at {previous.address} and {claim.address}"
                 if previous.address == claim.address:
                     locations = f"both at {claim.address}"
-                then(
+                on_result(
                     f"two servers are running as {info.name} ({locations}): one has a copy of the other's data "
                     "directory"
                 )
                 return
             if self._claims.get(info.id) == previous:
                 del self._claims[info.id]
-        then("")
+        on_result("")
 
     def _holder(self, id: str, claim: _Claim) -> _Claim:
         """Return the claim on server `id`, recording `claim` if there isn't one yet."""
@@ -85,11 +85,11 @@ class IdentityClaims:
             del self._claims[next(iter(self._claims))]
         return holder
 
-    async def _runs(self, id: str, claim: _Claim) -> bool:
+    async def _is_alive(self, id: str, claim: _Claim) -> bool:
         """Return whether the process still responds at its address."""
         try:
             async with asyncio.timeout(ANSWER_S):
-                view = (await ask_server(claim.address, self._question, self._tls, self._key)).view
+                view = (await ask_server(claim.address, self._request, self._tls, self._key)).view
         except (OSError, ProtocolViolation):
             return False
         return (view.info.id, view.process) == (id, claim.process)

@@ -17,13 +17,18 @@ from raftsim.network.client_link import ClientLink
 from raftsim.network.connection import Connection
 from raftsim.network.limits import NO_CLIENTS
 from raftsim.network.listening import stop_listening
-from raftsim.network.peer_streams import demand_certificate
-from raftsim.network.remote_log import LOG_BEGINS, LogLink, LogWanted, decode_wanted
+from raftsim.network.peer_streams import require_certificate
+from raftsim.network.remote_log import STREAM_START, LogLink, LogWanted, decode_log_request
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import client_protocol, cluster_key, handshake, refusal
 from raftsim.network.wire.client_protocol import Dismissal
-from raftsim.network.wire.cluster_key import KeyMismatch, Question
-from raftsim.network.wire.discovery_messages import Answer, decode_knock, encode_knock, is_knock
+from raftsim.network.wire.cluster_key import KeyChallenge, KeyMismatch
+from raftsim.network.wire.discovery_messages import (
+    Answer,
+    decode_discovery_request,
+    encode_discovery,
+    is_discovery_message,
+)
 from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.handshake import Hello
@@ -42,7 +47,7 @@ class Listener:
 
     def __init__(self, port: RpcPort) -> None:
         self.port = port
-        self.strangers: dict[Inbound, None] = {}  # connections that haven't sent a Hello, oldest first
+        self.unidentified: dict[Inbound, None] = {}  # connections that haven't sent a Hello, oldest first
         self.clients: dict[Inbound, None] = {}  # least recently active first
         self._peers: dict[str, Inbound] = {}
         self._addresses: Counter[str] = Counter()  # number of open connections per remote address
@@ -76,7 +81,7 @@ class Listener:
 
     def made(self, connection: Inbound) -> None:
         self._open.add(connection)
-        self.strangers[connection] = None
+        self.unidentified[connection] = None
         self._addresses[connection.remote] += 1
         limits = connection.limits
         limit = limits.max_inbound_per_address
@@ -84,17 +89,17 @@ class Listener:
             connection.drop()
         elif limit and self._addresses[connection.remote] > limit:
             connection.refuse(f"too many connections from this address (the limit is {limit})")
-        elif len(self.strangers) + len(self._peers) > limits.max_inbound:
-            next(iter(self.strangers)).refuse(f"too many connections (the limit is {limits.max_inbound})")
+        elif len(self.unidentified) + len(self._peers) > limits.max_inbound:
+            next(iter(self.unidentified)).refuse(f"too many connections (the limit is {limits.max_inbound})")
 
     def greeted_peer(self, connection: Inbound, peer: PeerInfo) -> None:
         previous = self._peers.get(peer.id)
         if previous is not None:
             previous.drop()  # the peer redialed and will only use the new connection
-        del self.strangers[connection]
+        del self.unidentified[connection]
         self._peers[peer.id] = connection
 
-    def make_room_for_client(self, limit: int) -> None:
+    def evict_idle_client(self, limit: int) -> None:
         """If `limit` clients are connected, disconnect the one that has been idle the longest.
 
         Raises ProtocolViolation if none of them is idle.
@@ -106,7 +111,7 @@ class Listener:
             idle.drop()
 
     def greeted_client(self, connection: Inbound) -> None:
-        del self.strangers[connection]
+        del self.unidentified[connection]
         self.clients[connection] = None
 
     def asked(self, connection: Inbound) -> None:
@@ -117,7 +122,7 @@ class Listener:
 
     def leaving(self, connection: Inbound) -> None:
         """Stop counting this connection, which may take a moment to close."""
-        self.strangers.pop(connection, None)
+        self.unidentified.pop(connection, None)
         self.clients.pop(connection, None)
         if connection.peer is not None and self._peers.get(connection.peer.id) is connection:
             del self._peers[connection.peer.id]
@@ -143,7 +148,7 @@ class Inbound(Connection):
         self.client: ClientLink | None = None
         self.remote = ""  # the IP address, without the port
         # Set if the other end made a one-off request. The connection still counts as unidentified.
-        self.question: Question | None = None
+        self.key_challenge: KeyChallenge | None = None
         # Set if the other end is streaming this server's log. The connection still counts as unidentified.
         self.log: LogLink | None = None
         self._take: Callable[[bytes], None] = self._greet
@@ -178,51 +183,51 @@ class Inbound(Connection):
         except ProtocolViolation as violation:
             self.refuse(str(violation), persistent=isinstance(violation, refusal.OtherCluster))
 
-    def _take_nothing(self, _: bytes) -> None:
+    def _reject_payload(self, _: bytes) -> None:
         raise ProtocolViolation("received unexpected data before the response was sent")
 
     def _greet(self, payload: bytes) -> None:
-        if is_knock(payload):
-            request = decode_knock(payload)
-            demand_certificate(self.transport, self._port.tls, self.transport.write, request.view.region)
-            self._ask_proof(payload, request.nonce, lambda: self._port.service.knocked(request, self.answer))
-        elif (log_request := decode_wanted(payload)) is not None:
-            demand_certificate(self.transport, self._port.tls, self.transport.write)
-            self._ask_proof(payload, log_request.nonce, partial(self._follow_log, log_request))
+        if is_discovery_message(payload):
+            request = decode_discovery_request(payload)
+            require_certificate(self.transport, self._port.tls, self.transport.write, request.view.region)
+            self._require_proof(payload, request.nonce, lambda: self._port.service.knocked(request, self.answer))
+        elif (log_request := decode_log_request(payload)) is not None:
+            require_certificate(self.transport, self._port.tls, self.transport.write)
+            self._require_proof(payload, log_request.nonce, partial(self._follow_log, log_request))
         elif client_protocol.is_client(payload):
             self._greet_client(payload)
         else:
-            demand_certificate(self.transport, self._port.tls, self.transport.write)
+            require_certificate(self.transport, self._port.tls, self.transport.write)
             self._greet_peer(payload)
 
-    def _ask_proof(self, payload: bytes, nonce: bytes, respond: Callable[[], None]) -> None:
+    def _require_proof(self, payload: bytes, nonce: bytes, respond: Callable[[], None]) -> None:
         """Call `respond` to handle a one-off request. If both servers have a key, first require the sender's proof."""
-        question = self.question = Question(self.key, payload, nonce, self.transport.write)
+        key_challenge = self.key_challenge = KeyChallenge(self.key, payload, nonce, self.transport.write)
 
         def proceed() -> None:
-            self._take = self._take_nothing
+            self._take = self._reject_payload
             self._cancel_deadline()
             respond()
 
         def take_proof(payload: bytes) -> None:
-            question.check(payload)
+            key_challenge.check(payload)
             proceed()
 
-        if question.challenge:
+        if key_challenge.challenge:
             self._take = take_proof
-            self.transport.write(question.challenge)
+            self.transport.write(key_challenge.challenge)
         else:
             proceed()
 
-    def proved(self, response: bytes) -> bytes:
+    def with_proof(self, response: bytes) -> bytes:
         """Return the `response` frame, followed by its key proof if one is needed."""
-        return response if self.question is None else self.question.proved(response)
+        return response if self.key_challenge is None else self.key_challenge.with_proof(response)
 
     def _follow_log(self, log_request: LogWanted) -> None:
         """Stream this server's log to another server. Raises ProtocolViolation if it belongs to a different cluster."""
-        if log_request.cluster_id != self.mine.cluster_id:
+        if log_request.cluster_id != self.own_hello.cluster_id:
             raise ProtocolViolation(f"the peer belongs to a different cluster ({log_request.cluster_id!r})")
-        self.log = LogLink(self.transport, self._port.service.log_wanted(log_request), self.proved(LOG_BEGINS))
+        self.log = LogLink(self.transport, self._port.service.log_wanted(log_request), self.with_proof(STREAM_START))
 
     def _greet_client(self, payload: bytes) -> None:
         """Accept a client's hello.
@@ -230,12 +235,12 @@ class Inbound(Connection):
         Raises ProtocolViolation if the client expects a different cluster or there are too many clients.
         """
         try:
-            self._listener.make_room_for_client(self.limits.max_clients)
+            self._listener.evict_idle_client(self.limits.max_clients)
         except ProtocolViolation as error:
             self.transport.write(client_protocol.encode_hello(Dismissal(str(error))))
             raise
         client = ClientLink(self.transport, self._port)
-        client.greet(payload, self.mine.cluster_id, self.mine.info.id)
+        client.greet(payload, self.own_hello.cluster_id, self.own_hello.info.id)
         self.client = client
         self._take = client.take
         self._listener.greeted_client(self)
@@ -244,9 +249,9 @@ class Inbound(Connection):
 
     def _greet_peer(self, payload: bytes) -> None:
         """Respond to a peer's Hello. If both servers have a key, the peer's proof comes next."""
-        own_hello = handshake.encode_hello(self.mine)
+        own_hello = handshake.encode_hello(self.own_hello)
         try:
-            hello = handshake.accept_hello(payload, self.mine)
+            hello = handshake.accept_hello(payload, self.own_hello)
         except ProtocolViolation:
             self.transport.write(own_hello)  # lets the peer work out why it was rejected
             raise
@@ -264,13 +269,13 @@ class Inbound(Connection):
             self._identify(hello)
 
     def _take_proof(self, hello: Hello, proof: bytes, *hellos: bytes) -> None:
-        self.key.check(proof, cluster_key.DIALLER, *hellos)
+        self.key.check(proof, cluster_key.DIALER, *hellos)
         self._identify(hello)
 
     def _identify(self, hello: Hello) -> None:
         """Accept the peer after confirming that no other process is running as the same server."""
         self._cancel_deadline()
-        self._take = self._take_nothing
+        self._take = self._reject_payload
         self._held = bytearray()
         self._port.check_identity(hello.info, hello.process, partial(self._identified, hello.info))
         if self._held is not None:  # the previous process is still being queried
@@ -299,11 +304,11 @@ class Inbound(Connection):
 
     def pause_writing(self) -> None:
         if self.client is not None:
-            self.client.congested(yes=True)
+            self.client.set_congested(congested=True)
 
     def resume_writing(self) -> None:
         if self.client is not None:
-            self.client.congested(yes=False)
+            self.client.set_congested(congested=False)
 
     def connection_lost(self, error: Exception | None) -> None:
         self._cancel_deadline()
@@ -312,7 +317,7 @@ class Inbound(Connection):
         if self.log is not None:
             self.log.closed()
         if self.frames.in_frame and not self._closing and self.client is None:
-            self._complain("connection closed in the middle of a frame")
+            self._warn("connection closed in the middle of a frame")
         self._listener.lost(self)
         super().connection_lost(error)
 
@@ -320,7 +325,7 @@ class Inbound(Connection):
         """Close the connection and log a warning. Set `persistent` if the problem will recur on every retry."""
         if not self._closing:
             self._closing = True
-            self._complain(reason, persistent=persistent)
+            self._warn(reason, persistent=persistent)
             self._listener.leaving(self)
             # Don't abort, because the Hello that explains the rejection may still be in the send buffer.
             self.transport.close()
@@ -330,7 +335,7 @@ class Inbound(Connection):
         if not self._closing:
             self._closing = True
             self._listener.leaving(self)
-            self.transport.write(self.proved(encode_knock(answer)))
+            self.transport.write(self.with_proof(encode_discovery(answer)))
             self.transport.close()
 
     def drop(self) -> None:
@@ -339,10 +344,10 @@ class Inbound(Connection):
         self._listener.leaving(self)
         self.abort()
 
-    def _complain(self, reason: str, *, persistent: bool = False) -> None:
+    def _warn(self, reason: str, *, persistent: bool = False) -> None:
         address = self.transport.get_extra_info("peername")
         remote = f"{address[0]}:{address[1]}" if address else "an unknown address"
-        warn = self._port.warnings.tell_persistent if persistent else self._port.warnings.tell
+        warn = self._port.warnings.warn_persistent if persistent else self._port.warnings.tell
         warn(remote if self.peer is None else f"{self.peer.id!r} at {remote}", reason)
 
     def _cancel_deadline(self) -> None:

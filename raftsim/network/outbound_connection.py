@@ -29,13 +29,13 @@ class Outbound(Connection):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
-        self.transport.write(encode_hello(self.mine))
+        self.transport.write(encode_hello(self.own_hello))
 
     def data_received(self, data: bytes) -> None:
         try:
             for payload in self.frames.feed(data):
                 if self.greeted.done():
-                    refusal.unrefused(payload)
+                    refusal.unpack_unless_refused(payload)
                     raise ProtocolViolation("the peer sent unexpected data after its hello on a one-way link")
                 self._take(payload)
         except ProtocolViolation as violation:
@@ -51,13 +51,13 @@ class Outbound(Connection):
         """Handle the peer's Hello, followed by its proof if both servers have a key. Raises ProtocolViolation."""
         if self.hellos:
             self.key.check(payload, cluster_key.ACCEPTOR, *self.hellos)
-            self.transport.write(self.key.proof(cluster_key.DIALLER, *self.hellos))
+            self.transport.write(self.key.proof(cluster_key.DIALER, *self.hellos))
         else:
-            hello = accept_hello(payload, self.mine, expected=self.peer_id)
+            hello = accept_hello(payload, self.own_hello, expected=self.peer_id)
             self.key.demand(hello.nonce)
             self._peer = hello.info
             if self.key.secret and hello.nonce:
-                self.hellos = encode_hello(self.mine)[HEADER_BYTES:], payload
+                self.hellos = encode_hello(self.own_hello)[HEADER_BYTES:], payload
                 return
         self.greeted.set_result(self._peer)
 

@@ -115,7 +115,7 @@ class Link:
         while True:
             self._redial.clear()
             try:
-                await self._carry(await self._dial())
+                await self._run_connection(await self._dial())
                 wait_s = self._limits.reconnect_min_s
                 now_s = self._loop.time()
                 # Rate-limit immediate redials, or a peer that closes every connection right away would cause a busy
@@ -124,7 +124,7 @@ class Link:
                     last_fast_redial_s = now_s
                     continue
             except refusal.OtherCluster as error:
-                self._port.warnings.tell_persistent(f"{self.peer_id!r} at {self.address}", str(error))
+                self._port.warnings.warn_persistent(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)
             except (ProtocolViolation, TlsError) as error:
                 self._port.warnings.tell(f"{self.peer_id!r} at {self.address}", str(error))
@@ -147,7 +147,7 @@ class Link:
         connection = Outbound(self._port, self.peer_id)
         try:
             async with asyncio.timeout(min(self._limits.handshake_timeout_s, _DIAL_S)):
-                await self._loop.create_connection(lambda: self._secured(connection), host, port)
+                await self._loop.create_connection(lambda: self._wrap_tls(connection), host, port)
                 await connection.greeted
         except BaseException:
             connection.greeted.cancel()
@@ -155,10 +155,10 @@ class Link:
             raise
         return connection
 
-    def _secured(self, connection: Outbound) -> asyncio.Protocol:
+    def _wrap_tls(self, connection: Outbound) -> asyncio.Protocol:
         return connection if self._port.tls is None else self._port.tls.dial_peer(connection, refusal=encode_refusal)
 
-    async def _carry(self, connection: Outbound) -> None:
+    async def _run_connection(self, connection: Outbound) -> None:
         """Use an established connection until it closes."""
         logger.info("connected to %r at %s", self.peer_id, self.address)
         self._was_up = False

@@ -11,7 +11,7 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire import cluster_key
 from raftsim.network.wire.cluster_key import ClusterKey, is_challenge
 from raftsim.network.wire.frames import HEADER_BYTES, FrameDecoder
-from raftsim.network.wire.refusal import encode_refusal, unrefused
+from raftsim.network.wire.refusal import encode_refusal, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 
 _READ_BYTES: Final = 64 << 10
@@ -73,14 +73,14 @@ async def ask(frames: FrameReader, writer: asyncio.StreamWriter, request: bytes,
         key.demand(b"")
         return first_payload
     messages = request[HEADER_BYTES:], first_payload
-    writer.write(key.proof(cluster_key.ASKER, *messages))
+    writer.write(key.proof(cluster_key.REQUESTER, *messages))
     response = await frames.expect()
-    unrefused(response)
-    key.check(await frames.expect(), cluster_key.ANSWERER, *messages, response)
+    unpack_unless_refused(response)
+    key.check(await frames.expect(), cluster_key.RESPONDER, *messages, response)
     return response
 
 
-def demand_certificate(
+def require_certificate(
     transport: asyncio.BaseTransport, tls: TlsPorts | None, write: Callable[[bytes], None], region: str = ""
 ) -> None:
     """Raise ProtocolViolation unless the other side has a server certificate for `region` (by default, this region).

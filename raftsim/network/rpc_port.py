@@ -12,7 +12,7 @@ from raftsim.network.remote_log import LogTap, LogWanted
 from raftsim.network.time_slices import TimeSlices
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
-from raftsim.network.wire.discovery_messages import Answer as KnockAnswer
+from raftsim.network.wire.discovery_messages import Answer as DiscoveryAnswer
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.server.peer_messages import PeerInfo
@@ -25,7 +25,7 @@ class Service(Protocol):
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None: ...
     def clients_gone(self, callbacks: Collection[Callable[[Outcome], None]]) -> None: ...
     def leader_address(self) -> str: ...
-    def knocked(self, request: DiscoveryRequest, respond: Callable[[KnockAnswer], None]) -> None: ...
+    def knocked(self, request: DiscoveryRequest, respond: Callable[[DiscoveryAnswer], None]) -> None: ...
     def log_wanted(self, request: LogWanted) -> LogTap: ...
 
 
@@ -44,7 +44,7 @@ class RpcPort:
     by mistake.
     """
 
-    mine: Hello
+    own_hello: Hello
     limits: RpcLimits
     warnings: ConnectionWarnings
     api_url: str

@@ -63,16 +63,16 @@ class TcpNetwork:
     ) -> None:
         self.dropped = 0
         self.process = secrets.token_hex(8)
-        self._mine = Hello(cluster_id, info, region, self.process)
+        self._own_hello = Hello(cluster_id, info, region, self.process)
         self._limits = limits or RpcLimits()
         self._rng = rng or Random()
         self._faults = faults
         if faults is not None:
             faults.observer = observer
         self._observer = observer
-        self._claims = IdentityClaims(self._mine, tls, key)
+        self._claims = IdentityClaims(self._own_hello, tls, key)
         self._port = RpcPort(
-            self._mine,
+            self._own_hello,
             self._limits,
             ConnectionWarnings(logger),
             api_url=api_url,
@@ -145,7 +145,7 @@ class TcpNetwork:
         }
         self._peers = dict(addresses)
         for peer_id, address in sorted(addresses.items()):
-            self._keep(peer_id)
+            self._cancel_expiry(peer_id)
             self._dial(peer_id, self._hello_addresses.get(peer_id, address))
 
     def silences(self, peer: str) -> bool:
@@ -156,21 +156,21 @@ class TcpNetwork:
 
         def dial_unless_rejected(conflict: str) -> None:
             if not conflict:
-                self._runs_at(peer)
+                self._peer_is_up(peer)
 
         self.check_identity(peer, process, dial_unless_rejected)
 
-    def check_identity(self, peer: PeerInfo, process: str, then: Callable[[str], None]) -> None:
+    def check_identity(self, peer: PeerInfo, process: str, on_result: Callable[[str], None]) -> None:
         """Run `IdentityClaims.check`, and also report any conflict to the node."""
 
         def report(conflict: str) -> None:
             if conflict and self._node is not None:
                 self._node.link_rejected(peer.id, conflict)
-            then(conflict)
+            on_result(conflict)
 
         self._claims.check(peer, process, report)
 
-    def _runs_at(self, peer: PeerInfo) -> None:
+    def _peer_is_up(self, peer: PeerInfo) -> None:
         if peer.id in self._peers:
             # The configuration may still have the peer's old address, and it can't be updated without this link.
             self._hello_addresses[peer.id] = peer.address
@@ -210,17 +210,17 @@ class TcpNetwork:
         return link
 
     def _close(self, peer_id: str) -> None:
-        self._keep(peer_id)
+        self._cancel_expiry(peer_id)
         self._links.pop(peer_id).close()
 
-    def _keep(self, peer_id: str) -> None:
+    def _cancel_expiry(self, peer_id: str) -> None:
         expiry = self._expiries.pop(peer_id, None)
         if expiry is not None:
             expiry.cancel()
 
     def _close_when_idle(self, peer_id: str, idle_s: float) -> None:
         """Close the link once it has been idle for between `idle_s` and twice that long."""
-        self._keep(peer_id)
+        self._cancel_expiry(peer_id)
         self._links[peer_id].used = False
         loop = asyncio.get_running_loop()
         self._expiries[peer_id] = loop.call_later(idle_s, self._expire, peer_id, idle_s)
@@ -236,7 +236,7 @@ class TcpNetwork:
     def _greeted(self, peer: PeerInfo) -> None:
         """Dial a server immediately after it dials in, since it's evidently up."""
         if peer.id in self._peers:
-            self._runs_at(peer)
+            self._peer_is_up(peer)
             return
         self._guests.pop(peer.id, None)
         self._guests[peer.id] = peer.address
@@ -251,12 +251,12 @@ class TcpNetwork:
 
     def _deliver(self, peer: PeerInfo, payload: bytes) -> None:
         message = decode(payload)
-        if message.src != peer.id or message.dst != self._mine.info.id:
+        if message.src != peer.id or message.dst != self._own_hello.info.id:
             raise ProtocolViolation(f"received a misaddressed message from {message.src!r} to {message.dst!r}")
         if self._faults is None:
-            self._hand_in(message)
+            self._deliver_to_node(message)
         else:
-            self._faults.arrive(message, self._hand_in)
+            self._faults.arrive(message, self._deliver_to_node)
 
     def _refused(self, peer_id: str) -> None:
         assert self._node is not None
@@ -269,7 +269,7 @@ class TcpNetwork:
         if isinstance(error, IdentityTaken):
             self._node.identity_taken(str(error))
 
-    def _hand_in(self, message: PeerMessage) -> None:
+    def _deliver_to_node(self, message: PeerMessage) -> None:
         if self._observer is not None:
             self._observer(DELIVER, message)
         assert self._node is not None

@@ -1,4 +1,4 @@
-"""Commands whose server is down, hangs, drips bytes or speaks no HTTP end with one clear line."""
+"""Commands fail with a clear one-line error if the server is down, hangs, trickles bytes, or doesn't speak HTTP."""
 
 import base64
 import hashlib
@@ -84,7 +84,7 @@ def test_a_token_that_cannot_be_sent(stub: Stub, token: str) -> None:
 
 @contextmanager
 def dripping(begin: bytes, drip: bytes) -> Iterator[str]:
-    """Serve `begin`, then `drip` again and again until the client closes the connection."""
+    """Send `begin`, then send `drip` repeatedly until the client closes the connection."""
     closed = threading.Event()
 
     def serve() -> None:
@@ -122,14 +122,14 @@ LONG = OK + b"Content-Length: 2000\r\n\r\n"
     "command",
     ["operator raft list-peers", "var list", "why", "twin", "server members"],
 )
-def test_a_command_gives_up_although_single_bytes_come(
+def test_a_command_times_out_even_if_bytes_trickle_in(
     command: str,
     begin: bytes,
     drip: bytes,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    """Each byte gave the server another 30 seconds."""
+    """Regression test: each byte must not restart the 30-second timeout."""
     for module in (api_client, collect_status):
         monkeypatch.setattr(module, "TIMEOUT_S", 0.2)
     with dripping(begin, drip) as address:
@@ -137,7 +137,7 @@ def test_a_command_gives_up_although_single_bytes_come(
     assert capsys.readouterr().err.endswith(f"no response from {address} within 0.2 s\n")
 
 
-def test_a_monitored_log_without_a_whole_line_ends(
+def test_monitor_times_out_without_a_complete_line(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(log_stream, "FRAME_TIMEOUT_S", 0.2)
@@ -148,7 +148,7 @@ def test_a_monitored_log_without_a_whole_line_ends(
 
 
 @pytest.mark.parametrize(("part", "complete"), [(api_client.TRANSFER_PART_BYTES, True), (1 << 10, False)])
-def test_a_snapshot_may_take_long_while_it_makes_progress(
+def test_a_slow_snapshot_transfer_continues_while_it_makes_progress(
     part: int, complete: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each part takes two thirds of the time limit."""

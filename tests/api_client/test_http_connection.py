@@ -1,4 +1,4 @@
-"""The HTTP client of the commands: the forms of a response, and connections that are used again, closed or lost."""
+"""The CLI's HTTP client: response formats, and connections that are reused, closed, or lost."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ DONE = OK + b"Content-Length: 4\r\n\r\ntrue"
     ],
     ids=["length", "lower case", "chunks", "HTTP/1.0", "until the end", "after an interim response"],
 )
-def test_the_forms_of_a_response(response: bytes) -> None:
+def test_response_formats(response: bytes) -> None:
     with scripted([response]) as (address, requests):
         assert Client(address, token="t").read("/v1/a b", region="r") == [1, 23]
     assert requests[0].decode().split("\r\n") == [
@@ -46,7 +46,7 @@ def test_the_forms_of_a_response(response: bytes) -> None:
     ]
 
 
-def test_a_response_without_body() -> None:
+def test_a_response_without_a_body() -> None:
     with scripted([PROBE, b"HTTP/1.1 204 No Content\r\n\r\n"]) as (address, _):
         assert Client(address).write("DELETE", "/v1/x") is None
 
@@ -60,7 +60,7 @@ def test_a_response_without_body() -> None:
     ],
     ids=["kept", "closed", "HTTP/1.0"],
 )
-def test_a_change_uses_the_connection_again_unless_the_server_closes_it(connections: Sequence[Sequence[bytes]]) -> None:
+def test_a_write_reuses_the_connection_unless_the_server_closes_it(connections: Sequence[Sequence[bytes]]) -> None:
     with scripted(*connections) as (address, requests):
         assert Client(address).write("PUT", "/v1/x", {"a": "ö"}) is True
     probe, change = requests
@@ -69,7 +69,7 @@ def test_a_change_uses_the_connection_again_unless_the_server_closes_it(connecti
     assert change.endswith('\r\nContent-Length: 11\r\n\r\n{"a": "ö"}'.encode())
 
 
-def test_a_change_without_a_document_has_an_empty_body() -> None:
+def test_a_write_without_a_document_has_an_empty_body() -> None:
     with scripted([PROBE, DONE]) as (address, requests):
         Client(address).write("PUT", "/v1/x")
     assert b"\r\nContent-Length: 0\r\n" in requests[1]
@@ -106,7 +106,7 @@ def test_a_broken_response(response: bytes, problem: str) -> None:
     assert re.fullmatch(problem, str(caught.value)), caught.value
 
 
-def test_a_stream_is_read_as_it_comes() -> None:
+def test_a_stream_is_read_as_it_arrives() -> None:
     begun = OK + b"Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"
     with scripted([begun, b"no further request comes"]) as (address, _):
         pieces = Client(address).stream("/v1/agent/monitor")

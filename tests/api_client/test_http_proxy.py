@@ -1,4 +1,4 @@
-"""Commands behind an HTTP proxy. The servers' names do not resolve: only the proxy, on loopback, is contacted."""
+"""Commands behind an HTTP proxy. The server names don't resolve, so only the loopback proxy is contacted."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def no_proxy_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv(name.upper(), raising=False)
 
 
-def test_a_plain_request_names_the_whole_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_plain_request_uses_an_absolute_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
     server = "http://nomad.invalid:4646"
     monkeypatch.setenv("HTTP_PROXY", stub.address.replace("//", "//me:p%40ss@"))
     stub.on("GET", f"{server}/v1/status/leader", "moved", 307, Location="/v1/status")
@@ -38,7 +38,7 @@ def test_a_plain_request_names_the_whole_url(stub: Stub, monkeypatch: pytest.Mon
     assert all(request.headers.items() >= {"Host": "nomad.invalid:4646", **LOGIN}.items() for request in stub.requests)
 
 
-def test_a_server_of_this_machine_is_asked_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_local_server_is_contacted_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
     stub.on("GET", "/v1/status/leader", '"a"')
     assert Client(stub.address).read("/v1/status/leader") == "a"
@@ -88,7 +88,7 @@ def test_errors_name_the_proxy(monkeypatch: pytest.MonkeyPatch, capsys: pytest.C
         ("10.1.2.3:2,[fd00::1]:1", {"[fd00::1]:1"}),
     ],
 )
-def test_the_exceptions_of_go(exceptions: str, direct: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_proxy_follows_go_rules(exceptions: str, direct: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NO_PROXY", exceptions)
     servers = ["a.example.com:1", "example.com:2", "10.1.2.3:1", "[fd00::1]:1"]
     split = [(server.rpartition(":")[0].strip("[]"), int(server.rpartition(":")[2])) for server in servers]
@@ -96,6 +96,6 @@ def test_the_exceptions_of_go(exceptions: str, direct: set[str], monkeypatch: py
 
 
 @pytest.mark.parametrize("host", ["127.9.9.9", "localhost", "::1"])
-def test_this_machine_needs_no_proxy(host: str) -> None:
+def test_local_addresses_bypass_the_proxy(host: str) -> None:
     assert proxy_for(host, 1, *PROXY) is None
     assert proxy_for("example.com", 1, *PROXY) == HttpProxy("proxy", 3128)

@@ -1,4 +1,4 @@
-"""The client against real servers on real sockets."""
+"""Tests of the client against live servers on real sockets."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ async def test_variables_are_put_read_listed_and_deleted(cluster: Cluster) -> No
         await client.delete("app/one")
 
 
-async def test_a_conflict_has_the_present_index(cluster: Cluster) -> None:
+async def test_a_conflict_has_the_current_index(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         first = await client.cas("lock", {"owner": "a"}, 0)
         with pytest.raises(Conflict, match="lock is at index") as conflict:
@@ -53,8 +53,8 @@ async def test_a_conflict_says_that_a_variable_is_locked(cluster: Cluster) -> No
             await client.delete("job")
 
 
-async def test_a_request_too_long_for_a_server_is_refused_before_it_is_sent(cluster: Cluster) -> None:
-    """The server closed the connection, and all other requests on it had an unknown outcome."""
+async def test_an_oversized_request_is_refused_before_it_is_sent(cluster: Cluster) -> None:
+    """Otherwise, the server would close the connection, leaving all other requests on it with an unknown outcome."""
     settings = replace(QUICK, max_frame_bytes=1000)
     async with Client(addresses(cluster), settings=settings) as client:
         await client.put("app", {"key": "1"})
@@ -73,7 +73,7 @@ async def test_invalid_commands_are_refused_without_a_retry(cluster: Cluster) ->
             await client.query(("session", 1), after=1)
 
 
-async def test_many_calls_run_at_once(cluster: Cluster) -> None:
+async def test_many_calls_run_concurrently(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         made = await asyncio.gather(*(client.put(f"many/{number:03}", {"n": str(number)}) for number in range(300)))
         assert len({variable.modify_index for variable in made}) == 300
@@ -95,7 +95,7 @@ async def test_the_client_moves_to_the_leader(cluster: Cluster) -> None:
 
 
 @pytest.mark.slow
-async def test_increments_are_applied_once_while_leaders_die(cluster: Cluster) -> None:
+async def test_increments_are_applied_once_while_leaders_crash(cluster: Cluster) -> None:
     """Each number is written by exactly one writer: no command was applied twice, and none was lost."""
     taken: list[int] = []
 
@@ -126,7 +126,7 @@ async def test_increments_are_applied_once_while_leaders_die(cluster: Cluster) -
         await client.close()
 
 
-async def test_a_watch_yields_the_present_variables_and_then_changes(cluster: Cluster) -> None:
+async def test_a_watch_yields_existing_variables_and_then_changes(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client, Client(addresses(cluster)) as writer:
         await writer.put("app/old", {"n": "0"})
         changes = client.watch("app/")
@@ -144,7 +144,7 @@ async def test_a_watch_yields_the_present_variables_and_then_changes(cluster: Cl
         await changes.aclose()  # type: ignore[attr-defined]
 
 
-async def test_a_watch_never_goes_back_when_servers_die(cluster: Cluster) -> None:
+async def test_a_watch_never_goes_back_when_servers_crash(cluster: Cluster) -> None:
     last, seen = 60, []
 
     async def watch(client: Client) -> None:
@@ -203,5 +203,5 @@ def test_invalid_addresses_are_an_error(wrong: list[str]) -> None:
 
 
 def test_the_client_waits_longer_than_a_server_for_a_leader() -> None:
-    """A server waits for a leader for less time than the client waits for an answer."""
+    """A server's wait for a leader is shorter than the client's wait for a response."""
     assert ClientSettings().answer_timeout_s > NodeSettings().leader_wait_s > Settings().election_timeout_max_s

@@ -1,4 +1,4 @@
-"""Which requests the client repeats, tested with a scripted server."""
+"""Tests of which requests the client retries, using a scripted server."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ IN_DOUBT = Outcome(UNKNOWN, reason=LEADERSHIP_LOST)
 
 
 def script(*outcomes: Outcome | None) -> Callable[[ClientRequest], Outcome | None]:
-    """These outcomes in order, then always the last one."""
+    """Return a script that gives these outcomes in order, then repeats the last one."""
     rest = list(outcomes)
     return lambda _: rest.pop(0) if len(rest) > 1 else rest[0]
 
 
-async def test_in_a_session_an_unknown_command_is_repeated() -> None:
+async def test_in_a_session_an_unknown_command_is_retried() -> None:
     async with scripted(script(OPENED, IN_DOUBT, None, BUSY_NOW, DONE)) as server:
         async with Client([server.address], settings=QUICK) as client:
             await client.delete("key")
@@ -52,7 +52,7 @@ async def test_in_a_session_an_unknown_command_is_repeated() -> None:
         assert all(copy == copies[0] for copy in copies)
 
 
-async def test_without_a_session_an_unknown_command_is_not_repeated() -> None:
+async def test_without_a_session_an_unknown_command_is_not_retried() -> None:
     async with (
         scripted(script(BUSY_NOW, IN_DOUBT, DONE)) as server,
         Client([server.address], session=False, settings=QUICK) as client,
@@ -62,7 +62,7 @@ async def test_without_a_session_an_unknown_command_is_not_repeated() -> None:
         assert len(server.asked) == 2
 
 
-async def test_after_a_lost_connection_only_reads_are_repeated() -> None:
+async def test_after_a_lost_connection_only_reads_are_retried() -> None:
     found = Outcome(OK, {"variable": None, "index": 1})
     async with (
         scripted(script(None, None, found)) as server,
@@ -82,7 +82,7 @@ async def test_a_lost_session_is_replaced_if_the_command_had_no_effect(reason: s
         assert len(server.asked) == 6  # the last one closes the session
 
 
-async def test_a_lost_session_leaves_a_repeated_command_unknown() -> None:
+async def test_a_lost_session_leaves_a_retried_command_unknown() -> None:
     lost = Outcome(OK, {"outcome": "refused", "reason": UNKNOWN_SESSION})
     async with (
         scripted(script(OPENED, IN_DOUBT, lost, OPENED, DONE)) as server,
@@ -105,8 +105,8 @@ async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
             await client.delete("key")
 
 
-async def test_the_connection_to_a_frozen_server_is_closed() -> None:
-    """The server accepts requests and never answers, so the watchdog of the link closes the connection."""
+async def test_the_connection_to_a_paused_server_is_closed() -> None:
+    """The server accepts requests but never responds, so the link's watchdog closes the connection."""
     frozen = asyncio.Event()
 
     async def swallow(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -132,7 +132,7 @@ async def test_the_connection_to_a_frozen_server_is_closed() -> None:
         (b"\xff\xff\xff\xff", "exceeds the limit"),
     ],
 )
-async def test_an_invalid_answer_to_the_hello_is_refused(hello: bytes, why: str) -> None:
+async def test_an_invalid_handshake_response_is_rejected(hello: bytes, why: str) -> None:
     async with scripted(script(DONE)) as server, Client([server.address], settings=IMPATIENT) as client:
         server.hello = hello
         with pytest.raises(Refused, match=why):
@@ -237,7 +237,7 @@ async def test_a_machine_without_sessions_is_an_error() -> None:
             await client.command(b"x")
 
 
-async def test_an_unreachable_leader_is_asked_through_another_server() -> None:
+async def test_an_unreachable_leader_is_reached_through_another_server() -> None:
     async with scripted(script(DONE)) as server, Client([server.address], settings=QUICK, session=False) as client:
         server.leader_address = "127.0.0.1:1"
         await client.command(b"x")
@@ -245,7 +245,7 @@ async def test_an_unreachable_leader_is_asked_through_another_server() -> None:
         assert server.asked == [Command(b"x")] * 2
 
 
-async def test_a_cancelled_call_releases_its_sequence_number() -> None:
+async def test_a_canceled_call_releases_its_sequence_number() -> None:
     async with scripted(script(OPENED, DONE)) as server, Client([server.address], settings=QUICK) as client:
         calls = [asyncio.ensure_future(client.delete(f"key{number}")) for number in range(3 * WINDOW)]
         await asyncio.sleep(0)

@@ -79,7 +79,7 @@ def test_without_counts_the_build_goes_on(tmp_path: Path, monkeypatch: pytest.Mo
         raise building.CannotBuild("cannot find -lgcov")
 
     monkeypatch.setattr(building, "_compile", fail)
-    assert building._count(str(tmp_path), lambda _: None) == ()
+    assert building._collect_profile(str(tmp_path), lambda _: None) == ()
 
 
 @pytest.mark.parametrize(

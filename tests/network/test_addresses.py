@@ -25,7 +25,7 @@ def test_splitting_and_joining(text: str, expected: tuple[str, int]) -> None:
         ("n_1.example:65535", ("n_1.example", 65535)),
     ],
 )
-def test_addresses(address: str, expected: tuple[str, int]) -> None:
+def test_valid_addresses(address: str, expected: tuple[str, int]) -> None:
     assert endpoint(address) == expected
 
 
@@ -36,17 +36,17 @@ def test_addresses(address: str, expected: tuple[str, int]) -> None:
         *("[n1]:80", "http://n1:80", " n1:80", "n1:80,n2:80", "n1 n2:80", "10.0.0.300:80", "a..b:80"),
     ],
 )
-def test_no_addresses(address: str) -> None:
+def test_invalid_addresses(address: str) -> None:
     with pytest.raises(ValueError, match="invalid address"):
         endpoint(address)
 
 
 @pytest.mark.parametrize("text", ["n1.example", "10.0.0.1", "::1", "[::1]", "fe80::1%eth0"])
-def test_hosts(text: str) -> None:
+def test_valid_hosts(text: str) -> None:
     assert host_of(text) == text.strip("[]")
 
 
 @pytest.mark.parametrize("text", ["", "n1:80", "[::1]:80", "http://n1", "n1,n2", "n1 ", "10.0.0", "[n1]", "a\0", ":::"])
-def test_no_hosts(text: str) -> None:
+def test_invalid_hosts(text: str) -> None:
     with pytest.raises(ValueError, match="invalid host"):
         host_of(text)

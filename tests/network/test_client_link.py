@@ -1,4 +1,4 @@
-"""Tests that clients that violate the protocol affect only themselves."""
+"""A client that violates the protocol only affects its own connection."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def limits(cluster: Cluster, **changed: int) -> None:
         pack((1, REQUESTS.to_plain(Query(("get",), wait_s=float("nan"))))),
     ],
 )
-async def test_what_is_no_request_ends_the_connection(one: Cluster, payload: bytes) -> None:
+async def test_an_invalid_request_closes_the_connection(one: Cluster, payload: bytes) -> None:
     raw = await Raw.connect(address(one, "n1"))
     assert await raw.payload()
     raw.send(payload)
@@ -69,7 +69,7 @@ async def test_what_is_no_request_ends_the_connection(one: Cluster, payload: byt
         await client.put("key", {})
 
 
-async def test_a_number_in_use_ends_the_connection(one: Cluster) -> None:
+async def test_a_duplicate_request_number_closes_the_connection(one: Cluster) -> None:
     raw = await Raw.connect(address(one, "n1"))
     assert await raw.payload()
     wait = encode_request(1, Query(("get", "default", "key"), stale=True, after=1 << 40, wait_s=60.0))
@@ -90,7 +90,7 @@ async def test_a_number_in_use_ends_the_connection(one: Cluster) -> None:
         (frame(pack((CLIENT_MAGIC, 1, 1))), "expected a hello"),
     ],
 )
-async def test_who_is_turned_away_is_told_why(one: Cluster, hello: bytes, why: str) -> None:
+async def test_a_rejected_client_is_told_why(one: Cluster, hello: bytes, why: str) -> None:
     raw = await Raw.connect(address(one, "n1"), hello)
     payload = await raw.payload()
     assert payload is not None
@@ -101,7 +101,7 @@ async def test_who_is_turned_away_is_told_why(one: Cluster, hello: bytes, why: s
     await raw.close()
 
 
-async def test_one_client_too_many_takes_the_place_of_an_idle_one(one: Cluster) -> None:
+async def test_a_client_over_the_limit_replaces_an_idle_one(one: Cluster) -> None:
     limits(one, max_clients=2)
     idle, busy = [await Raw.connect(address(one, "n1")) for _ in range(2)]
     assert await idle.payload()
@@ -123,7 +123,7 @@ async def test_one_client_too_many_takes_the_place_of_an_idle_one(one: Cluster) 
 
 
 @pytest.mark.slow
-async def test_who_does_not_read_is_not_read(one: Cluster) -> None:
+async def test_the_server_stops_reading_from_a_client_that_does_not_read(one: Cluster) -> None:
     """Unread responses wait in the client's buffers, not in the server."""
     async with Client([address(one, "n1")]) as client:
         await client.put("big", {"text": "x" * 60_000})
@@ -148,7 +148,7 @@ async def test_who_does_not_read_is_not_read(one: Cluster) -> None:
         await raw.close()
 
 
-async def test_requests_of_who_has_gone_are_done_all_the_same(one: Cluster) -> None:
+async def test_requests_from_a_disconnected_client_still_run(one: Cluster) -> None:
     raw = await Raw.connect(address(one, "n1"))
     assert await raw.payload()
     raw.writer.write(encode_request(1, Command(put_command("default", "key", {}, None, 1))))

@@ -17,7 +17,7 @@ from raftsim.network.wire.discovery_messages import (
     Answer,
     DiscoveryRequest,
     decode_answer,
-    encode_knock,
+    encode_discovery,
 )
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
@@ -32,19 +32,19 @@ def view_of(id: str, port: int) -> View:
     return View(info_of(id, port))
 
 
-async def test_a_server_answers_a_knock_and_closes(peers: Peers) -> None:
+async def test_a_server_responds_to_discovery_and_closes(peers: Peers) -> None:
     await peers.start("n1")
     question = DiscoveryRequest(view_of("n9", 1))
     assert await ask_server(peers.addresses["n1"], question, None) == Answer(question.view, "nobody is at home")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
-    writer.write(encode_knock(question))
+    writer.write(encode_discovery(question))
     (payload,) = FrameDecoder().feed(await reader.read())
     assert decode_answer(payload).refusal
     writer.close()
 
 
-async def test_a_question_may_name_all_servers_of_other_regions(peers: Peers) -> None:
-    """It was too long for the port of a cluster, so large regions never found each other."""
+async def test_a_request_can_list_all_servers_from_other_regions(peers: Peers) -> None:
+    """The request must fit within a cluster member's frame limit, or large regions would never find each other."""
     await peers.start("n1")
     host = "nomad-server-12.europe-west-1.example.com"
     regional = tuple(
@@ -54,7 +54,7 @@ async def test_a_question_may_name_all_servers_of_other_regions(peers: Peers) ->
     assert (await ask_server(peers.addresses["n1"], DiscoveryRequest(view), None)).refusal == "nobody is at home"
 
 
-async def test_links_do_not_suffer(peers: Peers) -> None:
+async def test_discovery_does_not_disturb_links(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2", knows="n1")
     await connected(a, b)
@@ -65,7 +65,7 @@ async def test_links_do_not_suffer(peers: Peers) -> None:
     assert a.node.lost == b.node.lost == []
 
 
-async def test_nobody_there_and_nobody_who_answers(ports: list[int]) -> None:
+async def test_unreachable_and_unresponsive_servers(ports: list[int]) -> None:
     address = f"127.0.0.1:{ports[0]}"
     with pytest.raises(ConnectionRefusedError):
         await ask_server(address, DiscoveryRequest(view_of("n9", 1)), None)
@@ -81,7 +81,7 @@ async def test_nobody_there_and_nobody_who_answers(ports: list[int]) -> None:
     await server.wait_closed()
 
 
-async def test_the_usual_gossip_port_stands_for_the_rpc_port(
+async def test_the_default_gossip_port_falls_back_to_the_rpc_port(
     peers: Peers, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await peers.start("n1")
@@ -93,7 +93,7 @@ async def test_the_usual_gossip_port_stands_for_the_rpc_port(
     assert (await ask_server(f"127.0.0.1:{ports[1]}", question, None)).refusal == "nobody is at home"
 
 
-async def test_strangers_are_turned_away_from_a_server_without_a_cluster(ports: list[int]) -> None:
+async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: list[int]) -> None:
     assembly = Assembly(info_of("n1", ports[0]), 2, [])
     deciding = asyncio.create_task(DiscoveryPort(assembly, 60, lambda _: None).run(("127.0.0.1", ports[0]), 0))
     await eventually(lambda: _listening(ports[0]))
@@ -108,13 +108,13 @@ async def test_strangers_are_turned_away_from_a_server_without_a_cluster(ports: 
     assert await asyncio.wait_for(deciding, 30) == Decision("c", None, running=True)
 
 
-async def test_who_is_dialled_by_a_cluster_asks_it(ports: list[int]) -> None:
+async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> None:
     member = info_of("n1", ports[0])
 
     async def tell(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
             await reader.read(1)
-            writer.write(encode_knock(Answer(View(member, "c"))))
+            writer.write(encode_discovery(Answer(View(member, "c"))))
             await writer.drain()
 
     server = await asyncio.start_server(tell, "127.0.0.1", ports[0])

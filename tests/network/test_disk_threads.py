@@ -19,9 +19,9 @@ WANTED = ChunkWanted("n2", 5, 3)
 
 
 class FakeData:
-    """A data directory in which the test controls the duration of a sync and of each part of a snapshot.
+    """A data directory that lets the test control how long each sync and each snapshot part takes.
 
-    The next operation raises `error`, if it is set.
+    If `error` is set, the next operation raises it.
     """
 
     def __init__(self) -> None:
@@ -61,7 +61,7 @@ class FakeData:
 
 
 class Bench:
-    """Records the calls to the data directory, and the reports of the disk threads."""
+    """Records calls to the data directory and reports from the disk threads."""
 
     def __init__(self) -> None:
         self.data = FakeData()
@@ -123,7 +123,7 @@ async def test_all_writes_that_wait_share_the_next_sync(bench: Bench) -> None:
         (RuntimeError("oops"), "the disk thread failed: RuntimeError('oops')"),
     ],
 )
-async def test_after_a_failure_nothing_is_durable_any_more(bench: Bench, error: Exception, message: str) -> None:
+async def test_nothing_is_reported_durable_after_a_failure(bench: Bench, error: Exception, message: str) -> None:
     bench.submit(1)
     await eventually(lambda: bench.data.batches == [[1]])
     bench.data.error = error
@@ -150,7 +150,7 @@ async def test_a_long_save_delays_neither_writes_nor_chunks(bench: Bench) -> Non
     assert bench.data.parts == [b"one", b"two"]
 
 
-async def test_chunks_are_read_in_the_order_they_were_wanted(bench: Bench) -> None:
+async def test_chunks_are_read_in_request_order(bench: Bench) -> None:
     gone = ChunkWanted("n3", 4, 0)
     bench.disk.read_chunk(WANTED, 7)
     bench.disk.read_chunk(gone, 7)
@@ -160,13 +160,13 @@ async def test_chunks_are_read_in_the_order_they_were_wanted(bench: Bench) -> No
     assert bench.data.compacted == [3]
 
 
-async def test_what_is_restored_is_read_as_it_is_asked_for(bench: Bench) -> None:
+async def test_a_snapshot_is_loaded_lazily(bench: Bench) -> None:
     assert list(bench.disk.load_snapshot(META)) == [b"a", b"5"]
 
 
 @pytest.mark.parametrize("parts", [0, 1, 2])
-async def test_the_collector_rests_while_a_state_is_restored(bench: Bench, parts: int) -> None:
-    """Its scans took a fifth of the time. It is also enabled again if the machine stops reading early."""
+async def test_gc_is_paused_during_a_restore(bench: Bench, parts: int) -> None:
+    """Garbage collection would take a fifth of the restore time. It also resumes if the machine stops reading early."""
     state = bench.disk.load_snapshot(META)
     assert gc.isenabled()
     for _ in range(parts):
@@ -176,7 +176,7 @@ async def test_the_collector_rests_while_a_state_is_restored(bench: Bench, parts
     assert gc.isenabled()
 
 
-async def test_the_collector_goes_on_when_a_state_is_restored(bench: Bench) -> None:
+async def test_gc_resumes_after_a_restore(bench: Bench) -> None:
     state = bench.disk.load_snapshot(META)
     assert len(list(state)) == 2
     assert gc.isenabled()
@@ -191,7 +191,7 @@ async def test_the_collector_goes_on_when_a_state_is_restored(bench: Bench) -> N
     ],
     ids=["save", "read", "compact"],
 )
-async def test_a_snapshot_that_cannot_be_kept_or_read_is_a_failure(
+async def test_a_snapshot_that_cannot_be_saved_or_read_is_a_failure(
     bench: Bench, ask: Callable[[DiskThreads], None]
 ) -> None:
     bench.data.error = DamagedSnapshot("snapshots/5", 8, "not sound")
@@ -204,7 +204,7 @@ async def test_a_snapshot_that_cannot_be_kept_or_read_is_a_failure(
     assert len(bench.failures) == 1
 
 
-async def test_a_snapshot_without_space_is_given_up(bench: Bench, caplog: pytest.LogCaptureFixture) -> None:
+async def test_a_snapshot_is_skipped_when_the_disk_is_full(bench: Bench, caplog: pytest.LogCaptureFixture) -> None:
     bench.data.error = NoSpace("snapshots/5: No space left on device")
     bench.disk.save_snapshot(META, iter([b"one"]))
     await eventually(lambda: bench.saved == [None])
@@ -227,7 +227,7 @@ async def test_a_machine_that_cannot_be_saved_is_a_failure(bench: Bench) -> None
     assert bench.saved == []
 
 
-async def test_stop_finishes_what_was_submitted_and_gives_up_a_snapshot(bench: Bench) -> None:
+async def test_stop_finishes_submitted_work_and_abandons_a_snapshot(bench: Bench) -> None:
     bench.disk.save_snapshot(META, itertools.repeat(b"endless"))
     bench.submit(1)
     await eventually(lambda: bench.data.batches == [[1]] and bench.data.parts)

@@ -19,7 +19,7 @@ from tests.network.peers import LIMITS
 
 
 class Process(FakeNode):
-    """A process that runs as `id` and answers questions about itself."""
+    """A process that runs as server `id` and responds to discovery requests."""
 
     def __init__(self, id: str, port: int, *, tls: TlsPorts | None = None, key: ClusterKey = NO_KEY) -> None:
         super().__init__()
@@ -46,7 +46,7 @@ async def pair(ports: list[int]) -> AsyncIterator[tuple[Process, Process]]:
     await second.network.stop()
 
 
-async def test_a_copy_is_refused_and_the_first_process_keeps_its_links(
+async def test_a_copy_is_rejected_and_the_first_process_keeps_its_links(
     pair: tuple[Process, Process], ports: list[int]
 ) -> None:
     first, second = pair
@@ -64,7 +64,7 @@ async def test_a_copy_is_refused_and_the_first_process_keeps_its_links(
     assert first.lost == second.lost == second.taken == []
 
 
-async def test_a_server_that_moved_or_restarted_is_no_copy_even_if_its_old_connection_is_open(ports: list[int]) -> None:
+async def test_a_moved_or_restarted_server_is_accepted_even_if_its_old_connection_is_open(ports: list[int]) -> None:
     first = Process("n1", ports[0])
     await first.start(n2=ports[1])
     for place in (1, 2):  # the address of the process that has ended, then another one
@@ -83,14 +83,14 @@ async def test_a_server_that_moved_or_restarted_is_no_copy_even_if_its_old_conne
     await first.network.stop()
 
 
-async def test_strangers_cannot_fill_the_memory(ports: list[int]) -> None:
+async def test_unknown_servers_cannot_exhaust_memory(ports: list[int]) -> None:
     process = Process("n1", ports[0])
     for number in range(MAX_SEEN + 10):
         process.network.check_identity(info_of(f"x{number}", 1), "process", lambda _: None)
     assert len(process.network._claims._claims) == MAX_SEEN
 
 
-async def test_a_copy_cannot_take_the_place_of_a_server_by_a_discovery_message(
+async def test_a_copy_cannot_replace_a_server_through_discovery(
     pair: tuple[Process, Process], ports: list[int]
 ) -> None:
     first, second = pair

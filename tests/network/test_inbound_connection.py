@@ -1,4 +1,4 @@
-"""Tests that invalid data on a connection ends this connection, with a warning, and affects no other."""
+"""Invalid data closes its connection with a warning, and doesn't affect other connections."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ LIMITS = RpcLimits(linger_s=0.1, handshake_timeout_s=5.0, max_frame_bytes=10_000
 
 
 class Pair:
-    """n1, which gets the invalid data, and n2, whose link to n1 must keep working."""
+    """Two servers: n1 receives the invalid data, and n2's link to n1 must keep working."""
 
     def __init__(self, ports: list[int], limits: RpcLimits) -> None:
         self.ports = ports
@@ -110,7 +110,7 @@ ATTACKS = {
 
 
 @pytest.mark.parametrize("name", ATTACKS)
-async def test_bad_input_ends_its_connection_with_one_warning(
+async def test_bad_input_closes_its_connection_with_one_warning(
     name: str, pair: Pair, caplog: pytest.LogCaptureFixture
 ) -> None:
     greeted, data, why = ATTACKS[name]
@@ -132,7 +132,7 @@ async def test_a_truncated_frame(data: bytes, greeted: bool, pair: Pair, caplog:
     await pair.check_undisturbed()
 
 
-async def test_a_connection_that_says_nothing_and_goes_is_nobodys_business(
+async def test_a_connection_that_closes_without_sending_is_not_logged(
     pair: Pair, caplog: pytest.LogCaptureFixture
 ) -> None:
     await attack(pair.ports[0], b"", then_close=True)
@@ -140,7 +140,9 @@ async def test_a_connection_that_says_nothing_and_goes_is_nobodys_business(
     assert warnings(caplog) == []
 
 
-async def test_what_the_node_objects_to_ends_the_connection(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
+async def test_a_message_rejected_by_the_node_closes_the_connection(
+    pair: Pair, caplog: pytest.LogCaptureFixture
+) -> None:
     pair.nodes[0].objection = "a vote from the future"
     await attack(pair.ports[0], encode(vote("n3", "n1")), greeted=True)
     pair.nodes[0].objection = ""
@@ -149,7 +151,7 @@ async def test_what_the_node_objects_to_ends_the_connection(pair: Pair, caplog: 
     await pair.check_undisturbed()
 
 
-async def test_a_server_of_a_foreign_cluster_hears_why(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
+async def test_a_server_from_another_cluster_is_told_why(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, LIMITS)
     await pair.start()
     stranger = TcpNetwork(info_of("n3", ports[2]), "cluster-b", limits=LIMITS)
@@ -175,9 +177,7 @@ async def test_the_wrong_server_at_an_address(pair: Pair, caplog: pytest.LogCapt
     assert not pair.networks[0].send(vote("n1", "n7"))
 
 
-async def test_a_peer_that_talks_back_over_the_link_it_was_dialled_on(
-    ports: list[int], caplog: pytest.LogCaptureFixture
-) -> None:
+async def test_a_peer_that_sends_on_a_one_way_link(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer):
             await reader.read(1)
@@ -196,7 +196,7 @@ async def test_a_peer_that_talks_back_over_the_link_it_was_dialled_on(
     await server.wait_closed()
 
 
-async def test_a_hello_that_does_not_come(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
+async def test_a_missing_hello_times_out(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, RpcLimits(linger_s=0.1, handshake_timeout_s=0.3))
     await pair.start()
     await attack(ports[0], hello()[:3])
@@ -206,7 +206,7 @@ async def test_a_hello_that_does_not_come(ports: list[int], caplog: pytest.LogCa
     await pair.stop()
 
 
-async def test_a_listener_that_never_answers_is_left_alone_until_it_does(ports: list[int]) -> None:
+async def test_a_silent_listener_gets_no_messages_until_it_responds(ports: list[int]) -> None:
     async def say_nothing(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer):
             await reader.read()
@@ -235,7 +235,7 @@ async def test_a_thousand_hostile_connections(ports: list[int], caplog: pytest.L
         _, writer = await asyncio.open_connection("127.0.0.1", ports[0])
         writer.write(rng.randbytes(50) if number % 2 else b"")
         writers.append(writer)
-        assert len(pair.networks[0]._listener.strangers) <= 64
+        assert len(pair.networks[0]._listener.unidentified) <= 64
     await pair.check_undisturbed()
     # A server is still accepted, although strangers hold all places.
     late = TcpNetwork(info_of("n3", ports[2]), "cluster-a", limits=LIMITS)
@@ -249,7 +249,7 @@ async def test_a_thousand_hostile_connections(ports: list[int], caplog: pytest.L
     await pair.stop()
 
 
-def test_a_flood_of_complaints_is_counted_and_summed_up(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_flood_of_warnings_is_summarized(caplog: pytest.LogCaptureFixture) -> None:
     now_s = 100.0
     complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
     for _ in range(500):
@@ -268,15 +268,15 @@ def test_a_persistent_problem_is_logged_once_per_interval(caplog: pytest.LogCapt
     now_s = 100.0
     complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
     for port in range(5):
-        complaints.tell_persistent(f"host:{port}", "another cluster")
+        complaints.warn_persistent(f"host:{port}", "another cluster")
     assert len(warnings(caplog)) == 1
     now_s += REPEAT_S
-    complaints.tell_persistent("host:9", "another cluster")
+    complaints.warn_persistent("host:9", "another cluster")
     assert len(warnings(caplog)) == 2
 
 
-async def test_one_address_may_have_so_many_connections(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
-    """Peers count, too. Each server has the other's link, so a third connection exceeds the limit."""
+async def test_connections_are_limited_per_address(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
+    """Peers also count. Each server already has the other's link, so a third connection exceeds the limit."""
     pair = Pair(ports, RpcLimits(max_inbound_per_address=2))
     await pair.start()
     async with asyncio.timeout(BOUND_S):

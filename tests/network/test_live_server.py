@@ -40,9 +40,7 @@ LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_f
 
 
 @pytest.mark.parametrize("factory", LOOPS)
-def test_the_life_of_a_cluster(
-    factory: Callable[[], asyncio.AbstractEventLoop], tmp_path: Path, ports: list[int]
-) -> None:
+def test_cluster_lifecycle(factory: Callable[[], asyncio.AbstractEventLoop], tmp_path: Path, ports: list[int]) -> None:
     async def main() -> None:
         cluster = Cluster(tmp_path, ports)
         await cluster.start()
@@ -88,7 +86,7 @@ def test_the_life_of_a_cluster(
         runner.run(main())
 
 
-async def test_a_leader_that_is_cut_off_is_replaced_and_follows_when_healed(tmp_path: Path, ports: list[int]) -> None:
+async def test_an_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start()
     old = await cluster.leader()
@@ -108,7 +106,7 @@ async def test_a_leader_that_is_cut_off_is_replaced_and_follows_when_healed(tmp_
     await cluster.stop()
 
 
-async def test_who_waits_when_a_server_stops_is_told_that_nothing_is_certain(tmp_path: Path, ports: list[int]) -> None:
+async def test_pending_requests_are_unknown_when_a_server_stops(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start("n1", "n2")
     leader = await cluster.leader()
@@ -128,7 +126,7 @@ async def test_who_waits_when_a_server_stops_is_told_that_nothing_is_certain(tmp
     assert cluster.failures == []
 
 
-async def test_a_failing_disk_stops_the_server_and_nothing_is_vouched_for(
+async def test_a_failing_disk_stops_the_server_and_nothing_is_acknowledged(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = Cluster(tmp_path, ports)
@@ -152,7 +150,7 @@ async def test_a_failing_disk_stops_the_server_and_nothing_is_vouched_for(
 async def test_a_leader_whose_disk_hangs_is_replaced(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It keeps running, and becomes a follower when the disk works again (B17)."""
+    """The server keeps running, and becomes a follower once the disk recovers (B17)."""
     cluster = Cluster(tmp_path, ports)
     await cluster.start()
     old = await cluster.leader()
@@ -229,7 +227,7 @@ async def test_a_server_on_an_older_copy_of_its_data_stops(tmp_path: Path, ports
     await cluster.stop()
 
 
-async def test_a_port_that_is_taken(tmp_path: Path, ports: list[int]) -> None:
+async def test_a_port_that_is_in_use(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start("n1")
     cluster.ports["n2"] = cluster.ports["n1"]
@@ -270,7 +268,7 @@ async def stopped(cluster: Cluster) -> None:
 
 
 async def broken(cluster: Cluster) -> None:
-    """The disk of n1 fails. Its sockets close at once; its process would end, too."""
+    """Fail n1's disk. Its sockets close immediately, as they would when its process exits."""
 
     def fail(_writes: Sequence[Write]) -> None:
         raise StorageError("wal/1: input/output error")
@@ -321,7 +319,7 @@ def archive() -> list[bytes]:
     return list(machine.snapshot())
 
 
-async def test_a_large_state_replaces_that_of_all_servers_and_survives_a_restart(cluster: Cluster) -> None:
+async def test_a_large_restore_reaches_all_servers_and_survives_a_restart(cluster: Cluster) -> None:
     await cluster.start()
     leader = await cluster.leader()
     follower = min(set(cluster.servers) - {leader})

@@ -1,4 +1,4 @@
-"""Tests of a server that follows the log of another one over a separate connection."""
+"""Tests of streaming another server's log over a separate connection."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.network import remote_log
 from raftsim.network.listening import stop_listening
-from raftsim.network.remote_log import LOG_MAGIC, LogWanted, encode_wanted, follow_log
+from raftsim.network.remote_log import LOG_MAGIC, LogWanted, encode_log_request, follow_log
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.packing import pack
 from raftsim.raft.errors import ProtocolViolation
@@ -20,7 +20,7 @@ CLUSTER = "c"
 WANTED = LogWanted(CLUSTER, "DEBUG", as_json=True, location=False)
 
 
-async def test_lines_come_until_nobody_wants_them(peers: Peers) -> None:
+async def test_lines_are_streamed_until_the_reader_leaves(peers: Peers) -> None:
     told = await peers.start("n1")
     async with aclosing(follow_log(peers.addresses["n1"], WANTED, None)) as windows:
         assert await anext(windows) == b""
@@ -35,7 +35,7 @@ async def test_lines_come_until_nobody_wants_them(peers: Peers) -> None:
     await eventually(lambda: tap.closed)
 
 
-async def test_the_end_of_the_server_is_the_end_of_its_log(peers: Peers) -> None:
+async def test_the_stream_ends_when_the_server_stops(peers: Peers) -> None:
     told = await peers.start("n1")
     windows = follow_log(peers.addresses["n1"], WANTED, None)
     await anext(windows)
@@ -45,7 +45,7 @@ async def test_the_end_of_the_server_is_the_end_of_its_log(peers: Peers) -> None
     assert told.node.taps[0].closed
 
 
-async def test_a_server_that_falls_silent_is_given_up(ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_silent_server_times_out(ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(remote_log, "SILENT_S", 0.01)
     over = asyncio.Event()
 
@@ -61,7 +61,7 @@ async def test_a_server_that_falls_silent_is_given_up(ports: list[int], monkeypa
     await server.wait_closed()
 
 
-async def test_who_tells_no_log(peers: Peers, ports: list[int]) -> None:
+async def test_servers_that_do_not_stream_their_log(peers: Peers, ports: list[int]) -> None:
     told = await peers.start("n1")
     stranger = LogWanted("other", "INFO", as_json=False, location=False)
     with pytest.raises(ProtocolViolation):
@@ -80,7 +80,7 @@ async def test_who_tells_no_log(peers: Peers, ports: list[int]) -> None:
         pack((LOG_MAGIC, 2, CLUSTER, "INFO", False, False)),
     ],
 )
-async def test_nonsense_ends_the_connection(peers: Peers, first: bytes) -> None:
+async def test_an_invalid_request_closes_the_connection(peers: Peers, first: bytes) -> None:
     told = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
     writer.write(frame(first))
@@ -89,10 +89,10 @@ async def test_nonsense_ends_the_connection(peers: Peers, first: bytes) -> None:
     assert not told.node.taps
 
 
-async def test_a_second_question_ends_the_connection(peers: Peers) -> None:
+async def test_a_second_request_closes_the_connection(peers: Peers) -> None:
     told = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
-    writer.write(encode_wanted(WANTED) + frame(b""))
+    writer.write(encode_log_request(WANTED) + frame(b""))
     async with asyncio.timeout(30):
         assert len(FrameDecoder().feed(await reader.read())) <= 1
     writer.close()

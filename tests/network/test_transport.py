@@ -34,7 +34,7 @@ async def test_three_servers_exchange_messages(peers: Peers) -> None:
     assert a.events == [(DELIVER, large)]
 
 
-async def test_nothing_is_sent_while_the_peer_is_away_and_all_is_well_when_it_is_back(peers: Peers) -> None:
+async def test_sending_fails_while_a_peer_is_down_and_resumes_when_it_is_back(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     assert not a.network.send(vote("n1", "n2"))
     assert not a.network.send(vote("n1", "n3"))  # an unknown server
@@ -50,7 +50,7 @@ async def test_nothing_is_sent_while_the_peer_is_away_and_all_is_well_when_it_is
     assert a.node.lost == ["n2"] * 3
 
 
-async def test_a_peer_that_dials_in_is_dialled_back_without_waiting(peers: Peers) -> None:
+async def test_a_peer_that_dials_in_is_dialed_back_immediately(peers: Peers) -> None:
     never = RpcLimits(reconnect_min_s=1000, reconnect_max_s=1000)
     a = await peers.start("n1", knows="n2", limits=never)
     await eventually(lambda: len(asyncio.all_tasks()) > 1)
@@ -58,7 +58,7 @@ async def test_a_peer_that_dials_in_is_dialled_back_without_waiting(peers: Peers
     await connected(a, b)
 
 
-async def test_a_peer_that_is_late_and_dials_nobody_is_found_all_the_same(
+async def test_a_peer_that_starts_late_and_does_not_dial_is_still_found(
     peers: Peers, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("DEBUG", "raftsim.rpc")
@@ -70,7 +70,7 @@ async def test_a_peer_that_is_late_and_dials_nobody_is_found_all_the_same(
     await connected(a)
 
 
-async def test_a_peer_that_dials_anew_replaces_its_former_connection(peers: Peers) -> None:
+async def test_a_peer_that_redials_replaces_its_previous_connection(peers: Peers) -> None:
     a = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", a.port)
     writer.write(encode_hello(Hello("c", info_of("n2", peers.ports[1]))))
@@ -82,7 +82,7 @@ async def test_a_peer_that_dials_anew_replaces_its_former_connection(peers: Peer
     writer.close()
 
 
-async def test_a_server_that_knows_nobody_can_answer_whoever_asks(peers: Peers) -> None:
+async def test_a_server_without_peers_can_reply_to_a_guest(peers: Peers) -> None:
     new = await peers.start("n2")
     leader = await peers.start("n1", knows="n2")
     await connected(leader, new)
@@ -90,7 +90,7 @@ async def test_a_server_that_knows_nobody_can_answer_whoever_asks(peers: Peers) 
     await received(leader, vote("n2", "n1"))
 
 
-async def test_a_guest_is_forgotten_when_idle_and_dialled_again_when_written_to(peers: Peers) -> None:
+async def test_an_idle_guest_link_is_closed_and_redialed_on_send(peers: Peers) -> None:
     limits = RpcLimits(guest_idle_s=0.2, linger_s=5)
     host = await peers.start("n1", limits=limits)
     guest = await peers.start("n2", knows="n1")
@@ -102,7 +102,7 @@ async def test_a_guest_is_forgotten_when_idle_and_dialled_again_when_written_to(
     assert host.node.lost == []  # the link was closed, it did not break
 
 
-async def test_the_oldest_guest_makes_room(peers: Peers) -> None:
+async def test_the_oldest_guest_is_evicted(peers: Peers) -> None:
     host = await peers.start("n1", limits=RpcLimits(max_guests=1))
     for id in ("n2", "n3"):
         await connected(await peers.start(id, knows="n1"))
@@ -125,7 +125,7 @@ async def test_a_dropped_peer_still_gets_the_last_messages(peers: Peers) -> None
     assert a.node.lost == []
 
 
-async def test_a_peer_that_moved_is_dialled_at_its_new_address(peers: Peers) -> None:
+async def test_a_peer_that_moved_is_dialed_at_its_new_address(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2")
     await connected(a)
@@ -148,7 +148,7 @@ async def test_what_was_sent_before_stop_still_arrives(peers: Peers) -> None:
     await eventually(lambda: len(b.node.received) == 1000)
 
 
-async def test_after_abort_nothing_leaves(peers: Peers) -> None:
+async def test_nothing_is_sent_after_abort(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2", knows="n1")
     await connected(a, b)
@@ -159,7 +159,7 @@ async def test_after_abort_nothing_leaves(peers: Peers) -> None:
     assert b.node.received == []
 
 
-async def test_a_full_link_and_a_message_too_long_are_refused_and_counted(
+async def test_messages_that_are_too_large_or_overflow_the_buffer_are_dropped_and_counted(
     peers: Peers, caplog: pytest.LogCaptureFixture
 ) -> None:
     small = RpcLimits(max_outgoing_bytes=10_000, max_frame_bytes=5_000)
@@ -176,8 +176,8 @@ async def test_a_full_link_and_a_message_too_long_are_refused_and_counted(
     await eventually(lambda: a.network.send(large))
 
 
-async def test_an_answer_too_long_for_a_frame_is_replaced_by_its_size(peers: Peers) -> None:
-    """Without an answer, the client of the other server waited until its request timed out."""
+async def test_an_oversized_response_is_replaced_by_its_size(peers: Peers) -> None:
+    """Without a response, the other server's client would wait until its request timed out."""
     a = await peers.start("n1", knows="n2", limits=RpcLimits(max_frame_bytes=5_000))
     b = await peers.start("n2")
     await connected(a)
@@ -188,7 +188,7 @@ async def test_an_answer_too_long_for_a_frame_is_replaced_by_its_size(peers: Pee
     assert a.network.dropped == 0
 
 
-async def test_blocked_peers_lose_messages_both_ways_and_nobody_notices(peers: Peers) -> None:
+async def test_blocked_peers_silently_lose_messages_in_both_directions(peers: Peers) -> None:
     faults = LinkFaults()
     a = await peers.start("n1", knows="n2 n3", faults=faults)
     b, c = [await peers.start(id, knows="n1") for id in ("n2", "n3")]
@@ -207,7 +207,7 @@ async def test_blocked_peers_lose_messages_both_ways_and_nobody_notices(peers: P
     assert a.node.lost == b.node.lost == []
 
 
-async def test_a_port_that_is_taken_is_named(peers: Peers) -> None:
+async def test_the_error_reports_a_port_that_is_in_use(peers: Peers) -> None:
     a = await peers.start("n1")
     other = TcpNetwork(info_of("n9", a.port), "c")
     with pytest.raises(OSError, match=f"can't listen for peers on 127.0.0.1:{a.port}: Address already in use"):

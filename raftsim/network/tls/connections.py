@@ -27,7 +27,7 @@ _HANDSHAKE_RECORD: Final = 0x16
 InTheClear = Callable[[bytes], tuple[bytes, str]]
 
 # Connection phases
-_SHAKING: Final = "handshaking"
+_HANDSHAKING: Final = "handshaking"
 _OPEN: Final = "open"
 _ENDING: Final = "ending"  # input is ignored, but buffered output is still sent
 
@@ -71,13 +71,13 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         self._tls = context.wrap_bio(
             self._incoming, self._outgoing, server_side=not self._dials, server_hostname=server_name
         )
-        self._phase = _SHAKING
-        self._began = self._dials  # whether any bytes have been sent or received
+        self._phase = _HANDSHAKING
+        self._started = self._dials  # whether any bytes have been sent or received
         self._unsent: list[bytes] = []  # output that's buffered until the handshake completes
         self._closes = False  # close once the handshake completes
         self._paused = False
         self._ended_below = False  # the other side has closed its half of the connection
-        self._told_end = False
+        self._eof_delivered = False
         self._error: TlsError | None = None
         self._timer: asyncio.TimerHandle | None = None
 
@@ -89,30 +89,30 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
             timeout_error = TlsError(f"TLS handshake timed out after {self._handshake_s:g} s")
             self._timer = asyncio.get_running_loop().call_later(self._handshake_s, self._fail, timeout_error)
         self._above.connection_made(self)
-        if self._dials and self._phase == _SHAKING:
-            self._shake_hands()
+        if self._dials and self._phase == _HANDSHAKING:
+            self._handshake()
 
     def data_received(self, data: bytes) -> None:
         if self._phase == _ENDING:
             return
-        if self._phase == _SHAKING and self._dials and data.startswith(HTTP_RESPONSE):
+        if self._phase == _HANDSHAKING and self._dials and data.startswith(HTTP_RESPONSE):
             self._fail(TlsError(HTTP_PORT))
             return
-        if not self._began:
-            self._began = True
+        if not self._started:
+            self._started = True
             if data[0] != _HANDSHAKE_RECORD:
                 response, reason = self._in_the_clear(data)
                 self._below.write(response)
                 self._fail(TlsError(reason))
                 return
         self._incoming.write(data)
-        if self._phase == _SHAKING:
-            self._shake_hands()
+        if self._phase == _HANDSHAKING:
+            self._handshake()
         self._deliver()
 
     def eof_received(self) -> bool:
         self._ended_below = True
-        if self._phase == _SHAKING and self._began:
+        if self._phase == _HANDSHAKING and self._started:
             self._error = TlsError(CLOSED_IN_HANDSHAKE)
         if self._phase != _OPEN:
             return False
@@ -121,7 +121,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
 
     def connection_lost(self, error: Exception | None) -> None:
         self._cancel_timer()
-        if self._error is None and self._phase == _SHAKING and self._began and not self._closes:
+        if self._error is None and self._phase == _HANDSHAKING and self._started and not self._closes:
             self._error = TlsError(CLOSED_IN_HANDSHAKE)
         self._phase = _ENDING
         if self._error is not None and self._complain is not None:
@@ -147,7 +147,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         return self._below.get_extra_info(name, default)
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
-        if self._phase == _SHAKING:
+        if self._phase == _HANDSHAKING:
             self._unsent.append(bytes(data))
         elif self._phase == _OPEN:
             self._encrypt(data)
@@ -172,7 +172,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
 
     def write_eof(self) -> None:
         """Close the sending half of the connection. Any further input is ignored."""
-        self._say_goodbye()
+        self._send_close_notify()
         if self._below.can_write_eof():
             self._below.write_eof()
 
@@ -183,10 +183,10 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         return self._phase == _ENDING or self._closes or self._below.is_closing()
 
     def close(self) -> None:
-        if self._phase == _SHAKING and self._unsent:
+        if self._phase == _HANDSHAKING and self._unsent:
             self._closes = True
             return
-        self._say_goodbye()
+        self._send_close_notify()
         self._below.close()
 
     def abort(self) -> None:
@@ -195,7 +195,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
 
     # Internal helpers
 
-    def _shake_hands(self) -> None:
+    def _handshake(self) -> None:
         try:
             self._tls.do_handshake()
         except ssl.SSLWantReadError:
@@ -233,8 +233,8 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
             if data:
                 self._above.data_received(data)
                 continue
-            if not self._told_end:
-                self._told_end = True
+            if not self._eof_delivered:
+                self._eof_delivered = True
                 if not self._above.eof_received():
                     self.close()
             break
@@ -254,7 +254,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         if self._outgoing.pending:
             self._below.write(self._outgoing.read())
 
-    def _say_goodbye(self) -> None:
+    def _send_close_notify(self) -> None:
         if self._phase == _OPEN:
             with contextlib.suppress(ssl.SSLError):  # `unwrap` raises because it wants the other side's close_notify
                 self._tls.unwrap()

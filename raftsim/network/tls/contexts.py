@@ -40,7 +40,7 @@ def client_context(
     if bool(cert_file) != bool(key_file):
         raise TlsError("Both client cert and client key must be provided")
     if cert_file:
-        _show(context, cert_file, key_file)
+        _load_certificate(context, cert_file, key_file)
     return context
 
 
@@ -49,19 +49,19 @@ def accepting(settings: TlsSettings, *, demands_certificate: bool) -> ssl.SSLCon
     context = _context(ssl.PROTOCOL_TLS_SERVER, settings)
     context.num_tickets = 0  # a session ticket would let a client reconnect without a certificate
     context.options |= ssl.OP_NO_TICKET
-    _show(context, settings.cert_file, settings.key_file)
+    _load_certificate(context, settings.cert_file, settings.key_file)
     if demands_certificate:
         _trust(context, Path(settings.ca_file))
         context.verify_mode = ssl.CERT_REQUIRED
     return context
 
 
-def dialling(settings: TlsSettings) -> ssl.SSLContext:
+def dialing(settings: TlsSettings) -> ssl.SSLContext:
     """Create the context for connections to other servers. Raises TlsError."""
     context = _context(ssl.PROTOCOL_TLS_CLIENT, settings)
     context.check_hostname = settings.verify_server_hostname
     _trust(context, Path(settings.ca_file))
-    _show(context, settings.cert_file, settings.key_file)
+    _load_certificate(context, settings.cert_file, settings.key_file)
     return context
 
 
@@ -82,7 +82,7 @@ def _trust(context: ssl.SSLContext, path: Path) -> None:
         raise TlsError(f"Couldn't parse PEM in: {path}") from None
 
 
-def _show(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
+def _load_certificate(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
     _readable(Path(cert_file))
     _readable(Path(key_file))
 

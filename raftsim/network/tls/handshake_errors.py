@@ -32,8 +32,8 @@ def describe_error(error: ssl.SSLError) -> str:
         return _REASONS[reason]
     for prefix in _ALERTS:
         if reason.startswith(prefix):
-            return f"the remote side rejected the certificate or handshake: {_words(reason.removeprefix(prefix))}"
-    return f"TLS error: {_words(reason) or error}"
+            return f"the remote side rejected the certificate or handshake: {_humanize(reason.removeprefix(prefix))}"
+    return f"TLS error: {_humanize(reason) or error}"
 
 
 def may_concern_certificate(error: ssl.SSLError) -> bool:
@@ -43,5 +43,5 @@ def may_concern_certificate(error: ssl.SSLError) -> bool:
     return "CERTIFICATE" in reason or is_unexplained_alert
 
 
-def _words(reason: str) -> str:
+def _humanize(reason: str) -> str:
     return reason.lower().replace("_", " ")

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.connections import InTheClear, TlsLayer
-from raftsim.network.tls.contexts import accepting, client_context, dialling
+from raftsim.network.tls.contexts import accepting, client_context, dialing
 from raftsim.network.tls.handshake_errors import describe_error
 from raftsim.network.tls.settings import TlsSettings
 
@@ -25,8 +25,8 @@ class _Contexts:
 
     https: ssl.SSLContext | None = None
     accepting: ssl.SSLContext | None = None
-    dialling: ssl.SSLContext | None = None
-    asking: ssl.SSLContext | None = None  # like `dialling`, but for servers in any region
+    dialing: ssl.SSLContext | None = None
+    dialing_any_region: ssl.SSLContext | None = None  # like `dialing`, but for servers in any region
 
 
 class TlsPorts:
@@ -68,7 +68,7 @@ class TlsPorts:
 
         With `any_region`, the caller must check the name in the certificate once it knows the server's region.
         """
-        context = self._contexts.asking if any_region else self._contexts.dialling
+        context = self._contexts.dialing_any_region if any_region else self._contexts.dialing
         assert context is not None
         objection = None if any_region else self.objection
         return TlsLayer(above, context, server_name=self._name, objection=objection, refusal=refusal)
@@ -83,7 +83,7 @@ class TlsPorts:
     def objection(self, certificate: Mapping[str, Any], region: str = "") -> str:
         """Return why `certificate` isn't valid for a server in `region` (by default, this region), or "" if it is."""
         name = f"server.{region}.nomad" if region else self._name
-        return _misnamed(certificate, name) if self._settings.verify_server_hostname else ""
+        return _name_mismatch(certificate, name) if self._settings.verify_server_hostname else ""
 
 
 def _load(settings: TlsSettings, name: str) -> _Contexts:
@@ -93,16 +93,16 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
     if not settings.rpc:
         return _Contexts(https)
     accept_context = accepting(settings, demands_certificate=True)
-    dial_context = dialling(settings)
-    any_region_context = dialling(settings)
+    dial_context = dialing(settings)
+    any_region_context = dialing(settings)
     any_region_context.check_hostname = False
-    error = _rehearse(accept_context, dial_context, name, named=settings.verify_server_hostname)
+    error = _test_handshake(accept_context, dial_context, name, named=settings.verify_server_hostname)
     if error:
         raise TlsError(f"{settings.cert_file}: other servers would reject this certificate: {error}")
-    return _Contexts(https=https, accepting=accept_context, dialling=dial_context, asking=any_region_context)
+    return _Contexts(https=https, accepting=accept_context, dialing=dial_context, dialing_any_region=any_region_context)
 
 
-def _rehearse(accept_context: ssl.SSLContext, dial_context: ssl.SSLContext, name: str, *, named: bool) -> str:
+def _test_handshake(accept_context: ssl.SSLContext, dial_context: ssl.SSLContext, name: str, *, named: bool) -> str:
     """Run an in-memory handshake with a peer that uses the same files. Return the error, or "" on success."""
     to_acceptor, to_dialer = ssl.MemoryBIO(), ssl.MemoryBIO()
     dialer = dial_context.wrap_bio(to_dialer, to_acceptor, server_hostname=name)
@@ -116,10 +116,10 @@ def _rehearse(accept_context: ssl.SSLContext, dial_context: ssl.SSLContext, name
             waiting.append(side)
         except ssl.SSLError as error:
             return describe_error(error)
-    return _misnamed(dialer.getpeercert() or {}, name) if named else ""
+    return _name_mismatch(dialer.getpeercert() or {}, name) if named else ""
 
 
-def _misnamed(certificate: Mapping[str, Any], name: str) -> str:
+def _name_mismatch(certificate: Mapping[str, Any], name: str) -> str:
     """Return why `certificate` isn't valid for the server `name`, or "" if it is.
 
     `certificate` is a dict from `SSLObject.getpeercert`. Nomad's certificates for other regions also include the server

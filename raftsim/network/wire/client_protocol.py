@@ -20,7 +20,7 @@ from raftsim.network.wire.frames import frame
 from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS
 from raftsim.network.wire.packing import pack, unpack
 from raftsim.network.wire.records import ID, NUMBER, TEXT, Family, Form
-from raftsim.network.wire.refusal import unrefused
+from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.requests import Command, Outcome, Query
 
@@ -82,7 +82,7 @@ def is_client(payload: bytes) -> bool:
 
 def decode_hello(payload: bytes) -> ClientHello | Welcome | Dismissal:
     """Decode a hello from a frame's payload. Raises ProtocolViolation."""
-    match unrefused(payload):
+    match unpack_unless_refused(payload):
         case (str(magic), int(version), *_) if magic == CLIENT_MAGIC and version != CLIENT_VERSION:
             raise ProtocolViolation(
                 f"client protocol mismatch: received version {version}, expected version {CLIENT_VERSION}"

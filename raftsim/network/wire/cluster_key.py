@@ -19,18 +19,18 @@ from typing import Final
 
 from raftsim.network.wire.frames import HEADER_BYTES, frame
 from raftsim.network.wire.packing import pack
-from raftsim.network.wire.refusal import encode_refusal, unrefused
+from raftsim.network.wire.refusal import encode_refusal, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 
-DIALLER: Final = "dialler"  # roles on a link between two members, whose spelling is part of the protocol
+DIALER: Final = "dialler"  # roles on a link between two members, whose spelling is part of the protocol
 ACCEPTOR: Final = "acceptor"
-ASKER: Final = "asker"  # roles in a one-off request to any server
-ANSWERER: Final = "answerer"
+REQUESTER: Final = "asker"  # roles in a one-off request to any server
+RESPONDER: Final = "answerer"
 _CHALLENGE: Final = "raftsim-challenge"
 _PROOF: Final = "raftsim-proof"
 _NONCE_BYTES: Final = 32
-ONE_KEY: Final = "only one of the two servers has a key (server.encrypt)"
-OTHER_KEY: Final = "the two servers have different keys (server.encrypt)"
+MISSING_KEY_MESSAGE: Final = "only one of the two servers has a key (server.encrypt)"
+WRONG_KEY_MESSAGE: Final = "the two servers have different keys (server.encrypt)"
 
 
 class KeyMismatch(ProtocolViolation):
@@ -51,7 +51,7 @@ class ClusterKey:
     def demand(self, nonce: bytes) -> None:
         """Raise KeyMismatch if a key is required but the other side sent no nonce, which means that it has no key."""
         if self.secret and self.verify and not nonce:
-            raise KeyMismatch(ONE_KEY)
+            raise KeyMismatch(MISSING_KEY_MESSAGE)
 
     def proof(self, role: str, *messages: bytes) -> bytes:
         """Return this side's proof as a complete frame. `messages` are the payloads exchanged so far, in order."""
@@ -59,10 +59,10 @@ class ClusterKey:
 
     def check(self, payload: bytes, role: str, *messages: bytes) -> None:
         """Raise KeyMismatch unless `payload` is a valid proof from the other side, whose role is `role`."""
-        match unrefused(payload):
+        match unpack_unless_refused(payload):
             case (str(magic), bytes(mac)) if magic == _PROOF and hmac.compare_digest(mac, self._mac(role, messages)):
                 return
-        raise KeyMismatch(OTHER_KEY)
+        raise KeyMismatch(WRONG_KEY_MESSAGE)
 
     def _mac(self, role: str, messages: tuple[bytes, ...]) -> bytes:
         mac = hmac.new(self.secret, digestmod="sha256")
@@ -74,7 +74,7 @@ class ClusterKey:
 NO_KEY: Final = ClusterKey()
 
 
-class Question:
+class KeyChallenge:
     """The responder's side of the key exchange for a one-off request.
 
     `challenge` is the frame that the requester must answer with a proof, or b"" if no proof is needed. On a mismatch,
@@ -86,7 +86,7 @@ class Question:
         self._messages = [payload]
         self._write = write
         self.challenge = b""
-        with self._telling():
+        with self._reporting_mismatch():
             key.demand(nonce)
         if key.secret and nonce:
             self.challenge = frame(pack((_CHALLENGE, key.nonce())))
@@ -94,17 +94,17 @@ class Question:
 
     def check(self, payload: bytes) -> None:
         """Verify that `payload` is the requester's proof."""
-        with self._telling():
-            self._key.check(payload, ASKER, *self._messages)
+        with self._reporting_mismatch():
+            self._key.check(payload, REQUESTER, *self._messages)
 
-    def proved(self, response: bytes) -> bytes:
+    def with_proof(self, response: bytes) -> bytes:
         """Return the `response` frame, followed by this side's proof if there was a challenge."""
         if not self.challenge:
             return response
-        return response + self._key.proof(ANSWERER, *self._messages, response[HEADER_BYTES:])
+        return response + self._key.proof(RESPONDER, *self._messages, response[HEADER_BYTES:])
 
     @contextmanager
-    def _telling(self) -> Iterator[None]:
+    def _reporting_mismatch(self) -> Iterator[None]:
         try:
             yield
         except KeyMismatch as mismatch:
@@ -117,7 +117,7 @@ def is_challenge(payload: bytes) -> bool:
 
     Raises ProtocolViolation if it's a refusal.
     """
-    match unrefused(payload):
+    match unpack_unless_refused(payload):
         case (str(magic), bytes()) if magic == _CHALLENGE:
             return True
     return False

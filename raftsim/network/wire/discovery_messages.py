@@ -14,13 +14,13 @@ from raftsim.network.wire.frames import (
 )
 from raftsim.network.wire.message_codec import ADDRESS, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
-from raftsim.network.wire.refusal import unrefused
+from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import MAX_MET, View
 from raftsim.server.regions import MAX_SERVERS, RegionServer
 
-KNOCK_MAGIC: Final = "raftsim-knock"
-KNOCK_VERSION: Final = 2
+DISCOVERY_MAGIC: Final = "raftsim-knock"
+DISCOVERY_VERSION: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ def _read_server(value: Any) -> tuple[str, str]:
     raise ProtocolViolation("expected a server ID and address in the initial configuration")
 
 
-def _read_first(value: Any) -> tuple[tuple[str, str], ...]:
+def _read_initial_servers(value: Any) -> tuple[tuple[str, str], ...]:
     servers: tuple[tuple[str, str], ...] = _SERVERS.read(value)
     if len({id for id, _ in servers}) < len(servers):
         raise ProtocolViolation("duplicate server in the initial configuration")
@@ -72,28 +72,42 @@ _REGION_SERVERS: Final = Family[RegionServer](
 )
 _REGION_SERVER: Final = Field(_REGION_SERVERS.from_plain, _REGION_SERVERS.to_plain)
 _REGIONAL: Final = records.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers from other regions")
-_FIRST: Final = Field(_read_first)
+_INITIAL_SERVERS: Final = Field(_read_initial_servers)
 _VIEWS: Final = Family[View](
     "a discovery view",
-    Form(1, View, INFO, TEXT, NUMBER, _MET, FLAG, _FIRST, _REGIONAL, TEXT, FLAG, FLAG, later=((), "", False, False)),
+    Form(
+        1,
+        View,
+        INFO,
+        TEXT,
+        NUMBER,
+        _MET,
+        FLAG,
+        _INITIAL_SERVERS,
+        _REGIONAL,
+        TEXT,
+        FLAG,
+        FLAG,
+        later=((), "", False, False),
+    ),
 )
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
-_KNOCKS: Final = Family[DiscoveryRequest | Answer](
+_DISCOVERY_MESSAGES: Final = Family[DiscoveryRequest | Answer](
     "a discovery message", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
 )
 
 
-def encode_knock(message: DiscoveryRequest | Answer) -> bytes:
+def encode_discovery(message: DiscoveryRequest | Answer) -> bytes:
     """Encode a discovery request or response as a complete frame."""
-    return frame(packing.pack((KNOCK_MAGIC, KNOCK_VERSION, *_KNOCKS.to_plain(message))))
+    return frame(packing.pack((DISCOVERY_MAGIC, DISCOVERY_VERSION, *_DISCOVERY_MESSAGES.to_plain(message))))
 
 
-def is_knock(payload: bytes) -> bool:
+def is_discovery_message(payload: bytes) -> bool:
     """Return whether a connection's first frame is a discovery request, regardless of its version."""
-    return bool(packing.after_magic(payload, KNOCK_MAGIC))
+    return bool(packing.after_magic(payload, DISCOVERY_MAGIC))
 
 
-def decode_knock(payload: bytes) -> DiscoveryRequest:
+def decode_discovery_request(payload: bytes) -> DiscoveryRequest:
     """Decode a discovery request from a frame's payload. Raises ProtocolViolation."""
     message = _decode(payload)
     if not isinstance(message, DiscoveryRequest):
@@ -110,11 +124,11 @@ def decode_answer(payload: bytes) -> Answer:
 
 
 def _decode(payload: bytes) -> DiscoveryRequest | Answer:
-    match unrefused(payload):
-        case (str(magic), int(version), *_) if magic == KNOCK_MAGIC and version != KNOCK_VERSION:
+    match unpack_unless_refused(payload):
+        case (str(magic), int(version), *_) if magic == DISCOVERY_MAGIC and version != DISCOVERY_VERSION:
             raise ProtocolViolation(
-                f"discovery protocol mismatch: received version {version}, expected version {KNOCK_VERSION}"
+                f"discovery protocol mismatch: received version {version}, expected version {DISCOVERY_VERSION}"
             )
-        case (str(magic), int(), *rest) if magic == KNOCK_MAGIC:
-            return _KNOCKS.from_plain(tuple(rest))
+        case (str(magic), int(), *rest) if magic == DISCOVERY_MAGIC:
+            return _DISCOVERY_MESSAGES.from_plain(tuple(rest))
     raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")

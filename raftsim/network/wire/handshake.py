@@ -19,7 +19,7 @@ from raftsim.network.wire.frames import frame
 from raftsim.network.wire.message_codec import INFO
 from raftsim.network.wire.packing import pack
 from raftsim.network.wire.records import DATA, TEXT, Family, Form
-from raftsim.network.wire.refusal import OtherCluster, unrefused
+from raftsim.network.wire.refusal import OtherCluster, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.cluster_id import cluster_conflict
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
@@ -56,7 +56,7 @@ def read_hello(payload: bytes, own_version: int = PEER_PROTOCOL) -> Hello:
 
     Raises ProtocolViolation if the sender is incompatible with protocol version `own_version`.
     """
-    match unrefused(payload):
+    match unpack_unless_refused(payload):
         case (str(magic), int(peer_version), *rest) if magic == MAGIC:
             if peer_version < OLDEST_PROTOCOL:
                 raise ProtocolViolation(
@@ -75,18 +75,18 @@ def read_hello(payload: bytes, own_version: int = PEER_PROTOCOL) -> Hello:
     raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")
 
 
-def accept_hello(payload: bytes, mine: Hello, *, expected: str | None = None) -> Hello:
+def accept_hello(payload: bytes, own_hello: Hello, *, expected: str | None = None) -> Hello:
     """Decode and validate a peer's Hello. `expected` is the ID of the server that was dialed.
 
     Raises ProtocolViolation with the reason if this server must not connect to the peer.
     """
-    hello = read_hello(payload, mine.info.peer_protocol)
-    if conflict := cluster_conflict(hello.info.name, hello.cluster_id, mine.cluster_id):
+    hello = read_hello(payload, own_hello.info.peer_protocol)
+    if conflict := cluster_conflict(hello.info.name, hello.cluster_id, own_hello.cluster_id):
         raise OtherCluster(conflict)
-    if conflict := region_conflict(hello.info, hello.region, mine.region):
+    if conflict := region_conflict(hello.info, hello.region, own_hello.region):
         raise ProtocolViolation(conflict)
-    if hello.info.id == mine.info.id:
-        raise ProtocolViolation(f"the peer has the same ID as this server ({mine.info.id!r})")
+    if hello.info.id == own_hello.info.id:
+        raise ProtocolViolation(f"the peer has the same ID as this server ({own_hello.info.id!r})")
     if expected is not None and hello.info.id != expected:
         raise ProtocolViolation(f"expected server {expected!r}, but reached {hello.info.id!r}")
     return hello

@@ -44,7 +44,7 @@ class Form(Generic[T]):
         self.length = len(columns) + 1
         self.later = later
 
-    def fitted(self, plain: tuple[Any, ...]) -> tuple[Any, ...] | None:
+    def resize(self, plain: tuple[Any, ...]) -> tuple[Any, ...] | None:
         """Pad or truncate a tuple from another version to this version's length.
 
         Returns None if required fields are missing.
@@ -59,7 +59,7 @@ class Family(Generic[T]):
     """A set of forms with distinct tags."""
 
     def __init__(self, description: str, *forms: Form[Any]) -> None:
-        self._what = description
+        self._description = description
         self._by_tag = {form.tag: form for form in forms}
         self._by_type = {form.type: form for form in forms}
         assert len(self._by_tag) == len(self._by_type) == len(forms)
@@ -74,12 +74,12 @@ class Family(Generic[T]):
     def from_plain(self, plain: Any) -> T:
         """Decode a record. Raises ProtocolViolation if `plain` doesn't match any of the forms."""
         if type(plain) is not tuple or not plain or type(plain[0]) is not int:
-            refuse(self._what)
+            refuse(self._description)
         form = self._by_tag.get(plain[0])
         if form is not None and len(plain) != form.length:
-            plain = form.fitted(plain)
+            plain = form.resize(plain)
         if form is None or plain is None:
-            refuse(self._what)
+            refuse(self._description)
         record: T = form.type(*map(call, form.reads, plain[1:]))
         return record
 

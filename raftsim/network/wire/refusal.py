@@ -29,7 +29,7 @@ def encode_refusal(reason: str, *, identity_taken: bool = False) -> bytes:
 NO_CLEARTEXT: Final = encode_refusal("TLS is required")
 
 
-def unrefused(payload: bytes) -> Any:
+def unpack_unless_refused(payload: bytes) -> Any:
     """Unpack and return the payload. Raises ProtocolViolation if it's a refusal."""
     match plain := unpack(payload):
         case (str(magic), str(reason), str(kind)) if magic == _MAGIC and kind == _IDENTITY_TAKEN:

@@ -90,7 +90,10 @@ def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
     server.on("PUT", ACQUIRE, HELD)
     assert ended(process) == (
         0,
-        "Another client holds the lock. Waiting for it to be released.\nLock acquired, running the command.\n-verbose\n",
+        (
+            "Another client holds the lock. Waiting for it to be released.\nLock acquired, running the "
+            "command.\n-verbose\n"
+        ),
         "",
     )
 

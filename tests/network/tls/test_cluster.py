@@ -72,7 +72,7 @@ async def test_a_cluster_elects_replicates_and_survives(cluster: LocalCluster) -
         assert in_the_clear(node.rpc_port, b"GET /v1/vars HTTP/1.1\r\n\r\n").endswith(api)
 
 
-def test_keys_are_for_their_owner_alone(cluster: LocalCluster) -> None:
+def test_only_the_owner_can_read_keys(cluster: LocalCluster) -> None:
     found = {path.name: stat.S_IMODE(path.stat().st_mode) for path in (cluster.directory / "tls").iterdir()}
     assert sorted(found) == [
         "global-cli-nomad-key.pem",
@@ -103,7 +103,7 @@ def test_commands_and_demo(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
         assert "already exists with different options (-tls)" in again.stderr
 
 
-def test_without_the_library_the_extra_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_library_error_mentions_the_extra(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
     with pytest.raises(ClusterError, match=r"pip install 'raftsim\[tls\]'"):

@@ -35,7 +35,7 @@ def run(request: pytest.FixtureRequest) -> Run:
 
 
 class Echo(asyncio.Protocol):
-    """Sends back all data, counts the ends of the other side, and pauses reading after every piece."""
+    """Echoes all data, counts EOFs from the other side, and pauses reading after each chunk."""
 
     def __init__(self) -> None:
         self.transport: asyncio.Transport
@@ -120,7 +120,7 @@ def test_everything_arrives_both_ways_in_order(run: Run, pki: Pki) -> None:
     run(main())
 
 
-def test_our_own_ends_understand_each_other(run: Run, pki: Pki) -> None:
+def test_two_tls_layers_interoperate(run: Run, pki: Pki) -> None:
     async def main() -> None:
         got = bytearray()
 
@@ -150,7 +150,7 @@ def test_our_own_ends_understand_each_other(run: Run, pki: Pki) -> None:
     run(main())
 
 
-def test_the_other_sides_end_is_told_once_and_can_be_answered(run: Run, pki: Pki) -> None:
+def test_eof_is_reported_once_and_a_reply_can_follow(run: Run, pki: Pki) -> None:
     """The client ends its stream twice, with a TLS close_notify and a TCP FIN. The protocol sees a single EOF."""
 
     def connect_and_echo(port: int) -> ssl.SSLSocket:
@@ -180,7 +180,7 @@ def test_the_other_sides_end_is_told_once_and_can_be_answered(run: Run, pki: Pki
 
 
 async def raw(server: TlsEchoServer, data: bytes) -> bytes:
-    """Send this without TLS; returns the response until the connection closes."""
+    """Send data without TLS, and return everything received until the connection closes."""
     reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
     writer.write(data)
     writer.write_eof()
@@ -199,7 +199,7 @@ async def raw(server: TlsEchoServer, data: bytes) -> bytes:
         (b"\x16\x03\x01", b"", "the remote side closed the connection during the TLS handshake"),
     ],
 )
-def test_what_is_no_handshake(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
+def test_input_that_is_not_a_handshake(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
             assert await raw(server, sent) == answer
@@ -222,9 +222,7 @@ def test_garbage_in_the_handshake_is_answered_with_an_alert(run: Run, pki: Pki) 
     run(main())
 
 
-def test_who_does_not_come_to_an_end_with_the_handshake_is_given_up(
-    run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "LINGER_S", 0.05)
 
     async def main() -> None:
@@ -237,7 +235,7 @@ def test_who_does_not_come_to_an_end_with_the_handshake_is_given_up(
 
 
 def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The client sends more data before it reads; a closed socket would answer that with a reset."""
+    """The client sends more data before it reads, which would trigger a reset if the socket were closed."""
     monkeypatch.setattr(connections, "LINGER_S", BOUND_S)
 
     def send_and_listen(port: int) -> None:
@@ -260,8 +258,8 @@ def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pyte
     run(main())
 
 
-def test_nobody_is_known_from_before(run: Run, pki: Pki) -> None:
-    """With a session ticket, a client could return with an expired certificate, or one that is not trusted now."""
+def test_sessions_are_not_resumed(run: Run, pki: Pki) -> None:
+    """With a session ticket, a client could reconnect with a certificate that's expired or no longer trusted."""
 
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
@@ -277,7 +275,7 @@ def test_nobody_is_known_from_before(run: Run, pki: Pki) -> None:
     run(main())
 
 
-def test_old_versions_of_tls_are_refused(run: Run, pki: Pki) -> None:
+def test_old_tls_versions_are_rejected(run: Run, pki: Pki) -> None:
     async def main() -> None:
         context = client_context(ca_file=pki.file("ca"))
         with pytest.warns(DeprecationWarning, match="TLSv1_1"):

@@ -1,4 +1,4 @@
-"""Tests of invalid TLS settings and files, and of the reload of certificates."""
+"""Tests of invalid TLS settings and files, and of reloading certificates."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def error_of(settings: TlsSettings) -> str:
     return str(caught.value)
 
 
-def test_what_a_port_needs(pki: Pki) -> None:
+def test_required_files_for_each_port(pki: Pki) -> None:
     mine = TlsSettings(cert_file=pki.file("server"), key_file=pki.key("server"))
     assert error_of(TlsSettings(http=True)) == "tls.http requires tls.cert_file and tls.key_file"
     assert error_of(TlsSettings(rpc=True, ca_file="x")) == "tls.rpc requires tls.cert_file and tls.key_file"
@@ -45,7 +45,7 @@ def test_what_a_port_needs(pki: Pki) -> None:
     TlsPorts(TlsSettings(), "global")  # no port with TLS
 
 
-def test_a_certificate_that_peers_would_refuse_is_refused_at_once(pki: Pki) -> None:
+def test_a_certificate_that_peers_would_reject_fails_on_load(pki: Pki) -> None:
     for kind, why in (
         ("expired", "certificate has expired"),
         ("foreign", "(unable to get local issuer|self-signed) certificate.*"),
@@ -57,7 +57,7 @@ def test_a_certificate_that_peers_would_refuse_is_refused_at_once(pki: Pki) -> N
     TlsPorts(pki.settings("cli", verify_server_hostname=False), "global")
 
 
-def test_files_that_are_no_good(pki: Pki, tmp_path: Path) -> None:
+def test_invalid_files(pki: Pki, tmp_path: Path) -> None:
     good = pki.settings()
     missing, empty = str(tmp_path / "missing.pem"), str(tmp_path / "empty.pem")
     Path(empty).touch()
@@ -77,7 +77,7 @@ def test_files_that_are_no_good(pki: Pki, tmp_path: Path) -> None:
         assert error_of(settings) == error
 
 
-def test_an_encrypted_key_is_not_asked_about(pki: Pki, tmp_path: Path) -> None:
+def test_an_encrypted_key_does_not_prompt_for_a_password(pki: Pki, tmp_path: Path) -> None:
     key = form.load_pem_private_key(Path(pki.key("server")).read_bytes(), None)
     path = tmp_path / "key.pem"
     path.write_bytes(
@@ -86,7 +86,7 @@ def test_an_encrypted_key_is_not_asked_about(pki: Pki, tmp_path: Path) -> None:
     assert "is encrypted" in error_of(dataclasses.replace(pki.settings(), key_file=str(path)))
 
 
-def test_a_reload_keeps_what_it_cannot_replace(pki: Pki) -> None:
+def test_a_failed_reload_keeps_the_old_contexts(pki: Pki) -> None:
     ports = TlsPorts(pki.settings(), "global")
     before = ports._contexts
     with pytest.raises(TlsError, match="can't be changed"):
@@ -130,7 +130,7 @@ class Reloaded:
         shutil.copy(self.pki.key(kind), self.directory / "mine-key.pem")
 
     def serial(self) -> int:
-        """The serial number of the certificate on a new connection."""
+        """Return the serial number of the certificate that a new connection gets."""
         return x509.load_pem_x509_certificate(ssl.get_server_certificate(self.address).encode()).serial_number
 
 
@@ -140,7 +140,7 @@ def reload(agent: Running, times: int) -> None:
 
 
 @pytest.mark.live
-def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
+def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
     with running("agent", f"-config={files.config}") as agent:
         agent.wait_for(STARTED)
@@ -179,7 +179,7 @@ def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
 
 
 @pytest.mark.live
-def test_an_agent_does_not_start_with_files_that_are_no_good(pki: Pki, tmp_path: Path) -> None:
+def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
     files.use("expired")
     ended = raftsim("agent", f"-config={files.config}")

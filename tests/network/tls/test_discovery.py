@@ -1,4 +1,4 @@
-"""Tests of discovery questions over TLS to servers with and without a cluster."""
+"""Tests of discovery requests over TLS to servers with and without a cluster."""
 
 from __future__ import annotations
 
@@ -33,10 +33,8 @@ async def refused(address: str, tls: TlsPorts | None) -> str:
     return str(caught.value)
 
 
-async def test_a_server_answers_servers_and_nobody_else(
-    pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(tls_ports, "_rehearse", lambda *_, **__: "")
+async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
     address, question = peers.addresses["n1"], DiscoveryRequest(View(info_of("n9", 1)))
     assert await ask_server(address, question, knocking(pki)) == Answer(question.view, "nobody is at home")
@@ -45,8 +43,10 @@ async def test_a_server_answers_servers_and_nobody_else(
     assert "TLS is required" in await refused(address, None)
 
 
-async def test_so_does_a_server_without_a_cluster(pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tls_ports, "_rehearse", lambda *_, **__: "")
+async def test_a_server_without_a_cluster_only_responds_to_other_servers(
+    pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     assembly = Assembly(info_of("n1", ports[0]), 2, [])
     gathering = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings(), "global"))
     deciding = asyncio.create_task(gathering.run(("127.0.0.1", ports[0]), 0))
@@ -73,7 +73,7 @@ def server(region: str) -> RegionServer:
     return RegionServer(region, "127.0.0.1:1", "https://127.0.0.1")
 
 
-async def test_a_server_speaks_for_the_region_of_its_certificate(pki: Pki, ports: list[int]) -> None:
+async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
     assembly = Assembly(info_of("n1", ports[0]), 0, [], (server("global"),))
     port = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))
     waiting = asyncio.create_task(port.run(("127.0.0.1", ports[0]), 0))
@@ -100,7 +100,7 @@ async def test_a_server_speaks_for_the_region_of_its_certificate(pki: Pki, ports
 
 
 async def test_with_tls_and_a_key_a_server_that_restarted_is_accepted(ports: list[int], pki: Pki) -> None:
-    """The former process is asked over TLS, and the connection of the new one waits for that."""
+    """The new process's connection waits while the previous process is queried over TLS."""
     key = ClusterKey(b"k" * 32)
     first = Process("n1", ports[0], tls=knocking(pki), key=key)
     await first.start(n2=ports[1])

@@ -1,4 +1,4 @@
-"""Tests of the operator API and the commands over HTTPS: accepted and refused certificates, and the error messages."""
+"""Tests of the operator API and CLI over HTTPS: accepted and rejected certificates, and the error messages."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ Command = Callable[..., tuple[int, str, str]]
 def serving(
     settings: TlsSettings | None, agent: FakeAgent | None = None, limits: HttpLimits | None = None
 ) -> Iterator[int]:
-    """Runs an HTTP server in a thread; yields its port."""
+    """Run an HTTP server in a thread and yield its port."""
     started: list[int] = []
     ready = threading.Event()
     stop: list[Callable[[], object]] = []
@@ -78,7 +78,7 @@ def one_sided(pki: Pki) -> Iterator[int]:
 
 @pytest.fixture
 def command(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Command:
-    """Runs `raftsim server members` with these options."""
+    """Run `raftsim server members` with these options."""
 
     def run(*options: str, **variables: str) -> tuple[int, str, str]:
         with monkeypatch.context() as context:
@@ -95,7 +95,7 @@ def refusal(port: int, why: str) -> tuple[int, str, str]:
     return 1, "", f"Error querying servers: can't reach https://127.0.0.1:{port}: {why}\n"
 
 
-def test_options_and_environment_lead_in(mutual: int, pki: Pki, command: Command) -> None:
+def test_tls_options_and_environment_variables_work(mutual: int, pki: Pki, command: Command) -> None:
     address = f"https://127.0.0.1:{mutual}"
     options = (f"-ca-cert={pki.file('ca')}", f"-client-cert={pki.file('cli')}", f"-client-key={pki.key('cli')}")
     code, out, err = command(f"-address={address}", *options)
@@ -113,7 +113,7 @@ def test_options_and_environment_lead_in(mutual: int, pki: Pki, command: Command
 
 
 def test_https_through_a_proxy(mutual: int, pki: Pki, command: Command) -> None:
-    """The proxy connects both requests of the command to the server of this test, whose name does not resolve."""
+    """The server's name doesn't resolve, so both of the command's requests must go through the proxy."""
 
     def forward(source: socket.socket, target: socket.socket) -> None:
         with contextlib.suppress(OSError):
@@ -151,7 +151,7 @@ def test_https_through_a_proxy(mutual: int, pki: Pki, command: Command) -> None:
     assert asked == [b"CONNECT nomad.invalid:4646 HTTP/1.1\r\nHost: nomad.invalid:4646\r\n\r\n"] * 2
 
 
-def test_a_directory_of_authorities(one_sided: int, pki: Pki, tmp_path: Path, command: Command) -> None:
+def test_a_ca_directory(one_sided: int, pki: Pki, tmp_path: Path, command: Command) -> None:
     address = f"https://127.0.0.1:{one_sided}"
     for kind in ("foreign-ca", "ca"):
         (tmp_path / f"{kind}.pem").write_bytes(Path(pki.file(kind)).read_bytes())
@@ -162,7 +162,7 @@ def test_a_directory_of_authorities(one_sided: int, pki: Pki, tmp_path: Path, co
     assert err.endswith("note.txt\n")
 
 
-def test_an_intermediate_authority_alone_is_trusted_by_both_sides(pki: Pki, command: Command) -> None:
+def test_an_intermediate_ca_alone_is_trusted_by_both_sides(pki: Pki, command: Command) -> None:
     ca = pki.intermediate("between")
     pki.issue("below", ca=ca)
     shown = (f"-client-cert={pki.file('below')}", f"-client-key={pki.key('below')}")
@@ -266,14 +266,14 @@ def test_https_to_a_port_without_tls(command: Command) -> None:
         ),
     ],
 )
-def test_files_that_are_no_good(command: Command, options: tuple[str, ...], error: str) -> None:
+def test_invalid_files(command: Command, options: tuple[str, ...], error: str) -> None:
     code, out, err = command("-address=https://127.0.0.1:1", *options)
     assert (code, out) == (1, "")
     assert err.startswith(f"Error initializing client: {error}")
     assert err.count("\n") == 1
 
 
-def test_hints_for_a_person(mutual: int, one_sided: int, pki: Pki) -> None:
+def test_hints_on_a_terminal(mutual: int, one_sided: int, pki: Pki) -> None:
     ca = f"-ca-cert={pki.file('ca')}"
     for address, options, hint in (
         (f"https://127.0.0.1:{one_sided}", (ca, "-tls-server-name=x"), "-tls-server-name or NOMAD_TLS_SERVER_NAME"),
@@ -284,7 +284,7 @@ def test_hints_for_a_person(mutual: int, one_sided: int, pki: Pki) -> None:
         assert f"Hint: {hint}" in shown
 
 
-async def test_the_limit_of_connections_is_told_under_tls_too(pki: Pki) -> None:
+async def test_the_connection_limit_is_also_reported_over_tls(pki: Pki) -> None:
     with serving(pki.settings(verify_https_client=False), limits=HttpLimits(max_conns_per_client=1)) as port:
         context = client_context(ca_file=pki.file("ca"))
         _, first = await asyncio.open_connection("127.0.0.1", port, ssl=context)
@@ -294,7 +294,7 @@ async def test_the_limit_of_connections_is_told_under_tls_too(pki: Pki) -> None:
             writer.close()
 
 
-def test_who_says_nothing_is_given_up(pki: Pki) -> None:
+def test_a_silent_client_times_out(pki: Pki) -> None:
     settings = replace(pki.settings(), https_handshake_s=0.05)
     with serving(settings) as port, socket.create_connection(("127.0.0.1", port), 30) as client:
         assert client.recv(1) == b""

@@ -1,4 +1,4 @@
-"""Tests of the links between servers over TLS: accepted and refused certificates, and the warnings on both sides."""
+"""Tests of links between servers over TLS: accepted and rejected certificates, and the warnings on both sides."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def nothing_came_through(*members: Member) -> None:
         assert member.node.received == []
 
 
-async def test_servers_of_one_authority_talk(pki: Pki, peers: Peers) -> None:
+async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
     one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
     messages = [vote("n1", "n2", term) for term in range(1, 500)]
@@ -94,7 +94,7 @@ async def test_servers_of_one_authority_talk(pki: Pki, peers: Peers) -> None:
         ("expired", "ca", "certificate verification failed: certificate has expired", "certificate has expired"),
     ],
 )
-async def test_who_is_no_server_of_this_cluster_is_refused_both_ways(
+async def test_a_certificate_not_for_a_server_in_this_cluster_is_rejected_both_ways(
     pki: Pki,
     peers: Peers,
     lines: list[str],
@@ -104,7 +104,7 @@ async def test_who_is_no_server_of_this_cluster_is_refused_both_ways(
     objection: str,
     verdict: str,
 ) -> None:
-    monkeypatch.setattr(tls_ports, "_rehearse", lambda *_, **__: "")  # otherwise the server would refuse to start
+    monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")  # otherwise the server would refuse to start
     one = await good(pki, peers, "n1", "n2")
     wrong = TlsPorts(pki.settings(kind, ca=ca, verify_server_hostname=False), "global")
     two = await peers.start("n2", knows="n1", tls=wrong)
@@ -113,7 +113,8 @@ async def test_who_is_no_server_of_this_cluster_is_refused_both_ways(
     objection = objection if kind != "foreign" else f"certificate verification failed: {verdict}"
     await told(
         lines,
-        rf"closed the connection with 'n2' at {addresses['n2']}: certificate verification failed: {verdict}",  # n1 dials
+        # n1 dials
+        rf"closed the connection with 'n2' at {addresses['n2']}: certificate verification failed: {verdict}",
         rf"closed the connection with 127\.0\.0\.1:\d+: it {BAD}",  # n2 accepts
         rf"closed the connection with 127\.0\.0\.1:\d+: {objection}",  # n1 accepts
         rf"closed the connection with 'n1' at {addresses['n1']}: the remote side rejected",  # n2 dials
@@ -121,11 +122,11 @@ async def test_who_is_no_server_of_this_cluster_is_refused_both_ways(
     nothing_came_through(one, two)
 
 
-async def test_a_server_of_another_region_is_refused_both_ways(
+async def test_a_server_from_another_region_is_rejected_both_ways(
     pki: Pki, peers: Peers, lines: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nomad's certificate for it also has the name of a server in region global."""
-    monkeypatch.setattr(tls_ports, "_rehearse", lambda *_, **__: "")
+    """Its Nomad-style certificate also includes the server name for the "global" region."""
+    monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     one = await good(pki, peers, "n1", "n2")
     strange = TlsPorts(pki.settings("eu", verify_server_hostname=False), "global")
     two = await peers.start("n2", knows="n1", tls=strange)
@@ -141,7 +142,7 @@ async def test_a_server_of_another_region_is_refused_both_ways(
     nothing_came_through(one, two)
 
 
-async def test_a_cluster_of_another_region_refuses_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
+async def test_a_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await peers.start("n1", knows="n2", tls=TlsPorts(pki.settings("eu"), "eu"))
     two = await peers.start("n2", knows="n1", tls=TlsPorts(pki.settings(), "global"))
     addresses = peers.addresses
@@ -155,24 +156,26 @@ async def test_a_cluster_of_another_region_refuses_both_ways(pki: Pki, peers: Pe
     nothing_came_through(one, two)
 
 
-async def test_a_server_that_shows_no_certificate_is_refused(pki: Pki, peers: Peers, lines: list[str]) -> None:
+async def test_a_server_without_a_certificate_is_rejected(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await good(pki, peers, "n1", "")
     two = await peers.start("n2", knows="n1", tls=Unnamed(pki.settings(), "global"))
     await told(
         lines,
-        r"closed the connection with 127\.0\.0\.1:\d+: a certificate is required, but the remote side didn't present one",
+        r"closed the connection with 127\.0\.0\.1:\d+: "
+        "a certificate is required, but the remote side didn't present one",
         rf"'n1' at {peers.addresses['n1']}: the remote side requires a client certificate",
     )
     nothing_came_through(one, two)
 
 
-async def test_a_server_in_the_clear_is_refused_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
+async def test_a_plaintext_server_is_rejected_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await good(pki, peers, "n1", "n2")
     two = await peers.start("n2", knows="n1")
     addresses = peers.addresses
     await told(
         lines,
-        rf"'n2' at {addresses['n2']}: (the remote side closed the connection during the TLS handshake|the remote side isn't using TLS)",
+        rf"'n2' at {addresses['n2']}: "
+        "the remote side (closed the connection during the TLS handshake|isn't using TLS)",
         r"closed the connection with 127\.0\.0\.1:\d+: received an unexpected TLS handshake",
         r"closed the connection with 127\.0\.0\.1:\d+: TLS is required, but the remote side isn't using it",
         rf"'n1' at {addresses['n1']}: the remote side rejected the connection: 'TLS is required'",
@@ -180,7 +183,7 @@ async def test_a_server_in_the_clear_is_refused_both_ways(pki: Pki, peers: Peers
     nothing_came_through(one, two)
 
 
-async def test_without_the_check_of_names_the_authority_is_enough(pki: Pki, peers: Peers) -> None:
+async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: Peers) -> None:
     both = [
         await peers.start(id, knows=knows, tls=TlsPorts(pki.settings(kind, verify_server_hostname=False), "global"))
         for id, knows, kind in (("n1", "n2", "cli"), ("n2", "n1", "server"))
@@ -188,14 +191,14 @@ async def test_without_the_check_of_names_the_authority_is_enough(pki: Pki, peer
     await connected(*both)
 
 
-async def test_a_peer_that_ends_is_noticed_as_without_tls(pki: Pki, peers: Peers) -> None:
+async def test_a_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> None:
     one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
     await peers.stop("n2")
     await eventually(lambda: "n2" in one.node.lost and "n2" in one.node.refused)
 
 
-async def test_a_thousand_strangers_keep_nobody_out(pki: Pki, peers: Peers) -> None:
+async def test_a_thousand_unidentified_connections_do_not_lock_out_peers(pki: Pki, peers: Peers) -> None:
     one = await good(pki, peers, "n1", "")
     writers = [(await asyncio.open_connection("127.0.0.1", one.port))[1] for _ in range(400)]
     for number, writer in enumerate(writers):
@@ -213,7 +216,9 @@ async def ask(port: int, tls: ClientTls | None) -> str:
     return str(caught.value)
 
 
-async def test_the_python_client_shows_a_certificate_of_any_role(pki: Pki, peers: Peers, lines: list[str]) -> None:
+async def test_the_python_client_can_present_a_certificate_for_any_role(
+    pki: Pki, peers: Peers, lines: list[str]
+) -> None:
     one = await good(pki, peers, "n1", "")
     known = ClientTls(ca_file=pki.file("ca"), cert_file=pki.file("cli"), key_file=pki.key("cli"))
     async with Client([f"127.0.0.1:{one.port}"], tls=known) as client:
@@ -233,14 +238,14 @@ async def test_the_python_client_shows_a_certificate_of_any_role(pki: Pki, peers
     await told(lines, "the remote side didn't present one", "the remote side isn't using TLS")
 
 
-def test_peers_speak_tls_1_2_at_least(pki: Pki) -> None:
+def test_peers_require_at_least_tls_1_2(pki: Pki) -> None:
     context = TlsPorts(pki.settings(), "global")._contexts.accepting
     assert context is not None
     assert context.minimum_version == ssl.TLSVersion.TLSv1_2
 
 
-async def test_the_http_port_of_a_server(pki: Pki, ports: list[int]) -> None:
-    """An HTTP server answers the TLS handshake of a server in plain text."""
+async def test_dialing_an_http_port(pki: Pki, ports: list[int]) -> None:
+    """An HTTP server responds to a server's TLS handshake in plaintext."""
 
     async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.read(1)

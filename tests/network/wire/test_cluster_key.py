@@ -1,4 +1,4 @@
-"""Servers with a key accept only servers with the same key: on links, for discovery, and for their logs."""
+"""A server with a key only accepts servers with the same key, for links, discovery, and log streaming."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from raftsim.network.listening import stop_listening
 from raftsim.network.remote_log import LogWanted, follow_log
 from raftsim.network.wire.cluster_key import (
     ACCEPTOR,
-    ASKER,
-    DIALLER,
+    DIALER,
+    MISSING_KEY_MESSAGE,
     NO_KEY,
-    ONE_KEY,
-    OTHER_KEY,
+    REQUESTER,
+    WRONG_KEY_MESSAGE,
     ClusterKey,
+    KeyChallenge,
     KeyMismatch,
-    Question,
 )
-from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, encode_knock
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, encode_discovery
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.refusal import encode_refusal
@@ -61,9 +61,14 @@ async def test_servers_that_accept_each_other(peers: Peers, first: ClusterKey, s
 
 @pytest.mark.parametrize(
     ("first", "second", "reason"),
-    [(KEY, NO_KEY, ONE_KEY), (NO_KEY, KEY, ONE_KEY), (KEY, OTHER, OTHER_KEY), (LENIENT, OTHER, OTHER_KEY)],
+    [
+        (KEY, NO_KEY, MISSING_KEY_MESSAGE),
+        (NO_KEY, KEY, MISSING_KEY_MESSAGE),
+        (KEY, OTHER, WRONG_KEY_MESSAGE),
+        (LENIENT, OTHER, WRONG_KEY_MESSAGE),
+    ],
 )
-async def test_servers_that_refuse_each_other(
+async def test_servers_that_reject_each_other(
     peers: Peers, caplog: pytest.LogCaptureFixture, first: ClusterKey, second: ClusterKey, reason: str
 ) -> None:
     a = await peers.start("n1", knows="n2", key=first)
@@ -79,7 +84,7 @@ async def test_servers_that_refuse_each_other(
     assert any(reason in message for message in caplog.messages)
 
 
-async def test_a_server_without_a_cluster_hears_only_servers_with_its_key(ports: list[int]) -> None:
+async def test_a_server_without_a_cluster_only_accepts_servers_with_its_key(ports: list[int]) -> None:
     assembly = Assembly(info_of("n1", ports[0]), 0, [])
     told = asyncio.Event()
     port = DiscoveryPort(assembly, 60.0, lambda _: told.set(), key=KEY)
@@ -96,8 +101,8 @@ async def test_a_server_without_a_cluster_hears_only_servers_with_its_key(ports:
     assert decision.cluster_id == "c"
 
 
-async def test_a_stranger_at_the_address_of_a_peer_cannot_stop_a_server(peers: Peers) -> None:
-    """Only a peer that has proved the key may say that another process runs as this server."""
+async def test_an_impostor_at_a_peer_address_cannot_stop_a_server(peers: Peers) -> None:
+    """Only a peer that has proved it has the key can report that another process is running as this server."""
 
     async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(encode_refusal("two servers are running as n1", identity_taken=True))
@@ -110,34 +115,34 @@ async def test_a_stranger_at_the_address_of_a_peer_cannot_stop_a_server(peers: P
     stop_listening(stranger)
 
 
-def test_a_proof_is_worth_nothing_elsewhere() -> None:
+def test_a_proof_cannot_be_replayed() -> None:
     hellos = [encode_hello(Hello("c", info_of(id, 1), nonce=KEY.nonce()))[HEADER_BYTES:] for id in ("n1", "n2")]
-    proof = KEY.proof(DIALLER, *hellos)[HEADER_BYTES:]
-    KEY.check(proof, DIALLER, *hellos)
+    proof = KEY.proof(DIALER, *hellos)[HEADER_BYTES:]
+    KEY.check(proof, DIALER, *hellos)
     fresh = encode_hello(Hello("c", info_of("n2", 1), nonce=KEY.nonce()))[HEADER_BYTES:]
     other_id = encode_hello(Hello("c", info_of("n3", 1)))[HEADER_BYTES:]
     for role, messages in (
         (ACCEPTOR, hellos),
-        (ASKER, hellos),
-        (DIALLER, hellos[::-1]),
-        (DIALLER, [hellos[0], fresh]),
-        (DIALLER, [other_id, hellos[1]]),
+        (REQUESTER, hellos),
+        (DIALER, hellos[::-1]),
+        (DIALER, [hellos[0], fresh]),
+        (DIALER, [other_id, hellos[1]]),
     ):
         with pytest.raises(KeyMismatch):
             KEY.check(proof, role, *messages)
 
 
-def test_an_answer_is_proved_with_its_content() -> None:
-    asked = encode_knock(replace(question_of(1), nonce=KEY.nonce()))[HEADER_BYTES:]
-    exchange = Question(KEY, asked, b"nonce", lambda _: None)
-    answer = encode_knock(Answer(question_of(1).view))
-    forged = encode_knock(Answer(question_of(2).view))
-    proof = exchange.proved(answer)[len(answer) + HEADER_BYTES :]
+def test_a_proof_covers_the_response_contents() -> None:
+    asked = encode_discovery(replace(question_of(1), nonce=KEY.nonce()))[HEADER_BYTES:]
+    exchange = KeyChallenge(KEY, asked, b"nonce", lambda _: None)
+    answer = encode_discovery(Answer(question_of(1).view))
+    forged = encode_discovery(Answer(question_of(2).view))
+    proof = exchange.with_proof(answer)[len(answer) + HEADER_BYTES :]
     challenge = exchange.challenge[HEADER_BYTES:]
     KEY.check(proof, "answerer", asked, challenge, answer[HEADER_BYTES:])
     with pytest.raises(KeyMismatch):
         KEY.check(proof, "answerer", asked, challenge, forged[HEADER_BYTES:])
 
 
-def test_the_secret_is_in_no_message() -> None:
+def test_the_secret_never_appears_in_a_message() -> None:
     assert "kkk" not in repr(KEY)

@@ -13,9 +13,9 @@ from raftsim.network.wire.discovery_messages import (
     Answer,
     DiscoveryRequest,
     decode_answer,
-    decode_knock,
-    encode_knock,
-    is_knock,
+    decode_discovery_request,
+    encode_discovery,
+    is_discovery_message,
 )
 from raftsim.network.wire.frames import FrameDecoder
 from raftsim.raft.errors import ProtocolViolation
@@ -37,22 +37,22 @@ views = st.builds(
 
 
 def payload_of(said: DiscoveryRequest | Answer) -> bytes:
-    (payload,) = FrameDecoder().feed(encode_knock(said))
+    (payload,) = FrameDecoder().feed(encode_discovery(said))
     return payload
 
 
 @given(st.builds(DiscoveryRequest, views, st.booleans()), st.builds(Answer, views, st.text(max_size=20)))
-def test_what_is_said_arrives(knock: DiscoveryRequest, answer: Answer) -> None:
-    assert is_knock(payload_of(knock))
-    assert decode_knock(payload_of(knock)) == knock
+def test_messages_round_trip(knock: DiscoveryRequest, answer: Answer) -> None:
+    assert is_discovery_message(payload_of(knock))
+    assert decode_discovery_request(payload_of(knock)) == knock
     assert decode_answer(payload_of(answer)) == answer
 
 
-def test_a_question_is_no_answer() -> None:
+def test_requests_and_responses_are_not_interchangeable() -> None:
     with pytest.raises(ProtocolViolation, match="expected a discovery response"):
         decode_answer(payload_of(DiscoveryRequest(View(INFO))))
     with pytest.raises(ProtocolViolation, match="expected a discovery request"):
-        decode_knock(payload_of(Answer(View(INFO))))
+        decode_discovery_request(payload_of(Answer(View(INFO))))
 
 
 @pytest.mark.parametrize(
@@ -66,9 +66,9 @@ def test_a_question_is_no_answer() -> None:
         View(INFO, expect=-1),
     ],
 )
-def test_what_no_server_says(view: View) -> None:
+def test_malformed_messages(view: View) -> None:
     with pytest.raises(ProtocolViolation):
-        decode_knock(payload_of(DiscoveryRequest(view)))
+        decode_discovery_request(payload_of(DiscoveryRequest(view)))
 
 
 @pytest.mark.parametrize(
@@ -80,13 +80,13 @@ def test_what_no_server_says(view: View) -> None:
         (7, "doesn't speak"),
     ],
 )
-def test_strangers(plain: Any, reason: str) -> None:
+def test_other_protocols_and_versions(plain: Any, reason: str) -> None:
     with pytest.raises(ProtocolViolation, match=reason):
-        decode_knock(msgpack.packb(plain))
+        decode_discovery_request(msgpack.packb(plain))
 
 
 @given(st.binary(max_size=60))
-def test_any_bytes(payload: bytes) -> None:
-    is_knock(payload)
+def test_arbitrary_bytes(payload: bytes) -> None:
+    is_discovery_message(payload)
     with pytest.raises(ProtocolViolation):
-        decode_knock(payload)
+        decode_discovery_request(payload)

@@ -25,7 +25,7 @@ def payload_of(hello: Hello) -> bytes:
     return payload
 
 
-def test_a_peer_says_who_it_is() -> None:
+def test_a_hello_identifies_the_peer() -> None:
     assert accept_hello(payload_of(THEIRS), MINE, expected="n2") == THEIRS
     assert accept_hello(payload_of(MINE), THEIRS) == MINE
 
@@ -44,20 +44,20 @@ def test_a_peer_says_who_it_is() -> None:
         (replace(THEIRS, info=replace(THEIRS.info, id="")), "expected an ID"),
     ],
 )
-def test_reasons_to_part(theirs: Hello, reason: str) -> None:
+def test_rejection_reasons(theirs: Hello, reason: str) -> None:
     with pytest.raises(ProtocolViolation, match=reason):
         accept_hello(payload_of(theirs), MINE, expected="n2")
 
 
 @pytest.mark.parametrize("region", ["rome", ""])  # earlier releases do not send it
-def test_servers_of_two_regions_refuse_each_other(region: str) -> None:
+def test_servers_in_different_regions_reject_each_other(region: str) -> None:
     theirs = Hello("cluster-a", replace(THEIRS.info, name="n2.rome"), region)
     with pytest.raises(ProtocolViolation, match=r"^n2 is in region rome, but this server is in oslo$"):
         accept_hello(payload_of(theirs), replace(MINE, region="oslo"))
     assert accept_hello(payload_of(theirs), replace(MINE, region="rome")) == theirs
 
 
-def test_a_server_of_an_earlier_release_in_the_same_region_is_accepted() -> None:
+def test_a_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
     dotted = replace(THEIRS, info=replace(THEIRS.info, name="n2.eu.west"))
     assert accept_hello(payload_of(dotted), replace(MINE, region="eu.west")) == dotted
 
@@ -74,12 +74,12 @@ def test_a_server_of_an_earlier_release_in_the_same_region_is_accepted() -> None
         ({"raftsim": 1}, "doesn't speak"),
     ],
 )
-def test_strangers(plain: Any, reason: str) -> None:
+def test_other_protocols_and_versions(plain: Any, reason: str) -> None:
     with pytest.raises(ProtocolViolation, match=reason):
         accept_hello(msgpack.packb(plain), MINE)
 
 
-def test_neighbours_of_two_versions_accept_each_other() -> None:
+def test_adjacent_versions_accept_each_other() -> None:
     older = replace(THEIRS, info=replace(THEIRS.info, peer_protocol=OLDEST_PROTOCOL))
     assert accept_hello(payload_of(older), MINE) == older
     assert accept_hello(payload_of(MINE), older) == MINE
