@@ -54,7 +54,7 @@ def test_a_tunnel() -> None:
         assert head == b"CONNECT [::1]:4646 HTTP/1.1\r\nHost: [::1]:4646"
         assert login == f"{LOGIN['Proxy-Authorization']}\r\n\r\n".encode()
         theirs.sendall(b"HTTP/1.1 403 Forbidden\r\n\r\n")
-        with pytest.raises(ProxyError, match="the proxy p:1 refuses: 403 Forbidden"):
+        with pytest.raises(ProxyError, match="proxy p:1 rejected the connection: 403 Forbidden"):
             HttpProxy("p", 1).tunnel(ours, "a", 1)
         theirs.shutdown(socket.SHUT_WR)
         with pytest.raises(ProxyError, match="the proxy p:1 closed the connection"):

@@ -56,7 +56,7 @@ def test_a_damaged_build_is_reported_and_not_used(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "raftsim", "compile"]
     again = subprocess.run(command, capture_output=True, text=True, env=environment | {"CC": "nocc"}, check=False)
     assert (again.returncode, again.stdout) == (1, "")  # it tries to
-    assert "'nocc' is missing" in again.stderr
+    assert "'nocc' not found" in again.stderr
 
 
 def test_only_gcc_builds_with_counts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -83,7 +83,7 @@ def test_without_counts_the_build_goes_on(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 @pytest.mark.parametrize(
-    ("missing", "hint"), [("mypyc", "pip install 'raftsim[compiled]'"), ("compiler", "'nocc' is missing")]
+    ("missing", "hint"), [("mypyc", "pip install 'raftsim[compiled]'"), ("compiler", "'nocc' not found")]
 )
 def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, missing: str, hint: str) -> None:
     if missing == "mypyc":

@@ -276,8 +276,16 @@ def test_invalid_files(command: Command, options: tuple[str, ...], error: str) -
 def test_hints_on_a_terminal(mutual: int, one_sided: int, pki: Pki) -> None:
     ca = f"-ca-cert={pki.file('ca')}"
     for address, options, hint in (
-        (f"https://127.0.0.1:{one_sided}", (ca, "-tls-server-name=x"), "-tls-server-name or NOMAD_TLS_SERVER_NAME"),
-        (f"https://127.0.0.1:{mutual}", (ca,), "-client-cert and -client-key, or NOMAD_CLIENT_CERT"),
+        (
+            f"https://127.0.0.1:{one_sided}",
+            (ca, "-tls-server-name=x"),
+            "set the expected name, such as server.global.nomad, with -tls-server-name or NOMAD_TLS_SERVER_NAME",
+        ),
+        (
+            f"https://127.0.0.1:{mutual}",
+            (ca,),
+            "provide a client certificate with -client-cert and -client-key, or NOMAD_CLIENT_CERT",
+        ),
         (f"http://127.0.0.1:{mutual}", (), "the server uses TLS, so its address must start with https://"),
     ):
         _, shown = run_on_terminal("server", "members", f"-address={address}", *options)

@@ -115,7 +115,7 @@ async def test_a_certificate_not_for_a_server_in_this_cluster_is_rejected_both_w
         lines,
         # n1 dials
         rf"closed the connection with 'n2' at {addresses['n2']}: certificate verification failed: {verdict}",
-        rf"closed the connection with 127\.0\.0\.1:\d+: it {BAD}",  # n2 accepts
+        rf"closed the connection with 127\.0\.0\.1:\d+: the remote side {BAD}",  # n2 accepts
         rf"closed the connection with 127\.0\.0\.1:\d+: {objection}",  # n1 accepts
         rf"closed the connection with 'n1' at {addresses['n1']}: the remote side rejected",  # n2 dials
     )
@@ -149,7 +149,7 @@ async def test_a_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Pe
     await told(
         lines,
         rf"'n2' at {addresses['n2']}: certificate verification failed: Hostname mismatch.*'server\.eu\.nomad'",
-        rf"closed the connection with 127\.0\.0\.1:\d+: it {BAD}",
+        rf"closed the connection with 127\.0\.0\.1:\d+: the remote side {BAD}",
         r"closed the connection with 127\.0\.0\.1:\d+: the certificate is valid for .*, not server\.eu\.nomad",
         rf"'n1' at {addresses['n1']}: the certificate is for server\.eu\.nomad, a server in another region",
     )
@@ -235,7 +235,7 @@ async def test_the_python_client_can_present_a_certificate_for_any_role(
     )
     assert "Hostname mismatch" in await ask(one.port, misnamed)
     assert len(one.node.asked) == 1
-    await told(lines, "the remote side didn't present one", "the remote side isn't using TLS")
+    await told(lines, "the remote side didn't present one", "TLS is required, but")
 
 
 def test_peers_require_at_least_tls_1_2(pki: Pki) -> None:

@@ -40,7 +40,7 @@ def test_a_hello_identifies_the_peer() -> None:
         (replace(THEIRS, info=MINE.info), "the peer has the same ID as this server"),
         (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "expected server 'n2', but reached 'n3'"),
         (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "invalid address 'nowhere'"),
-        (replace(THEIRS, info=replace(THEIRS.info, raft_protocol=-1)), "not a number"),
+        (replace(THEIRS, info=replace(THEIRS.info, raft_protocol=-1)), "expected a non-negative"),
         (replace(THEIRS, info=replace(THEIRS.info, id="")), "expected an ID"),
     ],
 )
