@@ -57,7 +57,7 @@ def test_a_tunnel() -> None:
         with pytest.raises(ProxyError, match="proxy p:1 rejected the connection: 403 Forbidden"):
             HttpProxy("p", 1).tunnel(ours, "a", 1)
         theirs.shutdown(socket.SHUT_WR)
-        with pytest.raises(ProxyError, match="the proxy p:1 closed the connection"):
+        with pytest.raises(ProxyError, match="proxy p:1 closed the connection"):
             HttpProxy("p", 1).tunnel(ours, "a", 1)
 
 
