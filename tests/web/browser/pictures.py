@@ -28,11 +28,13 @@ def open_run(page: Page, *args: str) -> None:
         subprocess.run([*RAFTSIM, "run", *args, f"-trace={trace}"], stdout=subprocess.DEVNULL, check=False)
         page.locator("#file").set_input_files(trace)
         expect(page.get_by_role("heading", level=1)).to_have_text(args[0])
-        expect(page.locator("#facts .verdict")).to_be_visible()  # the trace is read completely
+        expect(page.locator("#facts .verdict")).to_be_visible()  # the trace has fully loaded
+        page.keyboard.press("Home")  # the URL may still hold the tour's position
 
 
 def figure_8(page: Page) -> None:
     open_run(page, "figure-8", "-seed=1", "-mutant=commit-prior-term")
+    page.keyboard.press("v")
     expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
     page.screenshot(path=FOLDER / "figure-8.png")
 
@@ -50,11 +52,13 @@ def rule(page: Page) -> None:
 def leader_isolated(page: Page) -> None:
     open_run(page, "leader-isolated", "-seed=5")
     page.keyboard.press("e")
+    expect(page.locator("#what")).to_contain_text("is the leader in term 1")
+    page.keyboard.press("e")
     expect(page.locator("#what")).to_contain_text("is the leader in term 2")
     page.screenshot(path=FOLDER / "leader-isolated.png")
 
 
-SCENES = {  # a stop of each lecture, by its text
+SCENES = {  # the caption of the stop to capture in each lecture
     "election": "Which server will ask",
     "split-vote": "Each has two of the four votes",
     "replication": "and the client gets its response",
@@ -81,7 +85,7 @@ def lecture(page: Page) -> None:
         page.screenshot(path=FOLDER / f"lecture-{name}.png")
 
 
-FIRST_MINUTE = (  # a text to wait for, and the server to touch then; else the button leads on
+FIRST_MINUTE = (  # the caption to wait for, and the server to click ("" clicks the button instead)
     ("Click the server to see", "n1"),
     ("The server is gone, and so is x", ""),
     ("will ask first", "n3"),
@@ -115,7 +119,7 @@ def live(page: Page) -> None:
     with subprocess.Popen([*RAFTSIM, "demo", "-http-port=0", "-rpc-port=0"], stdout=subprocess.PIPE, text=True) as demo:
         try:
             assert demo.stdout is not None
-            page.goto(next(line.split()[-1] for line in demo.stdout if "in the browser" in line))
+            page.goto(next(line.split()[-1] for line in demo.stdout if "Web UI:" in line))
             leader.click(button="right")
             page.get_by_role("button", name="Kill").press("x")
             expect(page.get_by_role("button", name=re.compile(r"^n\d, down"))).to_be_visible()
@@ -133,7 +137,7 @@ def report(page: Page) -> None:
         run = [*RAFTSIM, "run", "leader-isolated", "-seed=7", f"-report={file}"]
         subprocess.run(run, stdout=subprocess.DEVNULL, check=True)
         page.goto(file.as_uri())
-        page.screenshot(path=FOLDER / "report-servers.png", clip={"x": 150, "y": 0, "width": 1140, "height": 540})
+        page.screenshot(path=FOLDER / "report-servers.png", clip={"x": 150, "y": 0, "width": 1140, "height": 556})
 
 
 PICTURES = {

@@ -13,13 +13,9 @@ import { stop } from "./stops.js";
 export function oneServer(run) {
   const [stored, lost] = run.markers.by.caption;
   return [
-    stop(
-      stored,
-      "This server is storing a value for you: x = 5. But machines fail. Click the server to see what happens.",
-      {
-        clickable: ["n1"],
-      },
-    ),
+    stop(stored, "This server is storing x = 5 for you. But machines fail. Click the server to see what happens.", {
+      clickable: ["n1"],
+    }),
     stop(lost, "The server is gone, and so is x. One server isn't enough.", { label: "Try three servers" }),
   ];
 }
