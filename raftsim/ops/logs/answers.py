@@ -1,4 +1,4 @@
-"""An answer for each incident: its cause, its outcome, the next step and the proof."""
+"""Diagnose each incident, reporting its cause, its outcome, what to do next, and the supporting log lines."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from raftsim.scenario.language import yaml_output
 from raftsim.trace.sentences import phrase, printable
 from raftsim.trace.server_names import Names
 
-SHOWN: Final = 30  # answers, as text and on the page
+SHOWN: Final = 30  # the maximum number of diagnoses in text and HTML output
 PROOF_LINES: Final = 4
-SHOWN_CHARS: Final = 300  # of a line of proof in a terminal
+SHOWN_CHARS: Final = 300  # the maximum length of a quoted log line in the terminal
 LEVELS: Final = (FAULT, UNEXPLAINED, HARMLESS)
 _SHARED: Final = SENTENCES | {
     "stopped": phrase("fault", "stop", ["", "{server}"], Names({})),
@@ -35,9 +35,11 @@ _SHARED: Final = SENTENCES | {
 
 @dataclass(slots=True)
 class Answer:
-    """`level`: that of the cause, but an incident that lasts, or ends without a leader, is not harmless.
+    """The diagnosis of one incident.
 
-    `subject`: the servers and the cause, by which `repeats` are found: later incidents with the same answer.
+    `level` is normally the cause's level, but an incident is never treated as harmless if it drags on or ends without a
+    leader. `subject` identifies the cause and the servers involved. Later incidents with the same subject are collected
+    in `repeats`.
     """
 
     incident: Proofs
@@ -53,7 +55,11 @@ class Answer:
     repeats: list[Answer] = field(default_factory=list)
 
     def remarks(self) -> list[str]:
-        """The outcome, the repeats, the next step, other faults that one message proves, and harmless messages."""
+        """Return the notes that follow the cause.
+
+        They cover the outcome, any repeats, the next step, other faults that a single message proves, and harmless
+        messages.
+        """
         remarks = [self.incident.outcome()]
         if self.repeats:
             last = clock(self.repeats[-1].time, date=True)
@@ -91,7 +97,10 @@ class Answer:
 
 
 def answers(logs: Logs) -> list[Answer]:
-    """The unfinished and the gravest come first. One host may run several products, which are separate clusters."""
+    """Diagnose every incident, listing unresolved incidents first and then the most serious ones.
+
+    A host may run several products, so each product is treated as a separate cluster.
+    """
     by_product = defaultdict[str, list[Event]](list)
     servers = {event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")}
     named = next((event.product for event in logs.events if event.product in servers or not servers), "")
@@ -118,13 +127,15 @@ def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | 
     (first, *_), proven = found
     outcome = incident.elections[:1] or incident.of(*STANDS)[-1:]
     shown = {(event.file, event.number): event for event in [*found[0], *outcome]}
-    servers = {first.server, first["peer"]} - {""}  # a single line gets the nearest one by or about the same servers
+    # If the evidence is a single line, add the nearest line that involves the same servers for context.
+    servers = {first.server, first["peer"]} - {""}
     near = (e for e in incident.events if {e.server, e["peer"]} & servers and (e.file, e.number) not in shown)
     shown |= {(e.file, e.number): e for e in nsmallest(2 - len(shown), near, key=lambda e: abs(e.time - first.time))}
     proof = sorted(list(shown.values())[:PROOF_LINES], key=lambda event: (event.time, event.number))
     time = min(event.time for event in [*found[0], *outcome] if event is first or not event.voters)
     values = {**proven, "old": incident.old or "of that time", **_commands(product, first)}
-    since = max(time - 30 - seconds(first["duration"]), 1)  # a duration ends at the time of its line
+    # A logged duration ends at the line's timestamp, so the problem started that much earlier.
+    since = max(time - 30 - seconds(first["duration"]), 1)
     values |= {"since": clock(since, date=time - since > 3600) if time else "before these lines"}
     level, next_step = cause.level, cause.next
     trouble = incident.of(*STANDS, "no-leader", "no-commit", "behind")
@@ -150,7 +161,10 @@ def _harmless(events: Sequence[Event]) -> list[str]:
 
 
 def _commands(product: str, event: Event) -> dict[str, str]:
-    """The commands of the product. For an unknown product, those of the fallback without the program name."""
+    """Return the product's commands for use in templates.
+
+    If the product is unknown, use the fallback product's commands without the program name.
+    """
     facts = PRODUCTS.get(product, FALLBACK)
     promote = facts.commands["promote"] if facts.promote_by_id else ()
     add, remove = (
@@ -159,7 +173,8 @@ def _commands(product: str, event: Event) -> dict[str, str]:
     )
     commands = {
         **{name: getattr(facts, name) for name in ("members", "look", "health")},
-        "restore": facts.restore if product else "recover with the file peers.json",  # its place depends on the product
+        # The file's location depends on the product.
+        "restore": facts.restore if product else "recover with the file peers.json",
         "add": add,
         "remove": remove,
         "replace": f"Remove {event.server} with {remove}, empty its data directory, and add it again: {add}.",
@@ -168,7 +183,7 @@ def _commands(product: str, event: Event) -> dict[str, str]:
 
 
 def text(logs: Logs, found: list[Answer]) -> str:
-    """For a terminal, which the logs must not control."""
+    """Format the diagnoses for a terminal, making sure that control characters from the logs aren't printed."""
     paragraphs = [list(answer.lines()) for answer in found[:SHOWN]] or [nothing_found(logs)]
     paragraphs.append(notes(logs, found))
     return "\n\n".join("\n".join(printable(_plain(line)) for line in lines) for lines in paragraphs if lines)
@@ -188,7 +203,10 @@ def nothing_found(logs: Logs) -> list[str]:
 
 
 def scenario(answer: Answer) -> str:
-    """The cause on three servers with the default times of the product; "" if it has no steps."""
+    """Return a scenario that reproduces the cause, or "" if the cause has no steps.
+
+    The scenario uses three servers with the product's default timeouts.
+    """
     if not answer.cause.steps:
         return ""
     cluster: dict[str, object] = {"nodes": 3, **(answer.cause.cluster or {})}

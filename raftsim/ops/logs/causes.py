@@ -1,4 +1,7 @@
-"""Finds the cause of an incident. causes.toml has the causes; this file has the proofs that need several lines."""
+"""Determine the cause of an incident.
+
+The causes are defined in causes.toml. This module handles the ones that take more than one log line to establish.
+"""
 
 from __future__ import annotations
 
@@ -19,12 +22,13 @@ FAULT: Final = "fault"
 UNEXPLAINED: Final = "unexplained"
 HARMLESS: Final = "harmless"
 
-Proof = tuple[list[Event], Mapping[str, object]]  # the fields of the first event fill the words, too
+# The supporting events, and values for the cause's templates. The templates can also use the first event's fields.
+Proof = tuple[list[Event], Mapping[str, object]]
 
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """A row of causes.toml."""
+    """An entry in causes.toml."""
 
     name: str
     says: str
@@ -43,7 +47,10 @@ CAUSES: Final = [Cause(name, **row) for name, row in CAUSE_TABLE.items()]
 
 
 def _each(events: Iterable[Event], key: str = "") -> list[Event]:
-    """The first event of each server, or for each value of a field. Nine are more than a cluster has."""
+    """Return the first event for each server, or for each value of the field `key`.
+
+    The result is limited to nine events, which is more than a typical cluster has servers.
+    """
     first: dict[str, Event] = {}
     for event in events:
         first.setdefault(event[key] if key else event.server, event)
@@ -55,7 +62,7 @@ def _longest(events: list[Event]) -> list[Event]:
 
 
 def _missing(events: list[Event]) -> dict[str, str]:
-    """The peers that were not reached, and in parentheses the most telling reason for each one."""
+    """Return template values that list the unreachable peers, with the most informative reason for each in parentheses."""
     found = {(event["peer"], "timeout" if event.kind == "late" else event["reason"]) for event in events}
     reasons = reversed(TABLE["reasons"].items())
     by_peer = {peer: words for reason, (_, words) in reasons for peer, one in found if one == reason}
@@ -68,7 +75,11 @@ def _cannot_reach(failed: list[Event]) -> str:
 
 
 class Proofs(Incident):
-    """An incident with a method for each cause that needs several lines. Such a method yields its proofs."""
+    """An incident that can be searched for evidence of each cause.
+
+    If a cause takes more than one log line to establish, `prove` calls the method with the same name as the cause. Each
+    of those methods yields the evidence that it finds.
+    """
 
     def prove(self, cause: Cause) -> Proof | None:
         if not (cause.messages or cause.events):
@@ -97,7 +108,7 @@ class Proofs(Incident):
                 yield [config, own[0], failed[0]], {"now": own[0]["me"], "voters": ", ".join(config.voters)}
 
     def old_log(self) -> Iterator[Proof]:
-        # A server also refuses if it has voted already.
+        # A server also rejects a vote request if it has already voted, so compare the logs to rule that out.
         refusals = [event for event in self.of("old-log") if int(event["theirs"] or 0) < int(event["ours"] or 0)]
         for peer, times in Counter(event["peer"] for event in refusals).most_common(1):
             if times >= 3 and not self.elections:
@@ -108,7 +119,7 @@ class Proofs(Incident):
 
     def newer_term(self) -> Iterator[Proof]:
         for down in _each(self.of("newer-term"), "peer"):
-            # A leader that was frozen learns of its successor in the same words.
+            # A paused leader logs the same message when it resumes and learns of its successor, so rule that out.
             before = partial(self.of, before=down.time)
             away = before("late", "unreachable", "has-leader", by=down.server, peer=down["peer"])
             stood = before("not-won", by=down["peer"]) or before("candidate", by=down["peer"])[2:]
@@ -119,7 +130,7 @@ class Proofs(Incident):
                 yield [down, *stood[:1], *away[:1]], {}
 
     def _away(self, server: str) -> Iterator[list[Event]]:
-        """At each event while this server knows no leader: the last failure to reach each peer that is away."""
+        """Yield the latest failure for each unreachable peer, at every event where `server` has no leader."""
         away: dict[str, Event] = {}
         has_no_leader = False
         for event in self.of("unreachable", "reached", "quorum-lost", *STANDS, *LEADS, by=server):
@@ -134,8 +145,11 @@ class Proofs(Incident):
                 yield list(away.values())
 
     def _without_peers(self) -> Iterator[tuple[Event, list[Event], list[Event]]]:
-        """For each server that knows no leader and misses peers: its first line about that, its failures to reach
-        them, and the lines which show that other servers have a leader meanwhile."""
+        """Find servers that have no leader and can't reach some of their peers.
+
+        For each of these servers, yield its first leaderless event, its failures to reach those peers, and any events
+        showing that other servers had a leader at the time.
+        """
         for stands in _each(self.of("quorum-lost", *STANDS)):
             if away := max(self._away(stands.server), key=len, default=[]):
                 own, since = partial(self.of, by=stands.server), away[-1].time - 1
@@ -153,7 +167,7 @@ class Proofs(Incident):
     def cut_off(self) -> Iterator[Proof]:
         for stands, away, led in self._without_peers():
             for missed in [event for event in led if event["peer"] == stands.server and event.kind != "has-leader"][:1]:
-                # Any single peer but the leader may simply be down.
+                # One unreachable peer proves nothing unless it's the leader, because that peer may simply be down.
                 failed = [event for event in away if event["peer"] == missed.server]
                 if not failed and len(away) > 1:
                     failed = away
@@ -161,17 +175,22 @@ class Proofs(Incident):
                     yield [stands, *failed[:2], missed], _missing(failed) | {"peers": missed.server}
 
     def _without_majority(self) -> Iterator[tuple[list[Event], list[Event], Voters | None]]:
-        """For each server that misses too many peers: its failures, its line about the majority, and the voters."""
+        """Find servers that can't reach enough peers to form a quorum.
+
+        For each of these servers, yield its failures to reach those peers, the event that supports the finding, and the
+        voter count (None if the logged configuration can't be relied on).
+        """
         for stands, away, led in self._without_peers():
             server = stands.server
             config = self.config
             new = self.successor
             if led or (new and new.time < away[-1].time - 1 and leader_of(new) != server):
-                continue  # the others have a leader
+                continue  # The rest of the cluster has a leader.
             named = {server, *(event["peer"] for event in away)}
             voters = config.voters if config and named <= set(config.voters) else ()
             counted = Voters(len(voters) - len(away), len(voters), stopped=False, noun=True)
-            # A follower logs no change of the voters, but a pre-vote tells the present majority.
+            # Followers don't log membership changes, so the logged configuration may be stale. A pre-vote reports the
+            # current quorum size.
             asked = {int(e["needed"]): e for e in self.of("pre-vote", by=server)[-1:] if e["needed"]}
             if voters and config and counted.answering < counted.needed == min(asked, default=counted.needed):
                 yield away, [config], counted
@@ -181,8 +200,9 @@ class Proofs(Incident):
                 yield away, [stands], None
 
     def no_quorum(self) -> Iterator[Proof]:
-        # A server that is cut off writes the same lines, behind a firewall even "connection refused". So the logs of
-        # the others must show that they were stopped, wrote nothing until a start, or found no majority either.
+        # An isolated server logs the same messages, and a firewall can even produce "connection refused". To confirm
+        # quorum loss, the other servers' logs must show that they were stopped, logged nothing until they restarted, or
+        # couldn't reach a majority either.
         found = list(self._without_majority())
         for away, proof, voters in found:
             since = max(event.time for event in away) + 1
@@ -203,7 +223,7 @@ class Proofs(Incident):
             yield away[:2] + proof, {"count": count, **_missing(away)}
 
     def slow_disk(self) -> Iterator[Proof]:
-        # etcd blames the disk also for a frozen process, so only the time of a sync counts.
+        # etcd also blames the disk when its process was paused, so only a measured sync time counts as evidence.
         involved = (self.old, self.loss.server) if self.loss and self.old else ("",)
         for sync in _longest([event for server in involved for event in self.of("slow-sync", by=server)]):
             late = _longest(self.of("late-heartbeat", by=sync.server, after=sync.time - 1, before=sync.time + 1))
@@ -233,7 +253,7 @@ class Proofs(Incident):
 
     def leader_frozen(self) -> Iterator[Proof]:
         if self.loss and self.old and self.loss.server != self.old:
-            # A leader that runs notices within its lease that the followers are gone.
+            # A leader that's running normally notices within its lease timeout that it has lost its followers.
             own, since = partial(self.of, by=self.old), self.loss.time
             for down in own(*STEPS_DOWN)[:1]:
                 silence_s = down.time - since
@@ -250,7 +270,8 @@ class Proofs(Incident):
 
     def leader_cut_off(self) -> Iterator[Proof]:
         for down in _each(self.of("quorum-lost")):
-            # After late answers, too, a leader can lose one election.
+            # A leader that stepped down because of slow responses can also lose a single election, so require more
+            # evidence than that.
             own = partial(self.of, by=down.server, after=down.time)
             failed, vain = own("unreachable"), own("not-won") or own("timeout")[1:]
             missed = [e for e in self.of("timeout") if e["leader"] == down.server]
@@ -328,7 +349,8 @@ class Proofs(Incident):
     def stopped(self) -> Iterator[Proof]:
         for stop in self.of("stop")[:1]:
             started, others = self.of("start", by=stop.server, after=stop.time)[:1], _each(self.of("stop"))[1:]
-            if not self.of("unreachable", "late", "has-leader", before=stop.time - 1):  # it explains no earlier trouble
+            # A shutdown can't explain problems that started before it.
+            if not self.of("unreachable", "late", "has-leader", before=stop.time - 1):
                 also = "".join(f" So does the log of {event.server}." for event in others)
                 yield [stop, *started, *others], {"again": ", and the next start" if started else "", "also": also}
 

@@ -1,8 +1,10 @@
-"""Classifies log lines: matches them with the known messages, and extracts their fields, time, and host.
+"""Match log lines against the known messages, and extract their fields, timestamps, and hostnames.
 
-Wrappers are not taken off one by one: journald, docker, Kubernetes and collectors nest in any order, and people paste
-lines that are cut. A message is searched in the whole line, and its time is the nearest one before it. Most lines of a
-large log are never decoded, because a search for plain words in a whole block selects the lines first.
+The wrappers that journald, Docker, Kubernetes, and log collectors add aren't parsed, because they can be nested in any
+order and people often paste truncated lines. Instead, a message can match anywhere in the line, and the closest
+preceding timestamp is used.
+
+Most lines in a large log are never decoded. A fast substring search over each block selects the candidate lines first.
 """
 
 from __future__ import annotations
@@ -19,13 +21,18 @@ from raftsim.http.go_values import parse_duration
 from raftsim.ops.logs.message_table import CAUSE_TABLE, TABLE
 
 BLOCK_BYTES: Final = 1 << 18
-LINE_BYTES: Final = 4096  # the rest of a longer line is not read
-NO_YEAR: Final = 1972  # stands for the year that syslog omits; a leap year
+LINE_BYTES: Final = 4096  # Longer lines are truncated.
+# A placeholder for syslog timestamps, which have no year. It's a leap year so that February 29 is valid.
+NO_YEAR: Final = 1972
 
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """`words`: a plain part of every line that `pattern` matches, in lower case. `label`: all plain parts."""
+    """A known log message.
+
+    `words` is a lowercase literal substring of every line that `pattern` matches. `label` contains all the literal text
+    in the pattern.
+    """
 
     kind: str
     pattern: re.Pattern[str]
@@ -58,7 +65,8 @@ _NUMBERS: Final = ("term", "needed", "ours", "theirs")
 _NUMBER: Final = re.compile(r"\d{1,20}")
 _REASONS: Final = {reason: re.compile(source) for reason, (source, _) in TABLE["reasons"].items()}
 _IGNORED: Final = [re.compile(pattern) for pattern in TABLE["ignored"]]
-_ESCAPE: Final = re.compile(r'\\+(?:(")|[nt]|u003[ce])|(?:\x1b|\\u001b)\[[\d;]*m')  # of JSON, and colours
+# JSON escape sequences and ANSI color codes.
+_ESCAPE: Final = re.compile(r'\\+(?:(")|[nt]|u003[ce])|(?:\x1b|\\u001b)\[[\d;]*m')
 
 _MONTHS: Final = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
 _TIME: Final = re.compile(
@@ -71,9 +79,11 @@ _HOST: Final = re.compile("|".join(TABLE["hosts"]))
 
 @dataclass(slots=True)
 class Line:
-    """`time`: seconds, as if the clock showed UTC; None if neither this line nor the next ones have a time.
+    """A log line that matches a known message.
 
-    `zone`: the seconds by which that clock is ahead of UTC, if the line tells.
+    `time` is the timestamp in seconds since the epoch, interpreted as UTC regardless of its time zone. It's None if
+    neither this line nor the following lines have a timestamp. `zone` is the UTC offset in seconds, if the line
+    specifies one.
     """
 
     number: int
@@ -86,7 +96,7 @@ class Line:
 
 
 def blocks(file: IO[bytes]) -> Iterator[bytes]:
-    """The content in blocks of whole lines."""
+    """Yield the file's contents in blocks that end on line boundaries."""
     while block := file.read(BLOCK_BYTES):
         rest = last = file.readline(LINE_BYTES)
         while last and not last.endswith(b"\n"):
@@ -95,9 +105,10 @@ def blocks(file: IO[bytes]) -> Iterator[bytes]:
 
 
 def known_lines(block: bytes, lines_before: int) -> Iterator[Line]:
-    """A line is yielded once for each kind of event that it is."""
+    """Yield the lines in a block that match a known message, once for each kind of event that they match."""
     lower, selected = block.lower(), defaultdict[int, list[int]](list)
-    shapes = b"\n".join(set(lower.translate(None, _HEX).splitlines()))  # few lines differ in more than times and ids
+    # Most lines differ only in timestamps and IDs, so removing hex digits leaves a much smaller set of lines to search.
+    shapes = b"\n".join(set(lower.translate(None, _HEX).splitlines()))
     for words, messages in _BY_WORDS.items():
         at = lower.find(words) if words.translate(None, _HEX) in shapes else -1
         while at >= 0:
@@ -110,7 +121,7 @@ def known_lines(block: bytes, lines_before: int) -> Iterator[Line]:
         text = line.decode(errors="replace").strip("\ufeff \t\r")
         if "\\" in text or "\x1b" in text:
             text = _ESCAPE.sub(lambda found: found[1] or ("" if found[0].endswith("m") else " "), text)
-        text = text.replace('""', '"') if text.startswith('"') else text  # CSV
+        text = text.replace('""', '"') if text.startswith('"') else text  # Undo CSV quoting.
         kinds = set()
         for message in (MESSAGES[n] for n in sorted(selected[begin])):
             if message.kind not in kinds and (found := _search(message, text)):
@@ -124,13 +135,18 @@ def known_lines(block: bytes, lines_before: int) -> Iterator[Line]:
 
 
 def _is_ignored(message: Message, text: str) -> bool:
-    """Return whether the line comes from another program. For events, a quick test for a word comes first."""
+    """Return whether the line comes from another program.
+
+    For event messages, a quick substring check avoids running the regular expressions on most lines.
+    """
     is_suspect = message.kind in CAUSE_TABLE or any(word in text for word in TABLE["ignored_words"])
     return is_suspect and any(pattern.search(text) for pattern in _IGNORED)
 
 
 def _search(message: Message, text: str) -> re.Match[str] | None:
-    """Begins shortly before the words, which saves most of the time of a search."""
+    """Search for a message, starting shortly before its literal text. This is much faster than searching the whole
+    line.
+    """
     at = text.lower().find(message.words)
     return message.pattern.search(text, max(0, at - 160)) if at >= 0 else None
 
@@ -145,12 +161,15 @@ def _fields(found: re.Match[str]) -> dict[str, str]:
 
 
 def first_time(data: bytes) -> tuple[float, float | None] | None:
-    """The first time in some lines, and its zone."""
+    """Return the first timestamp in `data` and its UTC offset."""
     return _time(data.decode(errors="replace"), 0)
 
 
 def _time(text: str, message_start: int) -> tuple[float, float | None] | None:
-    """The product's own time counts, because that of a wrapper can be hours away."""
+    """Return a line's timestamp and UTC offset.
+
+    The product's own timestamp takes precedence, because a wrapper's timestamp can be off by hours.
+    """
     if own := _OWN_TIME.search(text):
         if own[1]:
             return float(own[1]), 0
@@ -169,7 +188,7 @@ def _time(text: str, message_start: int) -> tuple[float, float | None] | None:
 
 @lru_cache(maxsize=64)
 def _day(date: str) -> float | None:
-    """None for a date that no server's clock shows."""
+    """Return the timestamp for the start of a date, or None if the date is invalid or implausible."""
     numbers = [int(number) for number in re.findall(r"\d+", date)]
     year, month, day = numbers if date[0].isdigit() else (NO_YEAR, _MONTHS.index(date[:3]) + 1, *numbers)
     try:
@@ -179,5 +198,8 @@ def _day(date: str) -> float | None:
 
 
 def seconds(duration: str) -> float:
-    """A duration as Go prints it, such as `1m3.5s`, or in nanoseconds as in JSON; 0 for another text."""
+    """Convert a duration to seconds, or return 0 if it can't be parsed.
+
+    The duration can be in Go's format, such as `1m3.5s`, or a number of nanoseconds, as in JSON logs.
+    """
     return (int(duration) if _NUMBER.fullmatch(duration) else parse_duration(duration) or 0) / 1e9

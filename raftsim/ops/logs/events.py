@@ -1,4 +1,4 @@
-"""Reads logs into events in one order of time, in which servers have names in place of addresses and ids."""
+"""Parse log files into a time-ordered list of events, replacing addresses and IDs with server names."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from raftsim.products.facts import Product
 from raftsim.products.registry import FALLBACK, PRODUCTS
 from raftsim.trace.file import unpacked
 
-MAX_EVENTS: Final = 20_000  # the newest ones are kept
-REPEATS: Final = 10  # of one message about one peer, all are kept; further ones only every REPEAT_S
+MAX_EVENTS: Final = 20_000  # Only the newest events are kept.
+REPEATS: Final = 10  # After this many repeats of a message about the same peer, keep only one every REPEAT_S seconds.
 REPEAT_S: Final = 30
-ELECTION_S: Final = 15  # one election takes less, with the default times of every product
+ELECTION_S: Final = 15  # an upper bound for one election, with any product's default timeouts
 STDIN: Final = "-"
 UNNAMED: Final = "the server"
 
@@ -37,12 +37,15 @@ _PRODUCT: Final = re.compile("|".join(rf"\b(?P<{name}>{signs})" for name, signs 
 
 
 class Unreadable(Exception):
-    """A file that cannot be read. The message names it."""
+    """Raised when a file can't be read. The message includes the filename."""
 
 
 @dataclass(slots=True, eq=False)
 class Event:
-    """`words`: the part of the message that has no names. `voters`: of a configuration."""
+    """An event parsed from a log line.
+
+    `words` is the message's fixed text, without any names. `voters` is set only for events that report a configuration.
+    """
 
     time: float
     server: str
@@ -65,7 +68,7 @@ class Event:
 
 @dataclass(slots=True)
 class ClockShift:
-    """A correction of one server's times, to match the clock of the `reference` server."""
+    """A correction that aligns one server's timestamps with the `reference` server's clock."""
 
     server: str
     reference: str
@@ -74,11 +77,14 @@ class ClockShift:
 
 @dataclass(slots=True)
 class Logs:
-    """`notes`: what a reader must know about the input. `is_log`: some line has a time."""
+    """The events parsed from a set of log files.
+
+    `notes` lists caveats about the input to show to the user. `is_log` is true if any line has a timestamp.
+    """
 
     events: list[Event] = field(default_factory=list)
     shifts: list[ClockShift] = field(default_factory=list)
-    kept_from: float = 0.0  # the time before which events were dropped, or 0
+    kept_from: float = 0.0  # Events before this time were dropped. It's 0 if all events were kept.
     lines: int = 0
     is_log: bool = False
 
@@ -94,7 +100,10 @@ class Logs:
 
 
 def clock(time: float, *, date: bool = False, start: float = 0) -> str:
-    """A time as the logs show it. One that is far from the `start` of an incident has its date."""
+    """Format a timestamp as it appears in the logs.
+
+    The date is included if `date` is true or if the time is more than an hour after `start`, the start of the incident.
+    """
     if not time:
         return "an unknown time"
     moment = datetime.fromtimestamp(time, UTC)
@@ -104,7 +113,10 @@ def clock(time: float, *, date: bool = False, start: float = 0) -> str:
 
 
 def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambda _path, _bytes: None) -> Logs:
-    """`progress` gets the file and the number of its bytes that are read. Raises Unreadable."""
+    """Parse log files into a time-ordered list of events.
+
+    Calls `progress` with the current path and the number of bytes read. Raises Unreadable if a file can't be read.
+    """
     reader = _Reader()
     for path, server in zip(paths, _file_names(paths), strict=True):
         try:
@@ -128,7 +140,7 @@ def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambd
 
 
 def _file_names(paths: Sequence[str]) -> list[str]:
-    """The server that each file is named after: `n1.log`, or `n1/nomad.log`."""
+    """Derive a server name from each path. For example, both `n1.log` and `n1/nomad.log` can refer to n1."""
     stems = [_SUFFIXES.sub("", Path(path).name) for path in paths]
     folders = [Path(path).absolute().parent.name for path in paths]
     if len(set(stems)) < len(set(zip(folders, stems, strict=True))):
@@ -139,10 +151,11 @@ def _file_names(paths: Sequence[str]) -> list[str]:
 class _Reader:
     def __init__(self) -> None:
         self.logs = Logs()
-        self.addresses: dict[str, str] = {}  # by id
+        self.addresses: dict[str, str] = {}  # keyed by server ID
         self.kept_from = 0.0
-        self._zone: float | None = None  # the first one that a line names; all times are shown in it
-        self._repeats = defaultdict[str, dict[tuple[str, ...], tuple[int, float]]](dict)  # by server: count, time
+        self._zone: float | None = None  # All times are converted to the first UTC offset that appears in the logs.
+        # For each server and message, the repeat count and the time of the last line that was kept.
+        self._repeats = defaultdict[str, dict[tuple[str, ...], tuple[int, float]]](dict)
 
     def read(self, path: str, server: str, progress: Callable[[str, int], None]) -> None:
         lines = size = 0
@@ -152,7 +165,9 @@ class _Reader:
                 self.logs.is_log = self.logs.is_log or first_time(block[:LINE_BYTES]) is not None
                 for line in known_lines(block, lines):
                     if line.time is None and time and line.message.kind == "stop":
-                        continue  # printed at the very end, an unknown time after the line before
+                        # This line is printed on exit, and there's no way to tell how long after the previous line that
+                        # was.
+                        continue
                     time = self._time(line) or time
                     if not self._is_repeated(line, line.host or server, time):
                         named = _PRODUCT.search(line.text)
@@ -188,7 +203,8 @@ class _Reader:
         self.addresses.update((id, address) for _, id, address in servers)
         self.addresses.update(_ID_AND_ADDRESS_IN_JSON.findall(line.text))
         if kind in ("config", "change"):
-            ids = [f"{int(id):x}" for id in line.fields.pop("ids", "").split()]  # etcd prints them in decimal here
+            # Etcd prints IDs in decimal in this message.
+            ids = [f"{int(id):x}" for id in line.fields.pop("ids", "").split()]
             event.voters = (*ids, *(address for suffrage, _, address in servers if suffrage == "Voter"))
         self.logs.events.append(event)
 
@@ -203,7 +219,7 @@ class _Reader:
 
 
 def _complete_years(events: Sequence[Event]) -> None:
-    """Give the times of syslog the year of the other lines."""
+    """Fill in the year for syslog timestamps, using the latest year in the other lines."""
     moments = {event: datetime.fromtimestamp(event.time, UTC) for event in events if event.time}
     year = max((moment.year for moment in moments.values()), default=NO_YEAR)
     for event, moment in moments.items():
@@ -212,12 +228,16 @@ def _complete_years(events: Sequence[Event]) -> None:
 
 
 def _order(events: list[Event]) -> None:
-    """Put the oldest line first. A line with whole seconds stays behind the lines before it."""
+    """Put the events from one log in chronological order.
+
+    A timestamp with only whole seconds can appear to be earlier than the previous line's. It's adjusted to preserve the
+    order.
+    """
     times = [(a.time, b.time) for a, b in pairwise(events)]
     steps = Counter(b > a for a, b in times if a != b and min(a, b) != int(max(a, b)))
     if steps[False] > steps[True]:
         events.sort(key=lambda event: -event.number)
-    # After a start, gossip repeats old news of a leader.
+    # After a restart, gossip can replay an outdated leader announcement.
     events[:] = [a for a, b in pairwise([*events, events[-1]]) if a.kind != "announced" or b.kind not in _NO_LEADER]
     first = next((event.time for event in events if event.time), 0.0)
     product = next((event.product for event in events if event.product), "")
@@ -228,18 +248,22 @@ def _order(events: list[Event]) -> None:
 
 
 def _tell_servers_apart(events: Sequence[Event]) -> None:
-    """Name a server by its own address or id if the file gives no name, or has the lines of several servers."""
+    """Identify servers by the address or ID that they log for themselves.
+
+    This is needed when the filename doesn't identify the server, or when one file contains lines from several servers.
+    """
     own = [n for n, event in enumerate(events) if event["me"]]
     if not own or len({event.product for event in events}) > 1:
         return
     changes = [(a, b) for a, b in pairwise(own) if events[a]["me"] != events[b]["me"]]
     steps = [0, *(b.time - a.time for a, b in pairwise(events))]
-    # One server gets another address or id only when it starts, and its time goes on.
+    # It's a single server if the address or ID changes only on startup and the timestamps don't jump backward at that
+    # point.
     if all(min(steps[a + 1 : b + 1]) > -1 and any(e.kind == "start" for e in events[a : b + 2]) for a, b in changes):
         for event in events:
             event.server = events[own[-1]]["me"] if event.server == UNNAMED else event.server
         return
-    # The lines of one server end where the time goes back, or else at the longest pause.
+    # One server's lines end where the timestamps jump backward or, failing that, at the longest gap.
     seams = [max(range(a + 1, b + 1), key=lambda n: (steps[n] < -1, steps[n])) for a, b in changes]
     names = [events[own[0]]["me"], *(events[b]["me"] for _, b in changes)]
     for n, event in enumerate(events):
@@ -247,16 +271,17 @@ def _tell_servers_apart(events: Sequence[Event]) -> None:
 
 
 def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
-    """Replace ids and addresses by the names of servers. The field `address` keeps that of the peer."""
+    """Replace IDs and addresses with server names. The peer's address is preserved in the `address` field."""
     names = {event["me"]: event.server for event in events if event["me"]}
     servers = {event.server for event in events}
-    # Logs in JSON omit the own address. If every server has a log, it is the only one that this log names nowhere.
+    # JSON logs omit the server's own address. If there's a log for every server, a server's address is the only one
+    # that its log never mentions.
     for server in sorted(servers - set(names.values())) * 2 if len(servers) == len(set(addresses.values())) > 2 else ():
         peers = {event[key] for event in events if event.server == server for key in ("peer", "leader")}
         free = set(addresses.values()) - {addresses.get(peer, peer) for peer in peers} - names.keys()
         if len(free) == 1 and server not in names.values():
             names[free.pop()] = server
-    # Or it is the leader that the others had missed when this server stepped down.
+    # Otherwise, if a server steps down soon after its peers time out on an unidentified leader, it must be that leader.
     roles = [event for event in events if event.kind in ("leader", "deposed") or event["leader"]]
     missed = None
     for event in sorted(roles, key=lambda event: event.time):
@@ -271,7 +296,7 @@ def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
         return word if word in servers else names.get(address, address)
 
     for id, address in addresses.items():
-        if len(id) < 30 and id != address:  # a name that an operator chose, no UUID
+        if len(id) < 30 and id != address:  # A short ID is a name chosen by an operator, not a UUID.
             names.setdefault(address, id)
     for event in events:
         event.voters = tuple(map(name, event.voters))
@@ -282,7 +307,11 @@ def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
 
 
 def clusters(events: Sequence[Event]) -> list[list[Event]]:
-    """Separate groups of servers that never name each other, if two of them have known voters or several logs."""
+    """Split events into clusters, which are groups of servers that never mention each other.
+
+    A group counts as a cluster only if its voters are known or it includes logs from several servers. If there are
+    fewer than two such groups, all events stay together.
+    """
     named = defaultdict[str, set[str]](set)
     for event in events:
         named[event.server] |= {event.server, event["peer"], event["leader"], *event.voters} - {""}
@@ -295,16 +324,18 @@ def clusters(events: Sequence[Event]) -> list[list[Event]]:
 
 
 def _witnesses(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
-    """Pairs of events of two servers that happened at the same moment: one saw an election end, the other won it.
+    """Yield pairs of simultaneous events, where one server saw an election end and another server won it.
 
-    The flag tells whether that is certain. A pre-vote raises no term, so there the same term proves it only together
-    with a vote that one of the two has just refused to the other.
+    The third value is whether both events definitely refer to the same election. A pre-vote doesn't increase the term,
+    so with pre-vote, a matching term is conclusive only if one of the two servers has just rejected the other's vote
+    request.
     """
     wins = defaultdict[tuple[str, str], list[Event]](list)
     stood: dict[str, Event] = {}
     seen: list[tuple[Event, str]] = []
-    refusals: dict[str, Event] = {}  # the last one of each server
-    refused: dict[Event, str] = {}  # by the end of an election: the peer whose vote request was refused in it
+    refusals: dict[str, Event] = {}  # each server's most recent rejection
+    # Maps the event that ends an election to the peer whose vote request was rejected during that election.
+    refused: dict[Event, str] = {}
     for event in events:
         before = stood.pop(event.server, None) if event.kind in _NEW_ROLE else None
         term = event["term"] or (before["term"] if before and event.time - before.time < ELECTION_S else "")
@@ -326,10 +357,10 @@ def _witnesses(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
 
 
 def _align_clocks(events: Sequence[Event]) -> list[ClockShift]:
-    """Shift the times of a server that saw the end of an election at another time than its winner.
+    """Correct clock skew by comparing when a server saw an election end with when the winner did.
 
-    A server that sees a leader late may have been frozen or cut off. So a delay counts only if the server took part in
-    that election, or if it is the difference of two time zones.
+    A server that learns about a new leader late may just have been paused or isolated. A delay is therefore treated as
+    skew only if the server took part in that election, or if the delay matches a time zone difference.
     """
     shifts = []
     aligned = set[str]()
@@ -350,7 +381,11 @@ def _align_clocks(events: Sequence[Event]) -> list[ClockShift]:
 
 
 def anonymize(logs: Logs) -> None:
-    """Replace names, addresses and ids. Lines keep only their known parts, since the rest can name anything."""
+    """Replace names, addresses, and IDs with aliases.
+
+    Each line is reduced to the parts that raftsim recognizes, because the rest could contain any kind of identifying
+    information.
+    """
     aliases = defaultdict[str, dict[str, str]](dict)
 
     def alias(kind: str, word: str) -> str:

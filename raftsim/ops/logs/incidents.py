@@ -1,4 +1,4 @@
-"""Cuts events into incidents, and tells how each one ended."""
+"""Group events into incidents, and describe how each incident ended."""
 
 from __future__ import annotations
 
@@ -14,8 +14,9 @@ from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
 from raftsim.ops.logs.message_table import TABLE
 from raftsim.report.formatting import count, lasted
 
-PEACE_S: Final = 5  # a leader that has led so long without trouble ends an incident
-SAME_TROUBLE_S: Final = 3 * REPEAT_S  # trouble of one server that goes on within this time is the same incident
+PEACE_S: Final = 5  # An incident ends once the cluster has had a leader and no problems for this long.
+# Problems that recur on the same server within this time belong to the same incident.
+SAME_TROUBLE_S: Final = 3 * REPEAT_S
 
 LEADS: Final = ("leader", "acquired", "follows", "announced")
 STEPS_DOWN: Final = ("quorum-lost", "newer-term", "deposed")
@@ -27,14 +28,14 @@ _NO_TROUBLE: Final = {*LEADS[2:], *_ASIDE, "asks", *TABLE["harmless"]}
 
 
 def leader_of(event: Event) -> str:
-    """The server that leads according to this event, or ""."""
+    """Return the leader according to this event, or "" if the event doesn't identify one."""
     if event.kind in ("follows", "announced", "has-leader"):
         return event["leader"]
     return event.server if event.kind in LEADS else ""
 
 
 def _lost_leader(event: Event) -> str:
-    """The leader that has ended or is not heard according to this event, or ""."""
+    """Return the leader that stepped down or stopped responding according to this event, or "" if there isn't one."""
     if event.kind == "timeout" or (event.kind == "transfer" and event["leader"]):
         return event["leader"]
     return event.server if event.kind in (*STEPS_DOWN, "transfer") else ""
@@ -42,7 +43,11 @@ def _lost_leader(event: Event) -> str:
 
 @dataclass
 class Incident:
-    """`leader_before`: "" if it is not known. `config`: the last event with the voters, which may be much older."""
+    """The events that make up one incident.
+
+    `leader_before` is "" if the previous leader is unknown. `config` is the most recent event that lists the voters,
+    which may be much older than the incident.
+    """
 
     leader_before: str = ""
     config: Event | None = None
@@ -56,7 +61,10 @@ class Incident:
         return by_kind
 
     def of(self, *kinds: str, by: str = "", peer: str = "", after: float = -inf, before: float = inf) -> list[Event]:
-        """The events of these kinds in their order: only those of the server `by` and about `peer`, if given."""
+        """Return the events of the given kinds, in order.
+
+        Use `by` to filter by the server that logged the event, and `peer` to filter by the server that it's about.
+        """
         return [
             event
             for _, event in sorted(pair for kind in kinds for pair in self._by_kind.get(kind, ()))
@@ -65,18 +73,21 @@ class Incident:
 
     @cached_property
     def old(self) -> str:
-        """The leader that was lost or not heard; "" if no line names one."""
+        """The leader that was lost or stopped responding, or "" if the logs don't identify it."""
         return next(filter(None, map(_lost_leader, self.events)), self.leader_before)
 
     @cached_property
     def loss(self) -> Event | None:
-        """The first sign that a leader is missing."""
+        """The first sign that the leader is missing."""
         signs = (e for e in self.events if _lost_leader(e) or (e.kind == "stop" and e.server == self.old))
         return next(signs, None) or next(iter(self.of(*STANDS)), None)
 
     @cached_property
     def elections(self) -> list[Event]:
-        """For each new leader after the loss, its own line, or else the first line that names it."""
+        """One event for each leader elected after the loss.
+
+        This is the new leader's own log line if there is one, or else the first line that mentions the new leader.
+        """
         found: list[Event] = []
         is_led = False
         for event in self.events[self.events.index(self.loss) if self.loss else 0 :]:
@@ -92,19 +103,19 @@ class Incident:
 
     @cached_property
     def successor(self) -> Event | None:
-        """The first election of another server than the old leader."""
+        """The first election won by a server other than the old leader."""
         return next((event for event in self.elections if self.loss and leader_of(event) != self.old), None)
 
     @cached_property
     def is_open(self) -> bool:
-        """Whether the lines end while a server lacks a leader, and no line shows one."""
-        leader, lacking = self.old, dict[str, str]()  # by server: its last event
+        """Whether the logs end with a server still looking for a leader, and no sign that the cluster has one."""
+        leader, lacking = self.old, dict[str, str]()  # Map each leaderless server to the kind of its last event.
         seeks = (*STANDS, "no-peers")
         for event in self.events:
             if (named := leader_of(event)) and (event.kind != "has-leader" or named != self.old):
                 leader, lacking = named, {}
             elif event.kind == "follower" and lacking.get(event.server) in STANDS[1:] and not event["term"]:
-                del lacking[event.server]  # hashicorp/raft does not name the leader here
+                del lacking[event.server]  # hashicorp/raft doesn't include the leader in this message.
             elif event.kind in ("behind", "installed"):
                 lacking.pop(event.server, None)
             elif _lost_leader(event) == leader != "" or (event.kind in seeks and (lacking or not self.elections)):
@@ -121,7 +132,7 @@ class Incident:
         if not (self.elections and (self.loss or self.elections[0].kind == "leader")):
             return ""
         first, last = self.elections[0], self.elections[-1]
-        # A timeout proves only that this server heard no leader, and only until it follows again.
+        # A timeout only proves that this particular server had no leader, and only until it became a follower again.
         own = partial(self.of, by=first.server, before=first.time - 0.001)
         followed = max((event.time for event in own("follower", "follows")), default=-inf)
         ended = self.of(*STEPS_DOWN, "stop", by=self.old, before=first.time + 1) if self.old else []
@@ -141,20 +152,23 @@ class Incident:
 
 
 def incidents(events: Iterable[Event]) -> Iterator[Incident]:
-    """The incidents of one cluster."""
+    """Split one cluster's events into incidents."""
     cluster, incident = _Cluster(), Incident()
     for event in events:
         is_stopping = event.time - cluster.stopped.get(event.server, -inf) < ELECTION_S
         if is_stopping and event.kind in ("unreachable", "quorum-lost", "deposed", *STANDS):
             if event.kind == "deposed":
                 incident.leader_before = incident.leader_before or event.server
-            continue  # a server that stops closes its own connections and needs no leader; its peers may stop, too
-        # A stop in a cluster that has a leader again is no part of the trouble before it.
+            # A server that's shutting down closes its own connections and doesn't need a leader. Its peers may be
+            # stopping too.
+            continue
+        # If a server stops after the cluster has regained a leader, that's a separate incident.
         is_after = event.kind == "stop" and cluster.has_leader and not cluster.stopped
         is_after = is_after and max(cluster.recovered.values(), default=-inf) > event.time - PEACE_S
         is_after = is_after and not any(one.kind == "transfer" for one in incident.events)
         if event.kind not in _NO_TROUBLE and (cluster.begins_incident(event, incident.leader_before) or is_after):
-            # The first signs of this trouble may be about a server that had trouble before.
+            # The first signs of the new incident may involve a server from the previous one, so move the most recent
+            # events to the new incident.
             began = event.time if is_after else event.time - PEACE_S / 2
             cut = bisect(incident.events, began, key=lambda one: one.time)
             yield Incident(incident.leader_before, incident.config, incident.events[:cut])
@@ -168,27 +182,34 @@ def incidents(events: Iterable[Event]) -> Iterator[Incident]:
 
 
 class _Cluster:
-    """The state of a cluster as far as the events have shown it. `old`: the leader before the present incident."""
+    """The state of a cluster, based on the events seen so far.
+
+    In the methods, `old` is the leader from before the current incident.
+    """
 
     def __init__(self) -> None:
-        self.leader, self.has_leader = "", True  # the last known leader, and whether it still leads
-        self.stopped: dict[str, float] = {}  # by server: the time of its stop, until it runs again
-        self._stops: dict[str, float] = {}  # by server: the time of its last stop
-        self._last = inf  # the time of the last trouble that was new
-        self._troubled: dict[str, float] = {}  # by server: the time of its last trouble, unless it has recovered
-        self.recovered: dict[str, float] = {}  # by server: the time at which it was last reached, or knew a leader
+        self.leader, self.has_leader = "", True  # The last known leader, and whether it's still the leader.
+        # When each server stopped. The entry is removed once the server is up again.
+        self.stopped: dict[str, float] = {}
+        self._stops: dict[str, float] = {}  # when each server last stopped
+        self._last = inf  # when a new problem last appeared
+        # When each server last had a problem. The entry is removed once the server recovers.
+        self._troubled: dict[str, float] = {}
+        self.recovered: dict[str, float] = {}  # When each server was last reached or last knew of a leader.
 
     def begins_incident(self, event: Event, old: str) -> bool:
         is_late = old not in ("", self.leader) and old in (event.server, _lost_leader(event))
         about = old if is_late else (event.kind in _ABOUT_PEER and event["peer"]) or event.server
-        is_past = event.time - self.recovered.get(about, -inf) < PEACE_S  # probes and retries report late
+        # Probes and retries can report a failure after the server has recovered.
+        is_past = event.time - self.recovered.get(about, -inf) < PEACE_S
         goes_on = is_past or event.time - self._troubled.get(about, -inf) < SAME_TROUBLE_S
-        if event.kind == "unreachable" and event.server != self.leader:  # a server that is cut off misses all peers
+        # An isolated server loses contact with all of its peers.
+        if event.kind == "unreachable" and event.server != self.leader:
             goes_on = goes_on or event.time - self._troubled.get(event.server, -inf) < SAME_TROUBLE_S
         elif event.kind in ("stop", "transfer"):
             goes_on = False
         elif is_late and _lost_leader(event) == old:
-            goes_on = True  # a frozen leader may learn of its successor hours later
+            goes_on = True  # A paused leader may not learn of its successor until hours later.
         elif event.kind == "timeout" and event.time - self._stops.get(event["leader"], -inf) < ELECTION_S:
             goes_on = True
         is_symptom = event.kind in _SYMPTOMS

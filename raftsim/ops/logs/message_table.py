@@ -1,4 +1,4 @@
-"""Merges messages.toml and causes.toml with the products' log tables. See `products/log_tables.py` for the rules."""
+"""Merge messages.toml and causes.toml with each product's log table, as described in `products/log_tables.py`."""
 
 from __future__ import annotations
 

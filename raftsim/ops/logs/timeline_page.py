@@ -1,6 +1,6 @@
-"""Shows the answers as one HTML document without scripts: each incident on a time line, with a row for each server.
+"""Render the diagnoses as a single HTML document without scripts. Each incident has a timeline with one row per server.
 
-Positions are percentages of the width, so that texts keep their size on a phone.
+Horizontal positions are percentages of the width, so that text doesn't shrink on a phone.
 """
 
 from __future__ import annotations
@@ -19,10 +19,11 @@ from raftsim.report.html_document import frame
 from raftsim.trace.sentences import phrase
 from raftsim.trace.server_names import Names
 
-MARKS: Final = 120  # lines of one incident: the first and the last ones, and the proof
-GAP_S: Final = 3  # after so long without a line, the state of a server is not known
-ROW: Final = 44  # pixels
-_STATES: Final = {  # of a server after an event of this kind
+# How many lines to show per incident, besides the evidence. Half come from the start and half from the end.
+MARKS: Final = 120
+GAP_S: Final = 3  # A server's state is considered unknown after this long without a log line.
+ROW: Final = 44  # height in pixels
+_STATES: Final = {  # The state that a server is in after each kind of event.
     **dict.fromkeys(("leader", "acquired"), "leader"),
     **dict.fromkeys(STANDS, "candidate"),
     **dict.fromkeys((*STEPS_DOWN, "follower", "follows", "start"), "follower"),
@@ -52,7 +53,7 @@ def page(logs: Logs, answers: Sequence[Answer]) -> str:
 
 
 def _overview(answers: Sequence[Answer]) -> Html | None:
-    """When each answer applied, with links to the chapters."""
+    """Render a timeline of all incidents, with links to their sections."""
     times = [(n, one.time) for n, answer in enumerate(answers, 1) for one in [answer, *answer.repeats[-MARKS:]]]
     if len(times) < 2:
         return None
@@ -65,7 +66,7 @@ def _overview(answers: Sequence[Answer]) -> Html | None:
 
 
 def _axis(times: Sequence[float], y: float, *, date: bool = False) -> tuple[Callable[[float], str], Html]:
-    """The position of a time, and the labels of the first and the last one."""
+    """Return a function that maps a time to a horizontal position, and the labels for the first and last times."""
     first, last = min(times), max(times)
     labels = join(
         tag("text", clock(first, date=date), x="0%", y=y),
@@ -111,7 +112,10 @@ def _time_line(events: Sequence[Event], ids: dict[Event, str], proof: Sequence[E
 
 
 def _spans(events: Sequence[Event]) -> list[tuple[float, float, str]]:
-    """The known states of one server. A gap in its log is unknown, unless it had said that it stops."""
+    """Return the periods in which a server's state is known.
+
+    The state is unknown during a gap in the log, unless the server logged that it was stopping.
+    """
     spans: list[tuple[float, float, str]] = []
     state = ""
     for event, following in pairwise(events):
@@ -124,7 +128,7 @@ def _spans(events: Sequence[Event]) -> list[tuple[float, float, str]]:
 
 
 def _words(event: Event) -> str:
-    """The sentence that a simulated run has for this event, or else the words of the message."""
+    """Describe an event the way a simulated run would, or fall back to the log message's fixed text."""
     if event.kind in ("stop", "start"):
         return phrase("fault", {"start": "restart"}.get(event.kind, "stop"), ["", event.server], Names({}))
     if event.kind not in ("leader", "candidate", "follows"):
