@@ -77,7 +77,7 @@ class Answer:
             "Cause": self.cause.name,
             "Level": self.level,
             "Product": self.product,
-            "Times": [clock(one.time, date=True) for one in (self, *self.repeats) if one.time],
+            "Times": [clock(answer.time, date=True) for answer in (self, *self.repeats) if answer.time],
             "Says": self.says,
             "Outcome": self.incident.outcome(),
             "Unfinished": self.is_unfinished,
@@ -87,9 +87,9 @@ class Answer:
         }
 
     def lines(self) -> Iterator[str]:
-        when = f"{clock(self.time, date=True)}  " if self.time else ""
+        timestamp = f"{clock(self.time, date=True)}  " if self.time else ""
         level = "Harmless: " if self.level == HARMLESS else ""
-        yield f"{when}{level}{self.says}"
+        yield f"{timestamp}{level}{self.says}"
         yield from (f"  {remark}" for remark in self.remarks())
         for event in self.proof:
             ellipsis = "…" if len(event.text) > SHOWN_CHARS else ""
@@ -102,16 +102,24 @@ def answers(logs: Logs) -> list[Answer]:
     A host may run several products, so each product is treated as a separate cluster.
     """
     by_product = defaultdict[str, list[Event]](list)
-    servers = {event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")}
-    named = next((event.product for event in logs.events if event.product in servers or not servers), "")
+    server_products = {
+        event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")
+    }
+    default_product = next(
+        (event.product for event in logs.events if event.product in server_products or not server_products), ""
+    )
     for event in logs.events:
-        by_product[event.product if event.product in servers - {""} else named].append(event)
+        by_product[event.product if event.product in server_products - {""} else default_product].append(event)
     by_subject: dict[tuple[str, ...], Answer] = {}
-    for product, events in ((product, one) for product, every in by_product.items() for one in clusters(every)):
-        last_led = max((event.time for event in events if leader_of(event) or event.kind == "late"), default=0)
+    for product, events in (
+        (product, one) for product, product_events in by_product.items() for one in clusters(product_events)
+    ):
+        last_leader_time = max((event.time for event in events if leader_of(event) or event.kind == "late"), default=0)
         for incident in incidents(events):
             proofs = Proofs(incident.leader_before, incident.config, incident.events)
-            answer = _answer(proofs, product, is_unfinished=proofs.is_open and last_led <= incident.events[-1].time)
+            answer = _answer(
+                proofs, product, is_unfinished=proofs.is_open and last_leader_time <= incident.events[-1].time
+            )
             if answer and (first := by_subject.setdefault(answer.subject, answer)) is not answer:
                 first.repeats.append(answer)
     return sorted(
@@ -121,43 +129,52 @@ def answers(logs: Logs) -> list[Answer]:
 
 
 def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | None:
-    cause, found = next(((cause, found) for cause in CAUSES if (found := incident.prove(cause))), (None, None))
-    if not (cause and found):
+    cause, evidence = next(((cause, evidence) for cause in CAUSES if (evidence := incident.prove(cause))), (None, None))
+    if not (cause and evidence):
         return None
-    (first, *_), proven = found
+    (first, *_), evidence_values = evidence
     outcome = incident.elections[:1] or incident.of(*STANDS)[-1:]
-    shown = {(event.file, event.number): event for event in [*found[0], *outcome]}
+    quoted = {(event.file, event.number): event for event in [*evidence[0], *outcome]}
     # If the evidence is a single line, add the nearest line that involves the same servers for context.
     servers = {first.server, first["peer"]} - {""}
-    near = (e for e in incident.events if {e.server, e["peer"]} & servers and (e.file, e.number) not in shown)
-    shown |= {(e.file, e.number): e for e in nsmallest(2 - len(shown), near, key=lambda e: abs(e.time - first.time))}
-    proof = sorted(list(shown.values())[:PROOF_LINES], key=lambda event: (event.time, event.number))
-    time = min(event.time for event in [*found[0], *outcome] if event is first or not event.voters)
-    values = {**proven, "old": incident.old or "of that time", **_commands(product, first)}
+    related = (e for e in incident.events if {e.server, e["peer"]} & servers and (e.file, e.number) not in quoted)
+    quoted |= {
+        (e.file, e.number): e for e in nsmallest(2 - len(quoted), related, key=lambda e: abs(e.time - first.time))
+    }
+    proof = sorted(list(quoted.values())[:PROOF_LINES], key=lambda event: (event.time, event.number))
+    time = min(event.time for event in [*evidence[0], *outcome] if event is first or not event.voters)
+    values = {**evidence_values, "old": incident.old or "of that time", **_commands(product, first)}
     # A logged duration ends at the line's timestamp, so the problem started that much earlier.
     since = max(time - 30 - seconds(first["duration"]), 1)
     values |= {"since": clock(since, date=time - since > 3600) if time else "before these lines"}
     level, next_step = cause.level, cause.next
-    trouble = incident.of(*STANDS, "no-leader", "no-commit", "behind")
-    if level == HARMLESS and (is_unfinished or (trouble and trouble[-1].time - trouble[0].time > 2 * ELECTION_S)):
+    symptoms = incident.of(*STANDS, "no-leader", "no-commit", "behind")
+    if level == HARMLESS and (is_unfinished or (symptoms and symptoms[-1].time - symptoms[0].time > 2 * ELECTION_S)):
         level, next_step = UNEXPLAINED, "Read all logs from {since}: this does not explain why the trouble lasts."
-    says, next_step = (_filled(words, first, **values) for words in (cause.says, next_step))
-    about = (incident.old or first.server, first["peer"] if "{peer}" in cause.says else "", str(values.get("peers")))
-    subject = (product, cause.name, *about, str(is_unfinished))
+    says, next_step = (_filled(template, first, **values) for template in (cause.says, next_step))
+    involved = (incident.old or first.server, first["peer"] if "{peer}" in cause.says else "", str(values.get("peers")))
+    subject = (product, cause.name, *involved, str(is_unfinished))
     return Answer(incident, cause, level, product, time, says, next_step, proof, subject, is_unfinished)
 
 
 def _filled(template: str, event: Event, **values: object) -> str:
-    known = {"what": "index", "peer": "a peer", "has": "has", "hears": "hears", "server": event.server, **event.fields}
+    defaults = {
+        "what": "index",
+        "peer": "a peer",
+        "has": "has",
+        "hears": "hears",
+        "server": event.server,
+        **event.fields,
+    }
     values["took"] = lasted(seconds(event["duration"]))
-    words = Template(template).substitute(_SHARED).format_map(defaultdict(lambda: "unknown", known | values))
-    return re.sub(f"^{UNNAMED}", UNNAMED.capitalize(), words.replace(f"leader {UNNAMED}", "leader"))
+    message = Template(template).substitute(_SHARED).format_map(defaultdict(lambda: "unknown", defaults | values))
+    return re.sub(f"^{UNNAMED}", UNNAMED.capitalize(), message.replace(f"leader {UNNAMED}", "leader"))
 
 
 def _harmless(events: Sequence[Event]) -> list[str]:
     rows = TABLE["harmless"]
-    first = {event.kind: event for event in reversed(events) if event.kind in rows}
-    return [f"Harmless: {_filled(rows[kind]['says'], e)} ({e.file}:{e.number})" for kind, e in first.items()]
+    first_by_kind = {event.kind: event for event in reversed(events) if event.kind in rows}
+    return [f"Harmless: {_filled(rows[kind]['says'], e)} ({e.file}:{e.number})" for kind, e in first_by_kind.items()]
 
 
 def _commands(product: str, event: Event) -> dict[str, str]:
@@ -179,13 +196,13 @@ def _commands(product: str, event: Event) -> dict[str, str]:
         "remove": remove,
         "replace": f"Remove {event.server} with {remove}, empty its data directory, and add it again: {add}.",
     }
-    return commands if product else {key: words.replace(f"{facts.program} ", "") for key, words in commands.items()}
+    return commands if product else {key: command.replace(f"{facts.program} ", "") for key, command in commands.items()}
 
 
-def text(logs: Logs, found: list[Answer]) -> str:
+def text(logs: Logs, diagnoses: list[Answer]) -> str:
     """Format the diagnoses for a terminal, making sure that control characters from the logs aren't printed."""
-    paragraphs = [list(answer.lines()) for answer in found[:SHOWN]] or [nothing_found(logs)]
-    paragraphs.append(notes(logs, found))
+    paragraphs = [list(answer.lines()) for answer in diagnoses[:SHOWN]] or [nothing_found(logs)]
+    paragraphs.append(notes(logs, diagnoses))
     return "\n\n".join("\n".join(printable(_plain(line)) for line in lines) for lines in paragraphs if lines)
 
 
@@ -193,9 +210,9 @@ def _plain(line: str) -> str:
     return line.replace("\N{NO-BREAK SPACE}", " ").replace("\t", " ")
 
 
-def notes(logs: Logs, found: Sequence[Answer]) -> list[str]:
-    more = f"These are the first {SHOWN} of {len(found):,} answers; -json has all."
-    return [*logs.notes, more] if len(found) > SHOWN else logs.notes
+def notes(logs: Logs, diagnoses: Sequence[Answer]) -> list[str]:
+    truncation_note = f"These are the first {SHOWN} of {len(diagnoses):,} answers; -json has all."
+    return [*logs.notes, truncation_note] if len(diagnoses) > SHOWN else logs.notes
 
 
 def nothing_found(logs: Logs) -> list[str]:
@@ -212,7 +229,7 @@ def scenario(answer: Answer) -> str:
     cluster: dict[str, object] = {"nodes": 3, **(answer.cause.cluster or {})}
     if facts := PRODUCTS.get(answer.product):
         cluster |= {"product": answer.product, "heartbeat": facts.heartbeat, "election": list(facts.election)}
-    first = {"until": {"leader": "one"}, "as": "old", "within": "60s"}
-    steps = [first, *yaml_output.read(answer.cause.steps)]
+    wait_for_leader = {"until": {"leader": "one"}, "as": "old", "within": "60s"}
+    steps = [wait_for_leader, *yaml_output.read(answer.cause.steps)]
     document = {"name": answer.cause.name, "about": _plain(answer.says), "cluster": cluster, "steps": steps}
     return yaml_output.write(document, [f"The incident of {clock(answer.time, date=True)}, on three servers."])

@@ -51,10 +51,10 @@ def _each(events: Iterable[Event], key: str = "") -> list[Event]:
 
     The result is limited to nine events, which is more than a typical cluster has servers.
     """
-    first: dict[str, Event] = {}
+    first_events: dict[str, Event] = {}
     for event in events:
-        first.setdefault(event[key] if key else event.server, event)
-    return [event for name, event in first.items() if name][:9]
+        first_events.setdefault(event[key] if key else event.server, event)
+    return [event for name, event in first_events.items() if name][:9]
 
 
 def _longest(events: list[Event]) -> list[Event]:
@@ -63,15 +63,20 @@ def _longest(events: list[Event]) -> list[Event]:
 
 def _missing(events: list[Event]) -> dict[str, str]:
     """Return template values that list the unreachable peers, with the most informative reason for each in parentheses."""
-    found = {(event["peer"], "timeout" if event.kind == "late" else event["reason"]) for event in events}
+    peer_reasons = {(event["peer"], "timeout" if event.kind == "late" else event["reason"]) for event in events}
     reasons = reversed(TABLE["reasons"].items())
-    by_peer = {peer: words for reason, (_, words) in reasons for peer, one in found if one == reason}
+    by_peer = {
+        peer: description
+        for reason, (_, description) in reasons
+        for peer, peer_reason in peer_reasons
+        if peer_reason == reason
+    }
     peers = listed(sorted({event["peer"] for event in events} - {""}) or ["a peer"])
     return {"peers": peers, "why": f" ({', or '.join(sorted(set(by_peer.values())))})" if by_peer else ""}
 
 
-def _cannot_reach(failed: list[Event]) -> str:
-    return " It cannot reach {peers}{why}.".format_map(_missing(failed)) if failed else ""
+def _cannot_reach(failures: list[Event]) -> str:
+    return " It cannot reach {peers}{why}.".format_map(_missing(failures)) if failures else ""
 
 
 class Proofs(Incident):
@@ -84,65 +89,87 @@ class Proofs(Incident):
     def prove(self, cause: Cause) -> Proof | None:
         if not (cause.messages or cause.events):
             return next(getattr(self, cause.name.replace("-", "_"))(), None)
-        ends = {event.server: event.time + PEACE_S for event in self.of(cause.ended_by)}
-        found = [e for e in self.of(*cause.events or [cause.name]) if e.time > ends.get(e.server, -inf)]
-        found = [event for event in found if cause.reason in ("", event["reason"])]
-        return ([found[0], found[-1]], _missing(found)) if found else None
+        canceled_until = {event.server: event.time + PEACE_S for event in self.of(cause.ended_by)}
+        matches = [e for e in self.of(*cause.events or [cause.name]) if e.time > canceled_until.get(e.server, -inf)]
+        matches = [event for event in matches if cause.reason in ("", event["reason"])]
+        return ([matches[0], matches[-1]], _missing(matches)) if matches else None
 
     def loopback_address(self) -> Iterator[Proof]:
-        of_raft = self.of(*STANDS, *STEPS_DOWN, *LEADS, "follower", "unreachable", "reached", "asks", "unknown-to-peer")
-        named = []
-        for event in of_raft:
+        raft_events = self.of(
+            *STANDS, *STEPS_DOWN, *LEADS, "follower", "unreachable", "reached", "asks", "unknown-to-peer"
+        )
+        addresses = []
+        for event in raft_events:
             own_address = "" if event.facts.logs_listen_address else event["me"]
-            named += [(event, address) for address in (own_address, event["address"]) if ":" in address]
-        local = [(e, at) for e, at in named if at.startswith(("127.", "[::1]", "localhost", "0.0.0.0", "[::]"))]
-        if local and len(local) < len(named) and self.of(*STANDS, "unreachable"):
-            yield [*_each(event for event, _ in local), local[-1][0]], {"address": local[0][1]}
+            addresses += [(event, address) for address in (own_address, event["address"]) if ":" in address]
+        loopback = [
+            (e, logged_address)
+            for e, logged_address in addresses
+            if logged_address.startswith(("127.", "[::1]", "localhost", "0.0.0.0", "[::]"))
+        ]
+        if loopback and len(loopback) < len(addresses) and self.of(*STANDS, "unreachable"):
+            yield [*_each(event for event, _ in loopback), loopback[-1][0]], {"address": loopback[0][1]}
 
     def changed_address(self) -> Iterator[Proof]:
         for config in _each(self.of("config")):
-            own = [event for event in self.of("follower", "candidate", by=config.server) if ":" in event["me"]]
-            failed = [event for event in self.of("unreachable", by=config.server) if event["peer"] in config.voters]
+            role_changes = [event for event in self.of("follower", "candidate", by=config.server) if ":" in event["me"]]
+            failures = [event for event in self.of("unreachable", by=config.server) if event["peer"] in config.voters]
             has_moved = config.server not in config.voters and not config.facts.logs_listen_address
-            if own and failed and has_moved and self.is_open:
-                yield [config, own[0], failed[0]], {"now": own[0]["me"], "voters": ", ".join(config.voters)}
+            if role_changes and failures and has_moved and self.is_open:
+                yield (
+                    [config, role_changes[0], failures[0]],
+                    {"now": role_changes[0]["me"], "voters": ", ".join(config.voters)},
+                )
 
     def old_log(self) -> Iterator[Proof]:
         # A server also rejects a vote request if it has already voted, so compare the logs to rule that out.
-        refusals = [event for event in self.of("old-log") if int(event["theirs"] or 0) < int(event["ours"] or 0)]
-        for peer, times in Counter(event["peer"] for event in refusals).most_common(1):
-            if times >= 3 and not self.elections:
-                idle = [event for event in _each(self.of("no-peers", "not-member")) if event.server != peer]
-                others = f" The others ({', '.join(e.server for e in idle)}) start no election: they are not voters."
-                own = [event for event in refusals if event["peer"] == peer]
-                yield [own[0], *idle, own[-1]], {"others": others if idle else ""}
+        rejections = [event for event in self.of("old-log") if int(event["theirs"] or 0) < int(event["ours"] or 0)]
+        for peer, rejection_count in Counter(event["peer"] for event in rejections).most_common(1):
+            if rejection_count >= 3 and not self.elections:
+                non_voters = [event for event in _each(self.of("no-peers", "not-member")) if event.server != peer]
+                others = (
+                    f" The others ({', '.join(e.server for e in non_voters)}) start no election: they are not voters."
+                )
+                peer_rejections = [event for event in rejections if event["peer"] == peer]
+                yield [peer_rejections[0], *non_voters, peer_rejections[-1]], {"others": others if non_voters else ""}
 
     def newer_term(self) -> Iterator[Proof]:
-        for down in _each(self.of("newer-term"), "peer"):
+        for step_down in _each(self.of("newer-term"), "peer"):
             # A paused leader logs the same message when it resumes and learns of its successor, so rule that out.
-            before = partial(self.of, before=down.time)
-            away = before("late", "unreachable", "has-leader", by=down.server, peer=down["peer"])
-            stood = before("not-won", by=down["peer"]) or before("candidate", by=down["peer"])[2:]
-            others = {event["peer"] for event in before("late", by=down.server)} - {down["peer"]}
-            others |= {event.server for event in before("timeout", before=down.time - 1)} - {down["peer"], down.server}
-            elected = self.successor and self.successor.time <= down.time + (-1 if away and stood else 1)
-            if (away or stood) and not (others or elected or before("quorum-lost")):
-                yield [down, *stood[:1], *away[:1]], {}
+            earlier = partial(self.of, before=step_down.time)
+            lost_contact = earlier("late", "unreachable", "has-leader", by=step_down.server, peer=step_down["peer"])
+            failed_campaigns = (
+                earlier("not-won", by=step_down["peer"]) or earlier("candidate", by=step_down["peer"])[2:]
+            )
+            others_affected = {event["peer"] for event in earlier("late", by=step_down.server)} - {step_down["peer"]}
+            others_affected |= {event.server for event in earlier("timeout", before=step_down.time - 1)} - {
+                step_down["peer"],
+                step_down.server,
+            }
+            already_replaced = self.successor and self.successor.time <= step_down.time + (
+                -1 if lost_contact and failed_campaigns else 1
+            )
+            if (lost_contact or failed_campaigns) and not (
+                others_affected or already_replaced or earlier("quorum-lost")
+            ):
+                yield [step_down, *failed_campaigns[:1], *lost_contact[:1]], {}
 
     def _away(self, server: str) -> Iterator[list[Event]]:
         """Yield the latest failure for each unreachable peer, at every event where `server` has no leader."""
-        away: dict[str, Event] = {}
-        has_no_leader = False
+        last_failure: dict[str, Event] = {}
+        is_leaderless = False
         for event in self.of("unreachable", "reached", "quorum-lost", *STANDS, *LEADS, by=server):
-            away = {peer: failed for peer, failed in away.items() if event.time - failed.time < 2 * REPEAT_S}
-            if event.kind == "unreachable" and event["peer"] and len(away) < 20:
-                away[event["peer"]] = event
+            last_failure = {
+                peer: failure for peer, failure in last_failure.items() if event.time - failure.time < 2 * REPEAT_S
+            }
+            if event.kind == "unreachable" and event["peer"] and len(last_failure) < 20:
+                last_failure[event["peer"]] = event
             elif event.kind == "reached":
-                away.pop(event["peer"], None)
+                last_failure.pop(event["peer"], None)
             elif event.kind != "unreachable":
-                has_no_leader = event.kind not in LEADS
-            if has_no_leader and away:
-                yield list(away.values())
+                is_leaderless = event.kind not in LEADS
+            if is_leaderless and last_failure:
+                yield list(last_failure.values())
 
     def _without_peers(self) -> Iterator[tuple[Event, list[Event], list[Event]]]:
         """Find servers that have no leader and can't reach some of their peers.
@@ -150,29 +177,39 @@ class Proofs(Incident):
         For each of these servers, yield its first leaderless event, its failures to reach those peers, and any events
         showing that other servers had a leader at the time.
         """
-        for stands in _each(self.of("quorum-lost", *STANDS)):
-            if away := max(self._away(stands.server), key=len, default=[]):
-                own, since = partial(self.of, by=stands.server), away[-1].time - 1
-                asks = own(*STANDS, after=since) or away[-1:]
-                back = own("follower", *LEADS, after=asks[0].time + 0.001)
-                until = back[0].time - 2 if back else asks[-1].time + PEACE_S
-                led = self.of("leader", "late", "has-leader", after=since, before=until)
-                for misses in _each(self.of("unreachable", peer=stands.server, after=since - PEACE_S, before=until)):
-                    roles = self.of(*STANDS, *STEPS_DOWN, *LEADS, by=misses.server, before=until)
-                    is_leader = roles[-1].kind in LEADS if roles else "Vote" not in misses.words
+        for first_leaderless in _each(self.of("quorum-lost", *STANDS)):
+            if failures := max(self._away(first_leaderless.server), key=len, default=[]):
+                find_own, since = partial(self.of, by=first_leaderless.server), failures[-1].time - 1
+                campaigns = find_own(*STANDS, after=since) or failures[-1:]
+                recoveries = find_own("follower", *LEADS, after=campaigns[0].time + 0.001)
+                until = recoveries[0].time - 2 if recoveries else campaigns[-1].time + PEACE_S
+                leader_signs = self.of("leader", "late", "has-leader", after=since, before=until)
+                for report in _each(
+                    self.of("unreachable", peer=first_leaderless.server, after=since - PEACE_S, before=until)
+                ):
+                    role_changes = self.of(*STANDS, *STEPS_DOWN, *LEADS, by=report.server, before=until)
+                    is_leader = role_changes[-1].kind in LEADS if role_changes else "Vote" not in report.words
                     if is_leader:
-                        led.append(misses)
-                yield stands, away, [event for event in led if event.server != stands.server]
+                        leader_signs.append(report)
+                yield (
+                    first_leaderless,
+                    failures,
+                    [event for event in leader_signs if event.server != first_leaderless.server],
+                )
 
     def cut_off(self) -> Iterator[Proof]:
-        for stands, away, led in self._without_peers():
-            for missed in [event for event in led if event["peer"] == stands.server and event.kind != "has-leader"][:1]:
+        for first_leaderless, failures, leader_signs in self._without_peers():
+            for report in [
+                event
+                for event in leader_signs
+                if event["peer"] == first_leaderless.server and event.kind != "has-leader"
+            ][:1]:
                 # One unreachable peer proves nothing unless it's the leader, because that peer may simply be down.
-                failed = [event for event in away if event["peer"] == missed.server]
-                if not failed and len(away) > 1:
-                    failed = away
-                if failed:
-                    yield [stands, *failed[:2], missed], _missing(failed) | {"peers": missed.server}
+                evidence = [event for event in failures if event["peer"] == report.server]
+                if not evidence and len(failures) > 1:
+                    evidence = failures
+                if evidence:
+                    yield [first_leaderless, *evidence[:2], report], _missing(evidence) | {"peers": report.server}
 
     def _without_majority(self) -> Iterator[tuple[list[Event], list[Event], Voters | None]]:
         """Find servers that can't reach enough peers to form a quorum.
@@ -180,73 +217,94 @@ class Proofs(Incident):
         For each of these servers, yield its failures to reach those peers, the event that supports the finding, and the
         voter count (None if the logged configuration can't be relied on).
         """
-        for stands, away, led in self._without_peers():
-            server = stands.server
+        for first_leaderless, failures, leader_signs in self._without_peers():
+            server = first_leaderless.server
             config = self.config
-            new = self.successor
-            if led or (new and new.time < away[-1].time - 1 and leader_of(new) != server):
+            successor = self.successor
+            if leader_signs or (
+                successor and successor.time < failures[-1].time - 1 and leader_of(successor) != server
+            ):
                 continue  # The rest of the cluster has a leader.
-            named = {server, *(event["peer"] for event in away)}
-            voters = config.voters if config and named <= set(config.voters) else ()
-            counted = Voters(len(voters) - len(away), len(voters), stopped=False, noun=True)
+            involved = {server, *(event["peer"] for event in failures)}
+            voters = config.voters if config and involved <= set(config.voters) else ()
+            voter_count = Voters(len(voters) - len(failures), len(voters), stopped=False, noun=True)
             # Followers don't log membership changes, so the logged configuration may be stale. A pre-vote reports the
             # current quorum size.
-            asked = {int(e["needed"]): e for e in self.of("pre-vote", by=server)[-1:] if e["needed"]}
-            if voters and config and counted.answering < counted.needed == min(asked, default=counted.needed):
-                yield away, [config], counted
-            elif asked and len(away) >= min(asked):
-                yield away, [*asked.values()], None
-            elif len(away) > 1 and not (voters or asked) and (self.of("quorum-lost", by=server) or self.is_open):
-                yield away, [stands], None
+            pre_vote_by_quorum = {int(e["needed"]): e for e in self.of("pre-vote", by=server)[-1:] if e["needed"]}
+            if (
+                voters
+                and config
+                and voter_count.answering < voter_count.needed == min(pre_vote_by_quorum, default=voter_count.needed)
+            ):
+                yield failures, [config], voter_count
+            elif pre_vote_by_quorum and len(failures) >= min(pre_vote_by_quorum):
+                yield failures, [*pre_vote_by_quorum.values()], None
+            elif (
+                len(failures) > 1
+                and not (voters or pre_vote_by_quorum)
+                and (self.of("quorum-lost", by=server) or self.is_open)
+            ):
+                yield failures, [first_leaderless], None
 
     def no_quorum(self) -> Iterator[Proof]:
         # An isolated server logs the same messages, and a firewall can even produce "connection refused". To confirm
         # quorum loss, the other servers' logs must show that they were stopped, logged nothing until they restarted, or
         # couldn't reach a majority either.
-        found = list(self._without_majority())
-        for away, proof, voters in found:
-            since = max(event.time for event in away) + 1
-            fails = partial(self.of, "unreachable", by=away[0].server)
-            last = _each(self.of("stop", "start", before=since)[::-1])
+        without_majority = list(self._without_majority())
+        for failures, proof, voters in without_majority:
+            since = max(event.time for event in failures) + 1
+            find_failures = partial(self.of, "unreachable", by=failures[0].server)
+            last_start_or_stop = _each(self.of("stop", "start", before=since)[::-1])
             after = _each(event for event in self.events if event.time > since and event.kind != "config")
-            down = [e for e in last if e.kind == "stop" and fails(peer=e.server)]
-            down += [e for e in after if e.kind == "start" and not fails(peer=e.server, after=e.time + ELECTION_S)]
-            out = {event.server for event in down} | {failed[0].server for failed, _, _ in found}
-            if len(out) > (voters.all - voters.needed if voters else len(away)):
-                how = f" The log of {down[0].server} shows that it was down." if down else ""
-                head = f"{headline(None, voters)}, by the last logged configuration. " if voters else ""
-                yield [*away[:2], *proof, *down], {"headline": head, "how": how, **_missing(away)}
+            down_signs = [e for e in last_start_or_stop if e.kind == "stop" and find_failures(peer=e.server)]
+            down_signs += [
+                e for e in after if e.kind == "start" and not find_failures(peer=e.server, after=e.time + ELECTION_S)
+            ]
+            unavailable = {event.server for event in down_signs} | {
+                server_failures[0].server for server_failures, _, _ in without_majority
+            }
+            if len(unavailable) > (voters.all - voters.needed if voters else len(failures)):
+                how = f" The log of {down_signs[0].server} shows that it was down." if down_signs else ""
+                summary = f"{headline(None, voters)}, by the last logged configuration. " if voters else ""
+                yield [*failures[:2], *proof, *down_signs], {"headline": summary, "how": how, **_missing(failures)}
 
     def alone(self) -> Iterator[Proof]:
-        for away, proof, voters in self._without_majority():
+        for failures, proof, voters in self._without_majority():
             count = f" A majority needs {voters.needed} of the {voters.all} voters last logged." if voters else ""
-            yield away[:2] + proof, {"count": count, **_missing(away)}
+            yield failures[:2] + proof, {"count": count, **_missing(failures)}
 
     def slow_disk(self) -> Iterator[Proof]:
         # etcd also blames the disk when its process was paused, so only a measured sync time counts as evidence.
         involved = (self.old, self.loss.server) if self.loss and self.old else ("",)
         for sync in _longest([event for server in involved for event in self.of("slow-sync", by=server)]):
-            late = _longest(self.of("late-heartbeat", by=sync.server, after=sync.time - 1, before=sync.time + 1))
-            yield [sync, *late], {"effect": " It led, and sent no heartbeats meanwhile." if late else ""}
+            late_heartbeats = _longest(
+                self.of("late-heartbeat", by=sync.server, after=sync.time - 1, before=sync.time + 1)
+            )
+            yield (
+                [sync, *late_heartbeats],
+                {"effect": " It led, and sent no heartbeats meanwhile." if late_heartbeats else ""},
+            )
 
     def leader_stopped(self) -> Iterator[Proof]:
         if self.old and (stops := self.of("stop", by=self.old)) and self.loss:
-            noticed = self.of("timeout", "quorum-lost", "newer-term")
-            if not noticed or noticed[0].time >= stops[0].time - 1:
-                yield stops[:1] + noticed[:1], {}
+            reactions = self.of("timeout", "quorum-lost", "newer-term")
+            if not reactions or reactions[0].time >= stops[0].time - 1:
+                yield stops[:1] + reactions[:1], {}
 
     def transfer(self) -> Iterator[Proof]:
-        if found := [event for event in self.of("transfer") if (event["leader"] or event.server) == self.old]:
-            yield [found[0], found[-1]], {}
+        if transfers := [event for event in self.of("transfer") if (event["leader"] or event.server) == self.old]:
+            yield [transfers[0], transfers[-1]], {}
 
     def leader_ended(self) -> Iterator[Proof]:
         if self.old and self.loss and not self.of(*STEPS_DOWN, "stop", by=self.old):
             since = self.loss.time if self.loss.facts.logs_stale_probe_failures else -inf
-            near = self.of("unreachable", "rpc-refused", peer=self.old, after=since, before=self.loss.time + REPEAT_S)
-            refused = [event for event in near if event["reason"] == "refused" or event.kind == "rpc-refused"][:1]
-            if started := self.of("start", by=self.old, after=self.loss.time - 10)[:1]:
+            failures = self.of(
+                "unreachable", "rpc-refused", peer=self.old, after=since, before=self.loss.time + REPEAT_S
+            )
+            refused = [event for event in failures if event["reason"] == "refused" or event.kind == "rpc-refused"][:1]
+            if restarts := self.of("start", by=self.old, after=self.loss.time - 10)[:1]:
                 how = ". It started again: it crashed or was killed, unless the lines of a shutdown are missing."
-                yield [self.loss, *refused, *started], {"how": how}
+                yield [self.loss, *refused, *restarts], {"how": how}
             elif refused:
                 how = ", or a firewall rejects connections to it. These lines do not tell whether it crashed."
                 yield [self.loss, *refused], {"how": how}
@@ -254,36 +312,47 @@ class Proofs(Incident):
     def leader_frozen(self) -> Iterator[Proof]:
         if self.loss and self.old and self.loss.server != self.old:
             # A leader that's running normally notices within its lease timeout that it has lost its followers.
-            own, since = partial(self.of, by=self.old), self.loss.time
-            for down in own(*STEPS_DOWN)[:1]:
-                silence_s = down.time - since
-                awake = own("unreachable", after=since - 5, before=down.time - 1)
-                late = own("late", after=down.time - 3, before=down.time)
-                awake += [event for event in late if seconds(event["duration"]) < silence_s]
-                stalled = [e for e in own("late-heartbeat") if seconds(e["duration"]) >= 1]
-                late_s = down.time - self.successor.time if self.successor else -inf
-                is_sure = late_s > -1 or down.kind == "quorum-lost"
-                if down.facts.logs_late_heartbeats:
-                    is_sure = late_s > -1 if stalled else down.kind == "deposed" and silence_s > 5 and late_s > 1
-                if silence_s > 2 and is_sure and not awake:
-                    yield [self.loss, down, *stalled[:1]], {"woke": clock(down.time, start=since)}
+            find_own, since = partial(self.of, by=self.old), self.loss.time
+            for step_down in find_own(*STEPS_DOWN)[:1]:
+                silence_s = step_down.time - since
+                activity = find_own("unreachable", after=since - 5, before=step_down.time - 1)
+                late_responses = find_own("late", after=step_down.time - 3, before=step_down.time)
+                activity += [event for event in late_responses if seconds(event["duration"]) < silence_s]
+                stalled = [e for e in find_own("late-heartbeat") if seconds(e["duration"]) >= 1]
+                late_s = step_down.time - self.successor.time if self.successor else -inf
+                is_conclusive = late_s > -1 or step_down.kind == "quorum-lost"
+                if step_down.facts.logs_late_heartbeats:
+                    is_conclusive = (
+                        late_s > -1 if stalled else step_down.kind == "deposed" and silence_s > 5 and late_s > 1
+                    )
+                if silence_s > 2 and is_conclusive and not activity:
+                    yield [self.loss, step_down, *stalled[:1]], {"woke": clock(step_down.time, start=since)}
 
     def leader_cut_off(self) -> Iterator[Proof]:
-        for down in _each(self.of("quorum-lost")):
+        for step_down in _each(self.of("quorum-lost")):
             # A leader that stepped down because of slow responses can also lose a single election, so require more
             # evidence than that.
-            own = partial(self.of, by=down.server, after=down.time)
-            failed, vain = own("unreachable"), own("not-won") or own("timeout")[1:]
-            missed = [e for e in self.of("timeout") if e["leader"] == down.server]
-            new = [event for event in self.elections if event.time > down.time - ELECTION_S][:1]
-            if vain and (failed or vain[1:]) and missed and new and leader_of(new[0]) != down.server:
-                yield [down, missed[0], (failed or vain)[0], *new], {"peers": "the majority"}
+            find_own = partial(self.of, by=step_down.server, after=step_down.time)
+            failures, failed_campaigns = find_own("unreachable"), find_own("not-won") or find_own("timeout")[1:]
+            timeouts = [e for e in self.of("timeout") if e["leader"] == step_down.server]
+            next_election = [event for event in self.elections if event.time > step_down.time - ELECTION_S][:1]
+            if (
+                failed_campaigns
+                and (failures or failed_campaigns[1:])
+                and timeouts
+                and next_election
+                and leader_of(next_election[0]) != step_down.server
+            ):
+                yield (
+                    [step_down, timeouts[0], (failures or failed_campaigns)[0], *next_election],
+                    {"peers": "the majority"},
+                )
 
     def late_answers(self) -> Iterator[Proof]:
-        for down in self.of("quorum-lost")[:9]:
-            near = partial(self.of, by=down.server, after=down.time - 10, before=down.time)
-            if (late := near("late")) and not near("unreachable"):
-                yield [*_longest(late), down, *_each(late, "peer")], _missing(late)
+        for step_down in self.of("quorum-lost")[:9]:
+            just_before = partial(self.of, by=step_down.server, after=step_down.time - 10, before=step_down.time)
+            if (late_responses := just_before("late")) and not just_before("unreachable"):
+                yield [*_longest(late_responses), step_down, *_each(late_responses, "peer")], _missing(late_responses)
 
     def late_heartbeats(self) -> Iterator[Proof]:
         if late := [event for event in self.of("late-heartbeat") if seconds(event["duration"]) >= 0.1]:
@@ -298,15 +367,15 @@ class Proofs(Incident):
 
     def no_vote(self) -> Iterator[Proof]:
         config = self.config
-        refused = _each(self.of("stranger"), "peer")
+        rejections = _each(self.of("stranger"), "peer")
         if config and config.kind == "change":
-            asking = _each(self.of("has-leader", after=-inf if config["what"] else config.time), "peer")
-            refused += [event for event in asking if event["peer"] not in config.voters]
-        for event in [*_each(self.of("not-member", "unknown-to-peer")), *refused]:
-            who = event["peer"] if event in refused else event.server
-            if not self.of("leader", "follows", by=who, after=event.time):
-                listed = [config] if config and who not in config.voters else []
-                yield [event, *listed, *self.of("removal")[:1]], {"who": who}
+            vote_requests = _each(self.of("has-leader", after=-inf if config["what"] else config.time), "peer")
+            rejections += [event for event in vote_requests if event["peer"] not in config.voters]
+        for event in [*_each(self.of("not-member", "unknown-to-peer")), *rejections]:
+            server = event["peer"] if event in rejections else event.server
+            if not self.of("leader", "follows", by=server, after=event.time):
+                config_evidence = [config] if config and server not in config.voters else []
+                yield [event, *config_evidence, *self.of("removal")[:1]], {"who": server}
 
     def no_peers(self) -> Iterator[Proof]:
         for event in _each(self.of("no-peers")):
@@ -315,57 +384,64 @@ class Proofs(Incident):
 
     def deaf_follower(self) -> Iterator[Proof]:
         for first in _each(self.of("has-leader"), "peer"):
-            refusals = self.of("has-leader", by=first.server, peer=first["peer"])
-            if len(refusals) >= 3 and not (self.successor or self.of("timeout", *STEPS_DOWN, by=first.server)):
-                yield [first, refusals[-1]], {}
+            rejections = self.of("has-leader", by=first.server, peer=first["peer"])
+            if len(rejections) >= 3 and not (self.successor or self.of("timeout", *STEPS_DOWN, by=first.server)):
+                yield [first, rejections[-1]], {}
 
     def leader_silent(self) -> Iterator[Proof]:
-        missed = [event for event in self.of("timeout") if event["leader"]]
-        if missed and (self.elections or not self.of("late", "unreachable", peer=missed[0].server)):
-            yield missed[:1] + (self.of("unreachable", peer=self.old) or self.of("candidate"))[:1], {}
+        timeouts = [event for event in self.of("timeout") if event["leader"]]
+        if timeouts and (self.elections or not self.of("late", "unreachable", peer=timeouts[0].server)):
+            yield timeouts[:1] + (self.of("unreachable", peer=self.old) or self.of("candidate"))[:1], {}
 
     def leader_lost(self) -> Iterator[Proof]:
-        for down in (self.of("quorum-lost", "newer-term") or self.of("deposed"))[:1]:
-            higher = self.of("newer-term", "higher-term", by=down.server, after=down.time - 1, before=down.time)[-1:]
-            because = "".join(f": {event['peer'] or 'a peer'} had a higher term" for event in higher)
-            because = ": it heard no majority" if down.kind == "quorum-lost" else because
-            failed = self.of("unreachable", by=down.server)
-            yield [down, *higher, *failed[:1]], {"because": because, "away": _cannot_reach(failed)}
+        for step_down in (self.of("quorum-lost", "newer-term") or self.of("deposed"))[:1]:
+            higher_terms = self.of(
+                "newer-term", "higher-term", by=step_down.server, after=step_down.time - 1, before=step_down.time
+            )[-1:]
+            because = "".join(f": {event['peer'] or 'a peer'} had a higher term" for event in higher_terms)
+            because = ": it heard no majority" if step_down.kind == "quorum-lost" else because
+            failures = self.of("unreachable", by=step_down.server)
+            yield [step_down, *higher_terms, *failures[:1]], {"because": because, "away": _cannot_reach(failures)}
 
     def no_winner(self) -> Iterator[Proof]:
-        for stands in self.of(*STANDS)[:1] if self.is_open else ():
-            failed = self.of("unreachable", by=stands.server)
-            yield [stands, *failed[:1], *self.of("not-won")[-1:]], {"away": _cannot_reach(failed)}
+        for campaign in self.of(*STANDS)[:1] if self.is_open else ():
+            failures = self.of("unreachable", by=campaign.server)
+            yield [campaign, *failures[:1], *self.of("not-won")[-1:]], {"away": _cannot_reach(failures)}
 
     def first_election(self) -> Iterator[Proof]:
-        if self.elections and (stands := self.of(*STANDS)) and not self.old:
-            yield from (([start], {}) for start in self.of("start", before=stands[0].time + 1))
+        if self.elections and (campaigns := self.of(*STANDS)) and not self.old:
+            yield from (([start], {}) for start in self.of("start", before=campaigns[0].time + 1))
 
     def election(self) -> Iterator[Proof]:
-        found = self.of(*STANDS, "leader")
-        if found and not (self.old and self.of("late", "unreachable") and not self.elections):
-            yield found[:1], {"away": _cannot_reach(self.of("unreachable", by=found[0].server))}
+        election_events = self.of(*STANDS, "leader")
+        if election_events and not (self.old and self.of("late", "unreachable") and not self.elections):
+            yield election_events[:1], {"away": _cannot_reach(self.of("unreachable", by=election_events[0].server))}
 
     def stopped(self) -> Iterator[Proof]:
         for stop in self.of("stop")[:1]:
-            started, others = self.of("start", by=stop.server, after=stop.time)[:1], _each(self.of("stop"))[1:]
+            restarts, other_stops = self.of("start", by=stop.server, after=stop.time)[:1], _each(self.of("stop"))[1:]
             # A shutdown can't explain problems that started before it.
             if not self.of("unreachable", "late", "has-leader", before=stop.time - 1):
-                also = "".join(f" So does the log of {event.server}." for event in others)
-                yield [stop, *started, *others], {"again": ", and the next start" if started else "", "also": also}
+                also = "".join(f" So does the log of {event.server}." for event in other_stops)
+                yield (
+                    [stop, *restarts, *other_stops],
+                    {"again": ", and the next start" if restarts else "", "also": also},
+                )
 
     def peer_away(self) -> Iterator[Proof]:
         for first in self.of("unreachable", "late")[:1]:
-            failed = self.of("unreachable", "late", by=first.server)
-            each = _each(failed, "peer") or [first]
-            back = self.of("reached", peer=first["peer"], after=failed[-1].time)[:1] if len(each) == 1 else []
-            later = " It answered again later." if back else ""
+            failures = self.of("unreachable", "late", by=first.server)
+            first_per_peer = _each(failures, "peer") or [first]
+            recoveries = (
+                self.of("reached", peer=first["peer"], after=failures[-1].time)[:1] if len(first_per_peer) == 1 else []
+            )
+            later = " It answered again later." if recoveries else ""
             if not self.elections:
                 later += " No line shows a new leader."
             silence = f" It has heard nothing for {seconds(first['duration']) / 60:,.0f} minutes."
-            words = {"silence": silence if seconds(first["duration"]) >= 120 else "", "later": later}
-            yield [*each, failed[-1], *back], _missing(failed) | words
+            values = {"silence": silence if seconds(first["duration"]) >= 120 else "", "later": later}
+            yield [*first_per_peer, failures[-1], *recoveries], _missing(failures) | values
 
     def slow(self) -> Iterator[Proof]:
-        if slow := self.of("slow-request") or self.of("late-heartbeat")[5:]:
-            yield _longest(slow), {}
+        if delays := self.of("slow-request") or self.of("late-heartbeat")[5:]:
+            yield _longest(delays), {}

@@ -41,13 +41,13 @@ class Message:
 
 
 def _message(kind: str, source: str) -> Message:
-    plain = re.sub(r"\[.*?\]", "#", re.sub(r"\\[^|]", "#", source).replace(r"\|", "|"))
-    while "(" in plain:
-        plain = re.sub(r"\([^()]*\)", "#", plain)
-    words = max(re.findall(r"[\w ,;/|-]+(?![?*])", plain), key=len).strip().lower()
+    literal = re.sub(r"\[.*?\]", "#", re.sub(r"\\[^|]", "#", source).replace(r"\|", "|"))
+    while "(" in literal:
+        literal = re.sub(r"\([^()]*\)", "#", literal)
+    keyword = max(re.findall(r"[\w ,;/|-]+(?![?*])", literal), key=len).strip().lower()
     source = re.sub(r"\(<(\w+)>\)", r"(?P<\1>(?<![\\w.-])[\\w.:\\[\\]-]*\\w)", source)
     pattern = re.compile(re.sub(r"\(#(\w+)\)", r"(?P<\1>\\d{1,20})", source), re.IGNORECASE)
-    return Message(kind, pattern, words, " ".join(re.findall(r"[a-zA-Z][\w,/-]*", plain)))
+    return Message(kind, pattern, keyword, " ".join(re.findall(r"[a-zA-Z][\w,/-]*", literal)))
 
 
 MESSAGES: Final = [
@@ -109,29 +109,29 @@ def known_lines(block: bytes, lines_before: int) -> Iterator[Line]:
     lower, selected = block.lower(), defaultdict[int, list[int]](list)
     # Most lines differ only in timestamps and IDs, so removing hex digits leaves a much smaller set of lines to search.
     shapes = b"\n".join(set(lower.translate(None, _HEX).splitlines()))
-    for words, messages in _BY_WORDS.items():
-        at = lower.find(words) if words.translate(None, _HEX) in shapes else -1
-        while at >= 0:
-            selected[lower.rfind(b"\n", 0, at) + 1] += messages
-            at = lower.find(words, lower.find(b"\n", at) % (len(lower) + 1))
-    number, counted = lines_before + 1, 0
-    for begin in sorted(selected):
-        number, counted = number + block.count(b"\n", counted, begin), begin
-        line, _, following = block[begin : begin + LINE_BYTES].partition(b"\n")
+    for keyword, messages in _BY_WORDS.items():
+        position = lower.find(keyword) if keyword.translate(None, _HEX) in shapes else -1
+        while position >= 0:
+            selected[lower.rfind(b"\n", 0, position) + 1] += messages
+            position = lower.find(keyword, lower.find(b"\n", position) % (len(lower) + 1))
+    number, counted_to = lines_before + 1, 0
+    for line_start in sorted(selected):
+        number, counted_to = number + block.count(b"\n", counted_to, line_start), line_start
+        line, _, following = block[line_start : line_start + LINE_BYTES].partition(b"\n")
         text = line.decode(errors="replace").strip("\ufeff \t\r")
         if "\\" in text or "\x1b" in text:
-            text = _ESCAPE.sub(lambda found: found[1] or ("" if found[0].endswith("m") else " "), text)
+            text = _ESCAPE.sub(lambda match: match[1] or ("" if match[0].endswith("m") else " "), text)
         text = text.replace('""', '"') if text.startswith('"') else text  # Undo CSV quoting.
         kinds = set()
-        for message in (MESSAGES[n] for n in sorted(selected[begin])):
-            if message.kind not in kinds and (found := _search(message, text)):
+        for message in (MESSAGES[n] for n in sorted(selected[line_start])):
+            if message.kind not in kinds and (match := _search(message, text)):
                 if _is_ignored(message, text):
                     break
                 kinds.add(message.kind)
                 host = _HOST.match(text)
-                time, zone = _time(text, found.start()) or first_time(following) or (None, None)
+                time, zone = _time(text, match.start()) or first_time(following) or (None, None)
                 name = host[host.lastindex or 0] if host else ""
-                yield Line(number, text, message, _fields(found), name, time, zone)
+                yield Line(number, text, message, _fields(match), name, time, zone)
 
 
 def _is_ignored(message: Message, text: str) -> bool:
@@ -147,16 +147,18 @@ def _search(message: Message, text: str) -> re.Match[str] | None:
     """Search for a message, starting shortly before its literal text. This is much faster than searching the whole
     line.
     """
-    at = text.lower().find(message.words)
-    return message.pattern.search(text, max(0, at - 160)) if at >= 0 else None
+    position = text.lower().find(message.words)
+    return message.pattern.search(text, max(0, position - 160)) if position >= 0 else None
 
 
-def _fields(found: re.Match[str]) -> dict[str, str]:
-    fields = {_FIELDS[key]: value for key, value in reversed(_FIELD.findall(found.string, found.start()))}
+def _fields(match: re.Match[str]) -> dict[str, str]:
+    fields = {_FIELDS[key]: value for key, value in reversed(_FIELD.findall(match.string, match.start()))}
     fields = {name: value for name, value in fields.items() if name not in _NUMBERS or _NUMBER.fullmatch(value)}
-    fields |= {name: value for name, value in found.groupdict().items() if value}
-    if found.re.groupindex.keys() <= {"peer"}:
-        fields["reason"] = next((name for name, one in _REASONS.items() if one.search(found.string, found.end())), "")
+    fields |= {name: value for name, value in match.groupdict().items() if value}
+    if match.re.groupindex.keys() <= {"peer"}:
+        fields["reason"] = next(
+            (name for name, pattern in _REASONS.items() if pattern.search(match.string, match.end())), ""
+        )
     return fields
 
 
@@ -170,17 +172,17 @@ def _time(text: str, message_start: int) -> tuple[float, float | None] | None:
 
     The product's own timestamp takes precedence, because a wrapper's timestamp can be off by hours.
     """
-    if own := _OWN_TIME.search(text):
-        if own[1]:
-            return float(own[1]), 0
-        found = _TIME.match(text, own.end())
+    if product_time := _OWN_TIME.search(text):
+        if product_time[1]:
+            return float(product_time[1]), 0
+        match = _TIME.match(text, product_time.end())
     else:
-        before = list(_TIME.finditer(text, 0, message_start))
-        found = before[-1] if before else _TIME.search(text)
-    if found is None or (day := _day(found[1])) is None:
+        preceding = list(_TIME.finditer(text, 0, message_start))
+        match = preceding[-1] if preceding else _TIME.search(text)
+    if match is None or (day := _day(match[1])) is None:
         journal = _JOURNAL_TIME.search(text)
         return (int(journal[1]) / 1e6, 0) if journal else None
-    time, zone = day + int(found[2]) * 3600 + int(found[3]) * 60 + float(found[4].replace(",", ".")), found[5]
+    time, zone = day + int(match[2]) * 3600 + int(match[3]) * 60 + float(match[4].replace(",", ".")), match[5]
     if zone in (None, "Z"):
         return time, 0 if zone else None
     return time, int(f"{zone[0]}1") * (int(zone[1:3]) * 3600 + int(zone[-2:]) * 60)

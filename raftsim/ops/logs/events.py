@@ -106,10 +106,10 @@ def clock(time: float, *, date: bool = False, start: float = 0) -> str:
     """
     if not time:
         return "an unknown time"
-    moment = datetime.fromtimestamp(time, UTC)
+    timestamp = datetime.fromtimestamp(time, UTC)
     if not (date or 0 < start < time - 3600):
-        return moment.strftime("%H:%M:%S")
-    return moment.strftime("%b %d %H:%M:%S" if moment.year == NO_YEAR else "%Y-%m-%d %H:%M:%S")
+        return timestamp.strftime("%H:%M:%S")
+    return timestamp.strftime("%b %d %H:%M:%S" if timestamp.year == NO_YEAR else "%Y-%m-%d %H:%M:%S")
 
 
 def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambda _path, _bytes: None) -> Logs:
@@ -142,9 +142,9 @@ def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambd
 def _file_names(paths: Sequence[str]) -> list[str]:
     """Derive a server name from each path. For example, both `n1.log` and `n1/nomad.log` can refer to n1."""
     stems = [_SUFFIXES.sub("", Path(path).name) for path in paths]
-    folders = [Path(path).absolute().parent.name for path in paths]
-    if len(set(stems)) < len(set(zip(folders, stems, strict=True))):
-        return folders if len(set(stems)) == 1 else [f"{a}/{b}" for a, b in zip(folders, stems, strict=True)]
+    directories = [Path(path).absolute().parent.name for path in paths]
+    if len(set(stems)) < len(set(zip(directories, stems, strict=True))):
+        return directories if len(set(stems)) == 1 else [f"{a}/{b}" for a, b in zip(directories, stems, strict=True)]
     return [UNNAMED if len(set(stems)) == 1 and _NO_NAME.fullmatch(stem) else stem for stem in stems]
 
 
@@ -170,8 +170,8 @@ class _Reader:
                         continue
                     time = self._time(line) or time
                     if not self._is_repeated(line, line.host or server, time):
-                        named = _PRODUCT.search(line.text)
-                        product = (named and named.lastgroup) or product
+                        product_match = _PRODUCT.search(line.text)
+                        product = (product_match and product_match.lastgroup) or product
                         self._add(line, path, line.host or server, time, product)
                 lines, size = lines + block.count(b"\n") + (not block.endswith(b"\n")), size + len(block)
                 progress(path, size)
@@ -190,10 +190,10 @@ class _Reader:
         if line.message.kind in _NEW_ROLE:
             repeats.clear()
         key = (line.message.words, line.fields.get("peer", ""), line.fields.get("reason", ""))
-        count, kept = repeats.get(key, (0, time))
-        if count >= REPEATS and abs(time - kept) < REPEAT_S:
+        count, last_kept_time = repeats.get(key, (0, time))
+        if count >= REPEATS and abs(time - last_kept_time) < REPEAT_S:
             return True
-        repeats[key] = (count + 1 if abs(time - kept) < 2 * REPEAT_S else 1), time
+        repeats[key] = (count + 1 if abs(time - last_kept_time) < 2 * REPEAT_S else 1), time
         return False
 
     def _add(self, line: Line, path: str, server: str, time: float, product: str) -> None:
@@ -212,19 +212,19 @@ class _Reader:
         events = self.logs.events
         if len(events) > MAX_EVENTS:
             newest = sorted(events, key=lambda event: event.time)[-MAX_EVENTS:]
-            self.kept_from, kept = newest[0].time, set(newest)
-            events[:] = [event for event in events if event in kept]
+            self.kept_from, retained = newest[0].time, set(newest)
+            events[:] = [event for event in events if event in retained]
             self._repeats.clear()
             self.addresses = dict(list(self.addresses.items())[-MAX_EVENTS:])
 
 
 def _complete_years(events: Sequence[Event]) -> None:
     """Fill in the year for syslog timestamps, using the latest year in the other lines."""
-    moments = {event: datetime.fromtimestamp(event.time, UTC) for event in events if event.time}
-    year = max((moment.year for moment in moments.values()), default=NO_YEAR)
-    for event, moment in moments.items():
-        if moment.year == NO_YEAR:
-            event.time += (moment.replace(year=year, day=1) - moment.replace(day=1)).total_seconds()
+    timestamps = {event: datetime.fromtimestamp(event.time, UTC) for event in events if event.time}
+    year = max((timestamp.year for timestamp in timestamps.values()), default=NO_YEAR)
+    for event, timestamp in timestamps.items():
+        if timestamp.year == NO_YEAR:
+            event.time += (timestamp.replace(year=year, day=1) - timestamp.replace(day=1)).total_seconds()
 
 
 def _order(events: list[Event]) -> None:
@@ -234,16 +234,18 @@ def _order(events: list[Event]) -> None:
     order.
     """
     times = [(a.time, b.time) for a, b in pairwise(events)]
-    steps = Counter(b > a for a, b in times if a != b and min(a, b) != int(max(a, b)))
-    if steps[False] > steps[True]:
+    is_ascending_counts = Counter(b > a for a, b in times if a != b and min(a, b) != int(max(a, b)))
+    if is_ascending_counts[False] > is_ascending_counts[True]:
         events.sort(key=lambda event: -event.number)
     # After a restart, gossip can replay an outdated leader announcement.
     events[:] = [a for a, b in pairwise([*events, events[-1]]) if a.kind != "announced" or b.kind not in _NO_LEADER]
-    first = next((event.time for event in events if event.time), 0.0)
+    first_time_s = next((event.time for event in events if event.time), 0.0)
     product = next((event.product for event in events if event.product), "")
-    last = 0.0
+    previous_time_s = 0.0
     for event in events:
-        event.time = last = last if 0 < last - event.time < 1 else event.time or first
+        event.time = previous_time_s = (
+            previous_time_s if 0 < previous_time_s - event.time < 1 else event.time or first_time_s
+        )
         event.product = event.product or product
 
 
@@ -252,22 +254,22 @@ def _tell_servers_apart(events: Sequence[Event]) -> None:
 
     This is needed when the filename doesn't identify the server, or when one file contains lines from several servers.
     """
-    own = [n for n, event in enumerate(events) if event["me"]]
-    if not own or len({event.product for event in events}) > 1:
+    self_identified = [n for n, event in enumerate(events) if event["me"]]
+    if not self_identified or len({event.product for event in events}) > 1:
         return
-    changes = [(a, b) for a, b in pairwise(own) if events[a]["me"] != events[b]["me"]]
-    steps = [0, *(b.time - a.time for a, b in pairwise(events))]
+    changes = [(a, b) for a, b in pairwise(self_identified) if events[a]["me"] != events[b]["me"]]
+    gaps = [0, *(b.time - a.time for a, b in pairwise(events))]
     # It's a single server if the address or ID changes only on startup and the timestamps don't jump backward at that
     # point.
-    if all(min(steps[a + 1 : b + 1]) > -1 and any(e.kind == "start" for e in events[a : b + 2]) for a, b in changes):
+    if all(min(gaps[a + 1 : b + 1]) > -1 and any(e.kind == "start" for e in events[a : b + 2]) for a, b in changes):
         for event in events:
-            event.server = events[own[-1]]["me"] if event.server == UNNAMED else event.server
+            event.server = events[self_identified[-1]]["me"] if event.server == UNNAMED else event.server
         return
     # One server's lines end where the timestamps jump backward or, failing that, at the longest gap.
-    seams = [max(range(a + 1, b + 1), key=lambda n: (steps[n] < -1, steps[n])) for a, b in changes]
-    names = [events[own[0]]["me"], *(events[b]["me"] for _, b in changes)]
+    boundaries = [max(range(a + 1, b + 1), key=lambda n: (gaps[n] < -1, gaps[n])) for a, b in changes]
+    names = [events[self_identified[0]]["me"], *(events[b]["me"] for _, b in changes)]
     for n, event in enumerate(events):
-        event.server = names[bisect(seams, n)]
+        event.server = names[bisect(boundaries, n)]
 
 
 def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
@@ -278,22 +280,26 @@ def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
     # that its log never mentions.
     for server in sorted(servers - set(names.values())) * 2 if len(servers) == len(set(addresses.values())) > 2 else ():
         peers = {event[key] for event in events if event.server == server for key in ("peer", "leader")}
-        free = set(addresses.values()) - {addresses.get(peer, peer) for peer in peers} - names.keys()
-        if len(free) == 1 and server not in names.values():
-            names[free.pop()] = server
+        unclaimed = set(addresses.values()) - {addresses.get(peer, peer) for peer in peers} - names.keys()
+        if len(unclaimed) == 1 and server not in names.values():
+            names[unclaimed.pop()] = server
     # Otherwise, if a server steps down soon after its peers time out on an unidentified leader, it must be that leader.
     roles = [event for event in events if event.kind in ("leader", "deposed") or event["leader"]]
-    missed = None
+    last_timeout = None
     for event in sorted(roles, key=lambda event: event.time):
         if event.kind == "timeout" and event["leader"] not in names:
-            missed = event
-        elif missed and event.server not in (missed.server, *names.values()) and event.kind in ("leader", "deposed"):
-            is_old = event.kind == "deposed" and event.time - missed.time < 2 * REPEAT_S
-            names.setdefault(missed["leader"] if is_old else event.server, event.server)
+            last_timeout = event
+        elif (
+            last_timeout
+            and event.server not in (last_timeout.server, *names.values())
+            and event.kind in ("leader", "deposed")
+        ):
+            was_leader = event.kind == "deposed" and event.time - last_timeout.time < 2 * REPEAT_S
+            names.setdefault(last_timeout["leader"] if was_leader else event.server, event.server)
 
-    def name(word: str) -> str:
-        address = addresses.get(word, word)
-        return word if word in servers else names.get(address, address)
+    def name(identifier: str) -> str:
+        address = addresses.get(identifier, identifier)
+        return identifier if identifier in servers else names.get(address, address)
 
     for id, address in addresses.items():
         if len(id) < 30 and id != address:  # A short ID is a name chosen by an operator, not a UUID.
@@ -312,14 +318,21 @@ def clusters(events: Sequence[Event]) -> list[list[Event]]:
     A group counts as a cluster only if its voters are known or it includes logs from several servers. If there are
     fewer than two such groups, all events stay together.
     """
-    named = defaultdict[str, set[str]](set)
+    mentioned = defaultdict[str, set[str]](set)
     for event in events:
-        named[event.server] |= {event.server, event["peer"], event["leader"], *event.voters} - {""}
+        mentioned[event.server] |= {event.server, event["peer"], event["leader"], *event.voters} - {""}
     groups: list[set[str]] = []
-    for names in (names for names in named.values() if len(names) > 1):
-        groups = [*(one for one in groups if not one & names), names.union(*(one for one in groups if one & names))]
-    groups = [one for one in groups if len(one & named.keys()) > 1 or any(e.voters and e.server in one for e in events)]
-    groups = [*groups, set(named).difference(*groups)] if len(groups) > 1 else [set(named)]
+    for names in (names for names in mentioned.values() if len(names) > 1):
+        groups = [
+            *(other_group for other_group in groups if not other_group & names),
+            names.union(*(other_group for other_group in groups if other_group & names)),
+        ]
+    groups = [
+        other_group
+        for other_group in groups
+        if len(other_group & mentioned.keys()) > 1 or any(e.voters and e.server in other_group for e in events)
+    ]
+    groups = [*groups, set(mentioned).difference(*groups)] if len(groups) > 1 else [set(mentioned)]
     return [[event for event in events if event.server in group] for group in groups]
 
 
@@ -331,29 +344,29 @@ def _witnesses(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
     request.
     """
     wins = defaultdict[tuple[str, str], list[Event]](list)
-    stood: dict[str, Event] = {}
-    seen: list[tuple[Event, str]] = []
-    refusals: dict[str, Event] = {}  # each server's most recent rejection
+    campaigns: dict[str, Event] = {}
+    observations: list[tuple[Event, str]] = []
+    rejections: dict[str, Event] = {}  # each server's most recent rejection
     # Maps the event that ends an election to the peer whose vote request was rejected during that election.
-    refused: dict[Event, str] = {}
+    rejected_peer: dict[Event, str] = {}
     for event in events:
-        before = stood.pop(event.server, None) if event.kind in _NEW_ROLE else None
-        term = event["term"] or (before["term"] if before and event.time - before.time < ELECTION_S else "")
-        if (refusal := refusals.get(event.server)) and event.time - refusal.time < ELECTION_S:
-            refused[event] = refusal["peer"]
+        campaign = campaigns.pop(event.server, None) if event.kind in _NEW_ROLE else None
+        term = event["term"] or (campaign["term"] if campaign and event.time - campaign.time < ELECTION_S else "")
+        if (rejection := rejections.get(event.server)) and event.time - rejection.time < ELECTION_S:
+            rejected_peer[event] = rejection["peer"]
         if event.kind in ("candidate", "has-leader"):
-            (stood if event.kind == "candidate" else refusals)[event.server] = event
+            (campaigns if event.kind == "candidate" else rejections)[event.server] = event
         elif event.kind == "leader" and term:
             wins[event.product, event.fields.setdefault("term", term)].append(event)
         elif event.kind in ("vote", "follows") or (event.kind == "follower" and not event["term"]):
-            seen.append((event, term))
+            observations.append((event, term))
     has_pre_vote = any(event.kind == "pre-vote" for event in events)
-    for event, term in seen:
-        named = event["leader"] or event["peer"]
+    for event, term in observations:
+        reported_leader = event["leader"] or event["peer"]
         match wins.get((event.product, term)):
-            case [win] if win.server != event.server and named in ("", win.server):
-                have_met = refused.get(win) == event.server or refused.get(event) == win.server
-                yield event, win, bool(event["term"]) or not has_pre_vote or have_met
+            case [win] if win.server != event.server and reported_leader in ("", win.server):
+                had_rejection = rejected_peer.get(win) == event.server or rejected_peer.get(event) == win.server
+                yield event, win, bool(event["term"]) or not has_pre_vote or had_rejection
 
 
 def _align_clocks(events: Sequence[Event]) -> list[ClockShift]:
@@ -364,19 +377,21 @@ def _align_clocks(events: Sequence[Event]) -> list[ClockShift]:
     """
     shifts = []
     aligned = set[str]()
-    for seen, win, is_certain in sorted(_witnesses(events), key=lambda pair: abs(pair[0].time - pair[1].time)):
-        ahead = seen.time - win.time
-        is_zone = abs(ahead) > 1000 and abs((ahead + 450) % 900 - 450) < 5
-        is_early = ahead < (-ELECTION_S if seen.kind == "follower" else -1.5)
-        is_late = ahead > ELECTION_S and (seen.kind == "vote" or not seen["term"])
-        is_wrong = is_zone or (is_certain and (is_early or is_late))
-        if not {seen.server, win.server} <= aligned and (is_wrong or abs(ahead) <= ELECTION_S):
-            moved, fixed, by = (win, seen, ahead) if seen.server in aligned else (seen, win, -ahead)
-            aligned |= {seen.server, win.server}
-            if is_wrong:
-                shifts.append(ClockShift(server=moved.server, reference=fixed.server, by_s=by))
+    for observation, win, is_certain in sorted(_witnesses(events), key=lambda pair: abs(pair[0].time - pair[1].time)):
+        offset_s = observation.time - win.time
+        is_zone = abs(offset_s) > 1000 and abs((offset_s + 450) % 900 - 450) < 5
+        is_early = offset_s < (-ELECTION_S if observation.kind == "follower" else -1.5)
+        is_late = offset_s > ELECTION_S and (observation.kind == "vote" or not observation["term"])
+        is_skewed = is_zone or (is_certain and (is_early or is_late))
+        if not {observation.server, win.server} <= aligned and (is_skewed or abs(offset_s) <= ELECTION_S):
+            shifted, reference, shift_s = (
+                (win, observation, offset_s) if observation.server in aligned else (observation, win, -offset_s)
+            )
+            aligned |= {observation.server, win.server}
+            if is_skewed:
+                shifts.append(ClockShift(server=shifted.server, reference=reference.server, by_s=shift_s))
                 for event in events:
-                    event.time += by if event.server == moved.server else 0
+                    event.time += shift_s if event.server == shifted.server else 0
     return shifts
 
 
@@ -388,11 +403,13 @@ def anonymize(logs: Logs) -> None:
     """
     aliases = defaultdict[str, dict[str, str]](dict)
 
-    def alias(kind: str, word: str) -> str:
-        if not word or (kind == "address" and re.fullmatch(r"(?:127[\d.]+|0\.0\.0\.0|\[::1?\]|localhost):\d+", word)):
-            return word
-        port = ":0" if kind == "address" and ":" in word else ""
-        return aliases[kind].setdefault(word, f"{kind}-{len(aliases[kind]) + 1}{port}")
+    def alias(kind: str, original: str) -> str:
+        if not original or (
+            kind == "address" and re.fullmatch(r"(?:127[\d.]+|0\.0\.0\.0|\[::1?\]|localhost):\d+", original)
+        ):
+            return original
+        port = ":0" if kind == "address" and ":" in original else ""
+        return aliases[kind].setdefault(original, f"{kind}-{len(aliases[kind]) + 1}{port}")
 
     kinds = {"peer": "server", "leader": "server", "me": "address", "address": "address"}
     for event in logs.events:
@@ -404,8 +421,8 @@ def anonymize(logs: Logs) -> None:
             if value
             and (key in (*kinds, "reason", "what") or re.fullmatch(r"(?:\d+(?:\.\d+)?[a-zµ]{0,2}){1,3}", value))
         }
-        shown = (f"{key}={value}" for key, value in event.fields.items() if key not in ("me", "address"))
-        event.text = " ".join((clock(event.time), event.words, *shown))
+        field_texts = (f"{key}={value}" for key, value in event.fields.items() if key not in ("me", "address"))
+        event.text = " ".join((clock(event.time), event.words, *field_texts))
     for shift in logs.shifts:
         shift.server = alias("server", shift.server)
         shift.reference = alias("server", shift.reference)

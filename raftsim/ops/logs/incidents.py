@@ -88,18 +88,18 @@ class Incident:
 
         This is the new leader's own log line if there is one, or else the first line that mentions the new leader.
         """
-        found: list[Event] = []
-        is_led = False
+        winners: list[Event] = []
+        has_leader = False
         for event in self.events[self.events.index(self.loss) if self.loss else 0 :]:
-            last = leader_of(found[-1]) if found else self.old
-            if event.kind == "leader" and is_led and found[-1].kind != "leader":
-                found[-1] = event
-            elif event.kind == "leader" or (not is_led and leader_of(event) not in ("", last, self.old)):
-                found.append(event)
-                is_led = True
-            elif _lost_leader(event) == last:
-                is_led = False
-        return found
+            last_leader = leader_of(winners[-1]) if winners else self.old
+            if event.kind == "leader" and has_leader and winners[-1].kind != "leader":
+                winners[-1] = event
+            elif event.kind == "leader" or (not has_leader and leader_of(event) not in ("", last_leader, self.old)):
+                winners.append(event)
+                has_leader = True
+            elif _lost_leader(event) == last_leader:
+                has_leader = False
+        return winners
 
     @cached_property
     def successor(self) -> Event | None:
@@ -109,45 +109,49 @@ class Incident:
     @cached_property
     def is_open(self) -> bool:
         """Whether the logs end with a server still looking for a leader, and no sign that the cluster has one."""
-        leader, lacking = self.old, dict[str, str]()  # Map each leaderless server to the kind of its last event.
-        seeks = (*STANDS, "no-peers")
+        leader, leaderless = self.old, dict[str, str]()  # Map each leaderless server to the kind of its last event.
+        leaderless_kinds = (*STANDS, "no-peers")
         for event in self.events:
-            if (named := leader_of(event)) and (event.kind != "has-leader" or named != self.old):
-                leader, lacking = named, {}
-            elif event.kind == "follower" and lacking.get(event.server) in STANDS[1:] and not event["term"]:
-                del lacking[event.server]  # hashicorp/raft doesn't include the leader in this message.
+            if (reported_leader := leader_of(event)) and (event.kind != "has-leader" or reported_leader != self.old):
+                leader, leaderless = reported_leader, {}
+            elif event.kind == "follower" and leaderless.get(event.server) in STANDS[1:] and not event["term"]:
+                del leaderless[event.server]  # hashicorp/raft doesn't include the leader in this message.
             elif event.kind in ("behind", "installed"):
-                lacking.pop(event.server, None)
-            elif _lost_leader(event) == leader != "" or (event.kind in seeks and (lacking or not self.elections)):
-                lacking[event.server] = event.kind
-        last = self.of("has-leader", "late", "unreachable", after=self.events[-1].time - 2 * REPEAT_S)
-        is_still_led = [e for e in last if e.kind != "unreachable"][2:] or [e for e in last if e["peer"] in lacking]
-        return bool(lacking) and not (is_still_led and not self.of(*STEPS_DOWN) and len(lacking) == 1)
+                leaderless.pop(event.server, None)
+            elif _lost_leader(event) == leader != "" or (
+                event.kind in leaderless_kinds and (leaderless or not self.elections)
+            ):
+                leaderless[event.server] = event.kind
+        recent = self.of("has-leader", "late", "unreachable", after=self.events[-1].time - 2 * REPEAT_S)
+        leader_signs = [e for e in recent if e.kind != "unreachable"][2:] or [
+            e for e in recent if e["peer"] in leaderless
+        ]
+        return bool(leaderless) and not (leader_signs and not self.of(*STEPS_DOWN) and len(leaderless) == 1)
 
     def outcome(self) -> str:
-        at, end = partial(clock, start=self.events[0].time), self.events[-1].time
+        format_time, end = partial(clock, start=self.events[0].time), self.events[-1].time
         if self.is_open:
             hint = "" if self.of("candidate", "follower", "stop") else " Lines of the level INFO would name it."
-            return f"The lines name no new leader{f' until {at(end)}' if end else ''}.{hint}"
+            return f"The lines name no new leader{f' until {format_time(end)}' if end else ''}.{hint}"
         if not (self.elections and (self.loss or self.elections[0].kind == "leader")):
             return ""
         first, last = self.elections[0], self.elections[-1]
         # A timeout only proves that this particular server had no leader, and only until it became a follower again.
-        own = partial(self.of, by=first.server, before=first.time - 0.001)
-        followed = max((event.time for event in own("follower", "follows")), default=-inf)
-        ended = self.of(*STEPS_DOWN, "stop", by=self.old, before=first.time + 1) if self.old else []
-        signs = ended or (own("timeout", after=followed) if first.kind == "leader" else [])
-        text, waited = leader_of(first), first.time - signs[0].time if signs else 0
-        if waited >= 1:
-            bound = "" if ended else "at least "
-            span = f"no leader for {bound}{lasted(waited)}, until"
-            text = f"The lines name {span} {text}" if ended else f"{text} heard {span} it"
+        find_own = partial(self.of, by=first.server, before=first.time - 0.001)
+        last_followed_time = max((event.time for event in find_own("follower", "follows")), default=-inf)
+        step_downs = self.of(*STEPS_DOWN, "stop", by=self.old, before=first.time + 1) if self.old else []
+        signs = step_downs or (find_own("timeout", after=last_followed_time) if first.kind == "leader" else [])
+        text, leaderless_s = leader_of(first), first.time - signs[0].time if signs else 0
+        if leaderless_s >= 1:
+            bound = "" if step_downs else "at least "
+            span = f"no leader for {bound}{lasted(leaderless_s)}, until"
+            text = f"The lines name {span} {text}" if step_downs else f"{text} heard {span} it"
         text += " was elected" if first.kind == "leader" else " was seen as the leader"
         if leader_of(first) == self.old:
             text += " again"
-        text += f" at {at(first.time)}." if first.time else "."
-        if more := len(self.elections) - 1:
-            text += f" {count(more, 'more election')} followed; {leader_of(last)} won the last."
+        text += f" at {format_time(first.time)}." if first.time else "."
+        if later_elections := len(self.elections) - 1:
+            text += f" {count(later_elections, 'more election')} followed; {leader_of(last)} won the last."
         return text
 
 
@@ -163,16 +167,18 @@ def incidents(events: Iterable[Event]) -> Iterator[Incident]:
             # stopping too.
             continue
         # If a server stops after the cluster has regained a leader, that's a separate incident.
-        is_after = event.kind == "stop" and cluster.has_leader and not cluster.stopped
-        is_after = is_after and max(cluster.recovered.values(), default=-inf) > event.time - PEACE_S
-        is_after = is_after and not any(one.kind == "transfer" for one in incident.events)
-        if event.kind not in _NO_TROUBLE and (cluster.begins_incident(event, incident.leader_before) or is_after):
+        is_separate = event.kind == "stop" and cluster.has_leader and not cluster.stopped
+        is_separate = is_separate and max(cluster.recovered.values(), default=-inf) > event.time - PEACE_S
+        is_separate = is_separate and not any(earlier.kind == "transfer" for earlier in incident.events)
+        if event.kind not in _NO_TROUBLE and (cluster.begins_incident(event, incident.leader_before) or is_separate):
             # The first signs of the new incident may involve a server from the previous one, so move the most recent
             # events to the new incident.
-            began = event.time if is_after else event.time - PEACE_S / 2
-            cut = bisect(incident.events, began, key=lambda one: one.time)
-            yield Incident(incident.leader_before, incident.config, incident.events[:cut])
-            incident = Incident(cluster.leader if cluster.has_leader else "", incident.config, incident.events[cut:])
+            start_time = event.time if is_separate else event.time - PEACE_S / 2
+            split_index = bisect(incident.events, start_time, key=lambda earlier: earlier.time)
+            yield Incident(incident.leader_before, incident.config, incident.events[:split_index])
+            incident = Incident(
+                cluster.leader if cluster.has_leader else "", incident.config, incident.events[split_index:]
+            )
         incident.events.append(event)
         incident.config = event if event.voters else incident.config
         incident.leader_before = incident.leader_before or _lost_leader(event)
@@ -198,43 +204,43 @@ class _Cluster:
         self.recovered: dict[str, float] = {}  # When each server was last reached or last knew of a leader.
 
     def begins_incident(self, event: Event, old: str) -> bool:
-        is_late = old not in ("", self.leader) and old in (event.server, _lost_leader(event))
-        about = old if is_late else (event.kind in _ABOUT_PEER and event["peer"]) or event.server
+        is_about_old_leader = old not in ("", self.leader) and old in (event.server, _lost_leader(event))
+        subject = old if is_about_old_leader else (event.kind in _ABOUT_PEER and event["peer"]) or event.server
         # Probes and retries can report a failure after the server has recovered.
-        is_past = event.time - self.recovered.get(about, -inf) < PEACE_S
-        goes_on = is_past or event.time - self._troubled.get(about, -inf) < SAME_TROUBLE_S
+        is_stale = event.time - self.recovered.get(subject, -inf) < PEACE_S
+        continues = is_stale or event.time - self._troubled.get(subject, -inf) < SAME_TROUBLE_S
         # An isolated server loses contact with all of its peers.
         if event.kind == "unreachable" and event.server != self.leader:
-            goes_on = goes_on or event.time - self._troubled.get(event.server, -inf) < SAME_TROUBLE_S
+            continues = continues or event.time - self._troubled.get(event.server, -inf) < SAME_TROUBLE_S
         elif event.kind in ("stop", "transfer"):
-            goes_on = False
-        elif is_late and _lost_leader(event) == old:
-            goes_on = True  # A paused leader may not learn of its successor until hours later.
+            continues = False
+        elif is_about_old_leader and _lost_leader(event) == old:
+            continues = True  # A paused leader may not learn of its successor until hours later.
         elif event.kind == "timeout" and event.time - self._stops.get(event["leader"], -inf) < ELECTION_S:
-            goes_on = True
+            continues = True
         is_symptom = event.kind in _SYMPTOMS
-        patience_s = PEACE_S if self.has_leader and not is_symptom else SAME_TROUBLE_S
-        begins = not goes_on and event.time - self._last > patience_s
-        if begins or not self.has_leader or not (goes_on or is_symptom) or self._last == inf:
+        quiet_period_s = PEACE_S if self.has_leader and not is_symptom else SAME_TROUBLE_S
+        is_new = not continues and event.time - self._last > quiet_period_s
+        if is_new or not self.has_leader or not (continues or is_symptom) or self._last == inf:
             self._last = event.time
-        if not is_past and (goes_on or not is_symptom):
-            self._troubled[about] = event.time
-        return begins
+        if not is_stale and (continues or not is_symptom):
+            self._troubled[subject] = event.time
+        return is_new
 
     def note(self, event: Event, old: str) -> None:
-        named, lost = leader_of(event), _lost_leader(event)
-        if event.kind in LEADS and named and not (event.kind == "announced" and self.has_leader):
-            if named != self.leader or not self.has_leader:
+        reported_leader, lost_leader = leader_of(event), _lost_leader(event)
+        if event.kind in LEADS and reported_leader and not (event.kind == "announced" and self.has_leader):
+            if reported_leader != self.leader or not self.has_leader:
                 self._troubled, self._last = {old: event.time}, event.time
-            self.leader, self.has_leader = named, True
-        elif lost and (lost != old or self.leader in ("", old)):
-            self.leader, self.has_leader = lost, False
+            self.leader, self.has_leader = reported_leader, True
+        elif lost_leader and (lost_leader != old or self.leader in ("", old)):
+            self.leader, self.has_leader = lost_leader, False
         elif event.kind in (*STANDS, "no-peers", "no-leader") and not self.leader:
             self.has_leader = False
         if event.kind in (*LEADS, "reached"):
-            back = event["peer"] if event.kind == "reached" else event.server
-            self._troubled.pop(back, None)
-            self.recovered[back] = event.time
+            recovered_server = event["peer"] if event.kind == "reached" else event.server
+            self._troubled.pop(recovered_server, None)
+            self.recovered[recovered_server] = event.time
         if event.kind == "stop":
             self.stopped[event.server] = self._stops[event.server] = event.time
             self.has_leader = self.has_leader and event.server != self.leader

@@ -54,7 +54,9 @@ def page(logs: Logs, answers: Sequence[Answer]) -> str:
 
 def _overview(answers: Sequence[Answer]) -> Html | None:
     """Render a timeline of all incidents, with links to their sections."""
-    times = [(n, one.time) for n, answer in enumerate(answers, 1) for one in [answer, *answer.repeats[-MARKS:]]]
+    times = [
+        (n, occurrence.time) for n, answer in enumerate(answers, 1) for occurrence in [answer, *answer.repeats[-MARKS:]]
+    ]
     if len(times) < 2:
         return None
     x, axis = _axis([time for _, time in times], 44, date=True)
@@ -77,8 +79,8 @@ def _axis(times: Sequence[float], y: float, *, date: bool = False) -> tuple[Call
 
 def _chapter(number: int, answer: Answer) -> Html:
     events = answer.incident.events
-    chosen = {*events[: MARKS // 2], *events[-MARKS // 2 :], *answer.proof}
-    lines = {(event.file, event.number): event for event in [*events, *answer.proof] if event in chosen}
+    shown_events = {*events[: MARKS // 2], *events[-MARKS // 2 :], *answer.proof}
+    lines = {(event.file, event.number): event for event in [*events, *answer.proof] if event in shown_events}
     ids = {event: f"line-{number}-{n}" for n, event in enumerate(sorted(lines.values(), key=lambda event: event.time))}
     return tag(
         "section",
@@ -86,7 +88,7 @@ def _chapter(number: int, answer: Answer) -> Html:
         tag("p", answer.says, class_="reason"),
         *(tag("p", *_with_code(text)) for text in answer.remarks()),
         _time_line(events, ids, answer.proof),
-        tag("ul", *(tag("li", words, class_=f"key {state}") for state, words in _LEGEND.items()), class_="legend"),
+        tag("ul", *(tag("li", label, class_=f"key {state}") for state, label in _LEGEND.items()), class_="legend"),
         tag("p", "The proof. A click on a dot of the time line adds its line.", class_="aside"),
         tag("ol", *(_line(event, id, is_proof=event in answer.proof) for event, id in ids.items()), class_="lines"),
         id=f"answer-{number}",
@@ -102,10 +104,10 @@ def _time_line(events: Sequence[Event], ids: dict[Event, str], proof: Sequence[E
     x, axis = _axis([event.time for event in events], ROW * len(servers) + 14)
     parts = [axis]
     for row, server in enumerate(servers):
-        y, own = ROW * row + 28, [event for event in events if event.server == server]
+        y, server_events = ROW * row + 28, [event for event in events if event.server == server]
         parts += [tag("text", server, x="0%", y=y - 14), tag("line", x1="4%", x2="96%", y1=y, y2=y, class_="unknown")]
-        parts += [tag("line", x1=x(a), x2=x(b), y1=y, y2=y, class_=state) for a, b, state in _spans(own)]
-        for event in sorted((event for event in own if event in ids), key=proof.__contains__):
+        parts += [tag("line", x1=x(a), x2=x(b), y1=y, y2=y, class_=state) for a, b, state in _spans(server_events)]
+        for event in sorted((event for event in server_events if event in ids), key=proof.__contains__):
             dot = tag("circle", tag("title", _words(event)), cx=x(event.time), cy=y, r=7 if event in proof else 4)
             parts.append(tag("a", dot, href=f"#{ids[event]}", class_="proof" if event in proof else None))
     return tag("svg", *parts, class_="logs", height=ROW * len(servers) + 18, aria_label="The servers over time")
@@ -119,11 +121,11 @@ def _spans(events: Sequence[Event]) -> list[tuple[float, float, str]]:
     spans: list[tuple[float, float, str]] = []
     state = ""
     for event, following in pairwise(events):
-        is_same = (state == "stopped" and event.kind != "start") or event["leader"] == event.server
-        state = state if is_same else _STATES.get(event.kind, state)
+        is_unchanged = (state == "stopped" and event.kind != "start") or event["leader"] == event.server
+        state = state if is_unchanged else _STATES.get(event.kind, state)
         if state and (state == "stopped" or (following.time - event.time <= GAP_S and following.kind != "start")):
-            goes_on = spans and spans[-1][1:] == (event.time, state)
-            spans.append((spans.pop()[0] if goes_on else event.time, following.time, state))
+            extends_last_span = spans and spans[-1][1:] == (event.time, state)
+            spans.append((spans.pop()[0] if extends_last_span else event.time, following.time, state))
     return spans
 
 
@@ -133,10 +135,10 @@ def _words(event: Event) -> str:
         return phrase("fault", {"start": "restart"}.get(event.kind, "stop"), ["", event.server], Names({}))
     if event.kind not in ("leader", "candidate", "follows"):
         return f"{event.server}: {event.words}"
-    words = phrase("role", _STATES[event.kind], {"term": "", **event.fields}, Names({}))
-    return f"{event.server} {words.removesuffix(' in term ')}"
+    description = phrase("role", _STATES[event.kind], {"term": "", **event.fields}, Names({}))
+    return f"{event.server} {description.removesuffix(' in term ')}"
 
 
 def _line(event: Event, id: str, *, is_proof: bool) -> Html:
-    where = tag("small", f"{clock(event.time)} {_words(event)} ({event.file}:{event.number})")
-    return tag("li", where, tag("pre", event.text), id=id, class_="proof" if is_proof else None)
+    caption = tag("small", f"{clock(event.time)} {_words(event)} ({event.file}:{event.number})")
+    return tag("li", caption, tag("pre", event.text), id=id, class_="proof" if is_proof else None)
