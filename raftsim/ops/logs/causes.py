@@ -87,6 +87,7 @@ class Proofs(Incident):
     """
 
     def prove(self, cause: Cause) -> Proof | None:
+        """Return the first evidence of `cause` in this incident, or None if there isn't any."""
         if not (cause.messages or cause.events):
             return next(getattr(self, cause.name.replace("-", "_"))(), None)
         canceled_until = {event.server: event.time + PEACE_S for event in self.of(cause.ended_by)}
@@ -95,6 +96,7 @@ class Proofs(Incident):
         return ([matches[0], matches[-1]], _missing(matches)) if matches else None
 
     def loopback_address(self) -> Iterator[Proof]:
+        """Yield evidence that a server uses a loopback or wildcard address while others use real addresses."""
         raft_events = self.of(
             *STANDS, *STEPS_DOWN, *LEADS, "follower", "unreachable", "reached", "asks", "unknown-to-peer"
         )
@@ -111,6 +113,7 @@ class Proofs(Incident):
             yield [*_each(event for event, _ in loopback), loopback[-1][0]], {"address": loopback[0][1]}
 
     def changed_address(self) -> Iterator[Proof]:
+        """Yield evidence that a server's current address isn't in its stored configuration."""
         for config in _each(self.of("config")):
             role_changes = [event for event in self.of("follower", "candidate", by=config.server) if ":" in event["me"]]
             failures = [event for event in self.of("unreachable", by=config.server) if event["peer"] in config.voters]
@@ -122,6 +125,7 @@ class Proofs(Incident):
                 )
 
     def old_log(self) -> Iterator[Proof]:
+        """Yield evidence that a server with an outdated log keeps rejecting votes, and no leader is elected."""
         # A server also rejects a vote request if it has already voted, so compare the logs to rule that out.
         rejections = [event for event in self.of("old-log") if int(event["theirs"] or 0) < int(event["ours"] or 0)]
         for peer, rejection_count in Counter(event["peer"] for event in rejections).most_common(1):
@@ -134,6 +138,7 @@ class Proofs(Incident):
                 yield [peer_rejections[0], *non_voters, peer_rejections[-1]], {"others": others if non_voters else ""}
 
     def newer_term(self) -> Iterator[Proof]:
+        """Yield evidence that a peer rejoined with a higher term and forced the leader to step down."""
         for step_down in _each(self.of("newer-term"), "peer"):
             # A paused leader logs the same message when it resumes and learns of its successor, so rule that out.
             earlier = partial(self.of, before=step_down.time)
@@ -198,6 +203,7 @@ class Proofs(Incident):
                 )
 
     def cut_off(self) -> Iterator[Proof]:
+        """Yield evidence that a server was isolated while the rest of the cluster had a leader."""
         for first_leaderless, failures, leader_signs in self._without_peers():
             for report in [
                 event
@@ -247,6 +253,7 @@ class Proofs(Incident):
                 yield failures, [first_leaderless], None
 
     def no_quorum(self) -> Iterator[Proof]:
+        """Yield evidence that the cluster lost quorum."""
         # An isolated server logs the same messages, and a firewall can even produce "connection refused". To confirm
         # quorum loss, the other servers' logs must show that they were stopped, logged nothing until they restarted, or
         # couldn't reach a majority either.
@@ -269,11 +276,13 @@ class Proofs(Incident):
                 yield [*failures[:2], *proof, *down_signs], {"headline": summary, "how": how, **_missing(failures)}
 
     def alone(self) -> Iterator[Proof]:
+        """Yield evidence that a server can't reach a majority, whether it's isolated or its peers are down."""
         for failures, proof, voters in self._without_majority():
             count = f" A majority needs {voters.needed} of the {voters.all} voters last logged." if voters else ""
             yield failures[:2] + proof, {"count": count, **_missing(failures)}
 
     def slow_disk(self) -> Iterator[Proof]:
+        """Yield evidence that a disk sync took too long."""
         # etcd also blames the disk when its process was paused, so only a measured sync time counts as evidence.
         involved = (self.old, self.loss.server) if self.loss and self.old else ("",)
         for sync in _longest([event for server in involved for event in self.of("slow-sync", by=server)]):
@@ -286,16 +295,19 @@ class Proofs(Incident):
             )
 
     def leader_stopped(self) -> Iterator[Proof]:
+        """Yield evidence that the leader was shut down gracefully."""
         if self.old and (stops := self.of("stop", by=self.old)) and self.loss:
             reactions = self.of("timeout", "quorum-lost", "newer-term")
             if not reactions or reactions[0].time >= stops[0].time - 1:
                 yield stops[:1] + reactions[:1], {}
 
     def transfer(self) -> Iterator[Proof]:
+        """Yield evidence that the leader started a leadership transfer."""
         if transfers := [event for event in self.of("transfer") if (event["leader"] or event.server) == self.old]:
             yield [transfers[0], transfers[-1]], {}
 
     def leader_ended(self) -> Iterator[Proof]:
+        """Yield evidence that the leader's process exited without a graceful shutdown."""
         if self.old and self.loss and not self.of(*STEPS_DOWN, "stop", by=self.old):
             since = self.loss.time if self.loss.facts.logs_stale_probe_failures else -inf
             failures = self.of(
@@ -310,6 +322,7 @@ class Proofs(Incident):
                 yield [self.loss, *refused], {"how": how}
 
     def leader_frozen(self) -> Iterator[Proof]:
+        """Yield evidence that the leader was paused and stepped down only after it resumed."""
         if self.loss and self.old and self.loss.server != self.old:
             # A leader that's running normally notices within its lease timeout that it has lost its followers.
             find_own, since = partial(self.of, by=self.old), self.loss.time
@@ -329,6 +342,7 @@ class Proofs(Incident):
                     yield [self.loss, step_down, *stalled[:1]], {"woke": clock(step_down.time, start=since)}
 
     def leader_cut_off(self) -> Iterator[Proof]:
+        """Yield evidence that the leader was isolated while the other servers elected a replacement."""
         for step_down in _each(self.of("quorum-lost")):
             # A leader that stepped down because of slow responses can also lose a single election, so require more
             # evidence than that.
@@ -349,16 +363,19 @@ class Proofs(Incident):
                 )
 
     def late_answers(self) -> Iterator[Proof]:
+        """Yield evidence that the leader stepped down because its followers responded too slowly."""
         for step_down in self.of("quorum-lost")[:9]:
             just_before = partial(self.of, by=step_down.server, after=step_down.time - 10, before=step_down.time)
             if (late_responses := just_before("late")) and not just_before("unreachable"):
                 yield [*_longest(late_responses), step_down, *_each(late_responses, "peer")], _missing(late_responses)
 
     def late_heartbeats(self) -> Iterator[Proof]:
+        """Yield evidence that the leader sent heartbeats at least 100 ms late."""
         if late := [event for event in self.of("late-heartbeat") if seconds(event["duration"]) >= 0.1]:
             yield _longest(late), {}
 
     def emptied(self) -> Iterator[Proof]:
+        """Yield evidence that a server started with an empty data directory."""
         for event in _each(self.of("behind")):
             is_empty = event["ours"] in ("0", "1") and int(event["theirs"] or 0) > 5
             was_added = self.of("change", peer=event.server, before=event.time + 1)
@@ -366,6 +383,7 @@ class Proofs(Incident):
                 yield [event, *self.of("start", by=event.server)[:1]], {}
 
     def no_vote(self) -> Iterator[Proof]:
+        """Yield evidence that a running server isn't a voter."""
         config = self.config
         rejections = _each(self.of("stranger"), "peer")
         if config and config.kind == "change":
@@ -378,22 +396,26 @@ class Proofs(Incident):
                 yield [event, *config_evidence, *self.of("removal")[:1]], {"who": server}
 
     def no_peers(self) -> Iterator[Proof]:
+        """Yield evidence that a server doesn't know of any peers, so it can't start an election."""
         for event in _each(self.of("no-peers")):
             if not self.of(*LEADS, "candidate", "behind", after=event.time):
                 yield [event, *self.of("no-leader")[-1:]], {}
 
     def deaf_follower(self) -> Iterator[Proof]:
+        """Yield evidence that a follower keeps campaigning even though the cluster has a leader."""
         for first in _each(self.of("has-leader"), "peer"):
             rejections = self.of("has-leader", by=first.server, peer=first["peer"])
             if len(rejections) >= 3 and not (self.successor or self.of("timeout", *STEPS_DOWN, by=first.server)):
                 yield [first, rejections[-1]], {}
 
     def leader_silent(self) -> Iterator[Proof]:
+        """Yield evidence that a follower timed out waiting for the leader."""
         timeouts = [event for event in self.of("timeout") if event["leader"]]
         if timeouts and (self.elections or not self.of("late", "unreachable", peer=timeouts[0].server)):
             yield timeouts[:1] + (self.of("unreachable", peer=self.old) or self.of("candidate"))[:1], {}
 
     def leader_lost(self) -> Iterator[Proof]:
+        """Yield evidence that the leader stepped down."""
         for step_down in (self.of("quorum-lost", "newer-term") or self.of("deposed"))[:1]:
             higher_terms = self.of(
                 "newer-term", "higher-term", by=step_down.server, after=step_down.time - 1, before=step_down.time
@@ -404,20 +426,24 @@ class Proofs(Incident):
             yield [step_down, *higher_terms, *failures[:1]], {"because": because, "away": _cannot_reach(failures)}
 
     def no_winner(self) -> Iterator[Proof]:
+        """Yield evidence that a server is campaigning and no election has succeeded."""
         for campaign in self.of(*STANDS)[:1] if self.is_open else ():
             failures = self.of("unreachable", by=campaign.server)
             yield [campaign, *failures[:1], *self.of("not-won")[-1:]], {"away": _cannot_reach(failures)}
 
     def first_election(self) -> Iterator[Proof]:
+        """Yield evidence that an election was part of a normal startup."""
         if self.elections and (campaigns := self.of(*STANDS)) and not self.old:
             yield from (([start], {}) for start in self.of("start", before=campaigns[0].time + 1))
 
     def election(self) -> Iterator[Proof]:
+        """Yield evidence that a server took part in an election."""
         election_events = self.of(*STANDS, "leader")
         if election_events and not (self.old and self.of("late", "unreachable") and not self.elections):
             yield election_events[:1], {"away": _cannot_reach(self.of("unreachable", by=election_events[0].server))}
 
     def stopped(self) -> Iterator[Proof]:
+        """Yield evidence that a server was shut down gracefully."""
         for stop in self.of("stop")[:1]:
             restarts, other_stops = self.of("start", by=stop.server, after=stop.time)[:1], _each(self.of("stop"))[1:]
             # A shutdown can't explain problems that started before it.
@@ -429,6 +455,7 @@ class Proofs(Incident):
                 )
 
     def peer_away(self) -> Iterator[Proof]:
+        """Yield evidence that a server can't reach one or more of its peers."""
         for first in self.of("unreachable", "late")[:1]:
             failures = self.of("unreachable", "late", by=first.server)
             first_per_peer = _each(failures, "peer") or [first]
@@ -443,5 +470,6 @@ class Proofs(Incident):
             yield [*first_per_peer, failures[-1], *recoveries], _missing(failures) | values
 
     def slow(self) -> Iterator[Proof]:
+        """Yield evidence of slow requests or repeatedly late heartbeats."""
         if delays := self.of("slow-request") or self.of("late-heartbeat")[5:]:
             yield _longest(delays), {}
