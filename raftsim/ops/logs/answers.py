@@ -13,7 +13,7 @@ from typing import Any, Final
 from raftsim.ops.logs.causes import CAUSES, FAULT, HARMLESS, UNEXPLAINED, Cause, Proofs
 from raftsim.ops.logs.classify_lines import seconds
 from raftsim.ops.logs.events import ELECTION_S, UNNAMED, Event, Logs, clock, clusters
-from raftsim.ops.logs.incidents import STANDS, incidents, leader_of
+from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, incidents, leader_of
 from raftsim.ops.logs.message_table import TABLE
 from raftsim.ops.why.status_verdict import SENTENCES
 from raftsim.products.facts import ON_SERVER
@@ -23,7 +23,7 @@ from raftsim.scenario.language import yaml_output
 from raftsim.trace.sentences import phrase, printable
 from raftsim.trace.server_names import Names
 
-SHOWN: Final = 30  # the maximum number of diagnoses in text and HTML output
+MAX_SHOWN: Final = 30  # the maximum number of diagnoses in text and HTML output
 PROOF_LINES: Final = 4
 SHOWN_CHARS: Final = 300  # the maximum length of a quoted log line in the terminal
 LEVELS: Final = (FAULT, UNEXPLAINED, HARMLESS)
@@ -69,7 +69,7 @@ class Answer:
             proof = (cause.messages or cause.also) and cause is not self.cause and self.incident.prove(cause)
             if proof and not (cause.level == UNEXPLAINED and self.cause.messages):
                 event = proof[0][0]
-                remarks.append(f"Also: {_filled(cause.says, event, **proof[1])} ({event.file}:{event.number})")
+                remarks.append(f"Also: {_render(cause.says, event, **proof[1])} ({event.file}:{event.number})")
         return [*filter(None, remarks), *_harmless(self.incident.events)]
 
     def plain(self) -> dict[str, Any]:
@@ -112,7 +112,7 @@ def answers(logs: Logs) -> list[Answer]:
         by_product[event.product if event.product in server_products - {""} else default_product].append(event)
     by_subject: dict[tuple[str, ...], Answer] = {}
     for product, events in (
-        (product, one) for product, product_events in by_product.items() for one in clusters(product_events)
+        (product, cluster) for product, product_events in by_product.items() for cluster in clusters(product_events)
     ):
         last_leader_time = max((event.time for event in events if leader_of(event) or event.kind == "late"), default=0)
         for incident in incidents(events):
@@ -124,7 +124,12 @@ def answers(logs: Logs) -> list[Answer]:
                 first.repeats.append(answer)
     return sorted(
         by_subject.values(),
-        key=lambda one: (not one.is_unfinished, LEVELS.index(one.level), CAUSES.index(one.cause), one.time),
+        key=lambda answer: (
+            not answer.is_unfinished,
+            LEVELS.index(answer.level),
+            CAUSES.index(answer.cause),
+            answer.time,
+        ),
     )
 
 
@@ -133,7 +138,7 @@ def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | 
     if not (cause and evidence):
         return None
     (first, *_), evidence_values = evidence
-    outcome = incident.elections[:1] or incident.of(*STANDS)[-1:]
+    outcome = incident.elections[:1] or incident.find(*CAMPAIGN_EVENTS)[-1:]
     quoted = {(event.file, event.number): event for event in [*evidence[0], *outcome]}
     # If the evidence is a single line, add the nearest line that involves the same servers for context.
     servers = {first.server, first["peer"]} - {""}
@@ -148,16 +153,16 @@ def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | 
     since = max(time - 30 - seconds(first["duration"]), 1)
     values |= {"since": clock(since, date=time - since > 3600) if time else "before these lines"}
     level, next_step = cause.level, cause.next
-    symptoms = incident.of(*STANDS, "no-leader", "no-commit", "behind")
+    symptoms = incident.find(*CAMPAIGN_EVENTS, "no-leader", "no-commit", "behind")
     if level == HARMLESS and (is_unfinished or (symptoms and symptoms[-1].time - symptoms[0].time > 2 * ELECTION_S)):
         level, next_step = UNEXPLAINED, "Read all logs from {since}: this does not explain why the trouble lasts."
-    says, next_step = (_filled(template, first, **values) for template in (cause.says, next_step))
+    says, next_step = (_render(template, first, **values) for template in (cause.says, next_step))
     involved = (incident.old or first.server, first["peer"] if "{peer}" in cause.says else "", str(values.get("peers")))
     subject = (product, cause.name, *involved, str(is_unfinished))
     return Answer(incident, cause, level, product, time, says, next_step, proof, subject, is_unfinished)
 
 
-def _filled(template: str, event: Event, **values: object) -> str:
+def _render(template: str, event: Event, **values: object) -> str:
     defaults = {
         "what": "index",
         "peer": "a peer",
@@ -174,7 +179,7 @@ def _filled(template: str, event: Event, **values: object) -> str:
 def _harmless(events: Sequence[Event]) -> list[str]:
     rows = TABLE["harmless"]
     first_by_kind = {event.kind: event for event in reversed(events) if event.kind in rows}
-    return [f"Harmless: {_filled(rows[kind]['says'], e)} ({e.file}:{e.number})" for kind, e in first_by_kind.items()]
+    return [f"Harmless: {_render(rows[kind]['says'], e)} ({e.file}:{e.number})" for kind, e in first_by_kind.items()]
 
 
 def _commands(product: str, event: Event) -> dict[str, str]:
@@ -201,7 +206,7 @@ def _commands(product: str, event: Event) -> dict[str, str]:
 
 def text(logs: Logs, diagnoses: list[Answer]) -> str:
     """Format the diagnoses for a terminal, making sure that control characters from the logs aren't printed."""
-    paragraphs = [list(answer.lines()) for answer in diagnoses[:SHOWN]] or [nothing_found(logs)]
+    paragraphs = [list(answer.lines()) for answer in diagnoses[:MAX_SHOWN]] or [nothing_found(logs)]
     paragraphs.append(notes(logs, diagnoses))
     return "\n\n".join("\n".join(printable(_plain(line)) for line in lines) for lines in paragraphs if lines)
 
@@ -211,8 +216,8 @@ def _plain(line: str) -> str:
 
 
 def notes(logs: Logs, diagnoses: Sequence[Answer]) -> list[str]:
-    truncation_note = f"These are the first {SHOWN} of {len(diagnoses):,} answers; -json has all."
-    return [*logs.notes, truncation_note] if len(diagnoses) > SHOWN else logs.notes
+    truncation_note = f"These are the first {MAX_SHOWN} of {len(diagnoses):,} answers; -json has all."
+    return [*logs.notes, truncation_note] if len(diagnoses) > MAX_SHOWN else logs.notes
 
 
 def nothing_found(logs: Logs) -> list[str]:

@@ -14,7 +14,14 @@ from typing import Final
 
 from raftsim.ops.logs.classify_lines import seconds
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
-from raftsim.ops.logs.incidents import LEADS, PEACE_S, STANDS, STEPS_DOWN, Incident, leader_of
+from raftsim.ops.logs.incidents import (
+    CAMPAIGN_EVENTS,
+    HAS_LEADER_EVENTS,
+    STABLE_PERIOD_S,
+    STEP_DOWN_EVENTS,
+    Incident,
+    leader_of,
+)
 from raftsim.ops.logs.message_table import CAUSE_TABLE, TABLE
 from raftsim.ops.why.headline import Voters, headline, listed
 
@@ -23,7 +30,7 @@ UNEXPLAINED: Final = "unexplained"
 HARMLESS: Final = "harmless"
 
 # The supporting events, and values for the cause's templates. The templates can also use the first event's fields.
-Proof = tuple[list[Event], Mapping[str, object]]
+Evidence = tuple[list[Event], Mapping[str, object]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +53,7 @@ class Cause:
 CAUSES: Final = [Cause(name, **row) for name, row in CAUSE_TABLE.items()]
 
 
-def _each(events: Iterable[Event], key: str = "") -> list[Event]:
+def _first_per(events: Iterable[Event], key: str = "") -> list[Event]:
     """Return the first event for each server, or for each value of the field `key`.
 
     The result is limited to nine events, which is more than a typical cluster has servers.
@@ -61,7 +68,7 @@ def _longest(events: list[Event]) -> list[Event]:
     return sorted(events, key=lambda event: -seconds(event["duration"]))[:1]
 
 
-def _missing(events: list[Event]) -> dict[str, str]:
+def _describe_peers(events: list[Event]) -> dict[str, str]:
     """Return template values that list the unreachable peers, with the most informative reason for each in parentheses."""
     peer_reasons = {(event["peer"], "timeout" if event.kind == "late" else event["reason"]) for event in events}
     reasons = reversed(TABLE["reasons"].items())
@@ -76,7 +83,7 @@ def _missing(events: list[Event]) -> dict[str, str]:
 
 
 def _cannot_reach(failures: list[Event]) -> str:
-    return " It cannot reach {peers}{why}.".format_map(_missing(failures)) if failures else ""
+    return " It cannot reach {peers}{why}.".format_map(_describe_peers(failures)) if failures else ""
 
 
 class Proofs(Incident):
@@ -86,19 +93,26 @@ class Proofs(Incident):
     of those methods yields the evidence that it finds.
     """
 
-    def prove(self, cause: Cause) -> Proof | None:
+    def prove(self, cause: Cause) -> Evidence | None:
         """Return the first evidence of `cause` in this incident, or None if there isn't any."""
         if not (cause.messages or cause.events):
             return next(getattr(self, cause.name.replace("-", "_"))(), None)
-        canceled_until = {event.server: event.time + PEACE_S for event in self.of(cause.ended_by)}
-        matches = [e for e in self.of(*cause.events or [cause.name]) if e.time > canceled_until.get(e.server, -inf)]
+        canceled_until = {event.server: event.time + STABLE_PERIOD_S for event in self.find(cause.ended_by)}
+        matches = [e for e in self.find(*cause.events or [cause.name]) if e.time > canceled_until.get(e.server, -inf)]
         matches = [event for event in matches if cause.reason in ("", event["reason"])]
-        return ([matches[0], matches[-1]], _missing(matches)) if matches else None
+        return ([matches[0], matches[-1]], _describe_peers(matches)) if matches else None
 
-    def loopback_address(self) -> Iterator[Proof]:
+    def loopback_address(self) -> Iterator[Evidence]:
         """Yield evidence that a server uses a loopback or wildcard address while others use real addresses."""
-        raft_events = self.of(
-            *STANDS, *STEPS_DOWN, *LEADS, "follower", "unreachable", "reached", "asks", "unknown-to-peer"
+        raft_events = self.find(
+            *CAMPAIGN_EVENTS,
+            *STEP_DOWN_EVENTS,
+            *HAS_LEADER_EVENTS,
+            "follower",
+            "unreachable",
+            "reached",
+            "asks",
+            "unknown-to-peer",
         )
         addresses = []
         for event in raft_events:
@@ -109,14 +123,16 @@ class Proofs(Incident):
             for e, logged_address in addresses
             if logged_address.startswith(("127.", "[::1]", "localhost", "0.0.0.0", "[::]"))
         ]
-        if loopback and len(loopback) < len(addresses) and self.of(*STANDS, "unreachable"):
-            yield [*_each(event for event, _ in loopback), loopback[-1][0]], {"address": loopback[0][1]}
+        if loopback and len(loopback) < len(addresses) and self.find(*CAMPAIGN_EVENTS, "unreachable"):
+            yield [*_first_per(event for event, _ in loopback), loopback[-1][0]], {"address": loopback[0][1]}
 
-    def changed_address(self) -> Iterator[Proof]:
+    def changed_address(self) -> Iterator[Evidence]:
         """Yield evidence that a server's current address isn't in its stored configuration."""
-        for config in _each(self.of("config")):
-            role_changes = [event for event in self.of("follower", "candidate", by=config.server) if ":" in event["me"]]
-            failures = [event for event in self.of("unreachable", by=config.server) if event["peer"] in config.voters]
+        for config in _first_per(self.find("config")):
+            role_changes = [
+                event for event in self.find("follower", "candidate", by=config.server) if ":" in event["me"]
+            ]
+            failures = [event for event in self.find("unreachable", by=config.server) if event["peer"] in config.voters]
             has_moved = config.server not in config.voters and not config.facts.logs_listen_address
             if role_changes and failures and has_moved and self.is_open:
                 yield (
@@ -124,24 +140,26 @@ class Proofs(Incident):
                     {"now": role_changes[0]["me"], "voters": ", ".join(config.voters)},
                 )
 
-    def old_log(self) -> Iterator[Proof]:
+    def old_log(self) -> Iterator[Evidence]:
         """Yield evidence that a server with an outdated log keeps rejecting votes, and no leader is elected."""
         # A server also rejects a vote request if it has already voted, so compare the logs to rule that out.
-        rejections = [event for event in self.of("old-log") if int(event["theirs"] or 0) < int(event["ours"] or 0)]
+        rejections = [event for event in self.find("old-log") if int(event["theirs"] or 0) < int(event["ours"] or 0)]
         for peer, rejection_count in Counter(event["peer"] for event in rejections).most_common(1):
             if rejection_count >= 3 and not self.elections:
-                non_voters = [event for event in _each(self.of("no-peers", "not-member")) if event.server != peer]
+                non_voters = [
+                    event for event in _first_per(self.find("no-peers", "not-member")) if event.server != peer
+                ]
                 others = (
                     f" The others ({', '.join(e.server for e in non_voters)}) start no election: they are not voters."
                 )
                 peer_rejections = [event for event in rejections if event["peer"] == peer]
                 yield [peer_rejections[0], *non_voters, peer_rejections[-1]], {"others": others if non_voters else ""}
 
-    def newer_term(self) -> Iterator[Proof]:
+    def newer_term(self) -> Iterator[Evidence]:
         """Yield evidence that a peer rejoined with a higher term and forced the leader to step down."""
-        for step_down in _each(self.of("newer-term"), "peer"):
+        for step_down in _first_per(self.find("newer-term"), "peer"):
             # A paused leader logs the same message when it resumes and learns of its successor, so rule that out.
-            earlier = partial(self.of, before=step_down.time)
+            earlier = partial(self.find, before=step_down.time)
             lost_contact = earlier("late", "unreachable", "has-leader", by=step_down.server, peer=step_down["peer"])
             failed_campaigns = (
                 earlier("not-won", by=step_down["peer"]) or earlier("candidate", by=step_down["peer"])[2:]
@@ -159,11 +177,13 @@ class Proofs(Incident):
             ):
                 yield [step_down, *failed_campaigns[:1], *lost_contact[:1]], {}
 
-    def _away(self, server: str) -> Iterator[list[Event]]:
+    def _unreachable_peers(self, server: str) -> Iterator[list[Event]]:
         """Yield the latest failure for each unreachable peer, at every event where `server` has no leader."""
         last_failure: dict[str, Event] = {}
         is_leaderless = False
-        for event in self.of("unreachable", "reached", "quorum-lost", *STANDS, *LEADS, by=server):
+        for event in self.find(
+            "unreachable", "reached", "quorum-lost", *CAMPAIGN_EVENTS, *HAS_LEADER_EVENTS, by=server
+        ):
             last_failure = {
                 peer: failure for peer, failure in last_failure.items() if event.time - failure.time < 2 * REPEAT_S
             }
@@ -172,7 +192,7 @@ class Proofs(Incident):
             elif event.kind == "reached":
                 last_failure.pop(event["peer"], None)
             elif event.kind != "unreachable":
-                is_leaderless = event.kind not in LEADS
+                is_leaderless = event.kind not in HAS_LEADER_EVENTS
             if is_leaderless and last_failure:
                 yield list(last_failure.values())
 
@@ -182,18 +202,22 @@ class Proofs(Incident):
         For each of these servers, yield its first leaderless event, its failures to reach those peers, and any events
         showing that other servers had a leader at the time.
         """
-        for first_leaderless in _each(self.of("quorum-lost", *STANDS)):
-            if failures := max(self._away(first_leaderless.server), key=len, default=[]):
-                find_own, since = partial(self.of, by=first_leaderless.server), failures[-1].time - 1
-                campaigns = find_own(*STANDS, after=since) or failures[-1:]
-                recoveries = find_own("follower", *LEADS, after=campaigns[0].time + 0.001)
-                until = recoveries[0].time - 2 if recoveries else campaigns[-1].time + PEACE_S
-                leader_signs = self.of("leader", "late", "has-leader", after=since, before=until)
-                for report in _each(
-                    self.of("unreachable", peer=first_leaderless.server, after=since - PEACE_S, before=until)
+        for first_leaderless in _first_per(self.find("quorum-lost", *CAMPAIGN_EVENTS)):
+            if failures := max(self._unreachable_peers(first_leaderless.server), key=len, default=[]):
+                find_own, since = partial(self.find, by=first_leaderless.server), failures[-1].time - 1
+                campaigns = find_own(*CAMPAIGN_EVENTS, after=since) or failures[-1:]
+                recoveries = find_own("follower", *HAS_LEADER_EVENTS, after=campaigns[0].time + 0.001)
+                until = recoveries[0].time - 2 if recoveries else campaigns[-1].time + STABLE_PERIOD_S
+                leader_signs = self.find("leader", "late", "has-leader", after=since, before=until)
+                for report in _first_per(
+                    self.find("unreachable", peer=first_leaderless.server, after=since - STABLE_PERIOD_S, before=until)
                 ):
-                    role_changes = self.of(*STANDS, *STEPS_DOWN, *LEADS, by=report.server, before=until)
-                    is_leader = role_changes[-1].kind in LEADS if role_changes else "Vote" not in report.words
+                    role_changes = self.find(
+                        *CAMPAIGN_EVENTS, *STEP_DOWN_EVENTS, *HAS_LEADER_EVENTS, by=report.server, before=until
+                    )
+                    is_leader = (
+                        role_changes[-1].kind in HAS_LEADER_EVENTS if role_changes else "Vote" not in report.words
+                    )
                     if is_leader:
                         leader_signs.append(report)
                 yield (
@@ -202,7 +226,7 @@ class Proofs(Incident):
                     [event for event in leader_signs if event.server != first_leaderless.server],
                 )
 
-    def cut_off(self) -> Iterator[Proof]:
+    def cut_off(self) -> Iterator[Evidence]:
         """Yield evidence that a server was isolated while the rest of the cluster had a leader."""
         for first_leaderless, failures, leader_signs in self._without_peers():
             for report in [
@@ -215,7 +239,10 @@ class Proofs(Incident):
                 if not evidence and len(failures) > 1:
                     evidence = failures
                 if evidence:
-                    yield [first_leaderless, *evidence[:2], report], _missing(evidence) | {"peers": report.server}
+                    yield (
+                        [first_leaderless, *evidence[:2], report],
+                        _describe_peers(evidence) | {"peers": report.server},
+                    )
 
     def _without_majority(self) -> Iterator[tuple[list[Event], list[Event], Voters | None]]:
         """Find servers that can't reach enough peers to form a quorum.
@@ -236,7 +263,7 @@ class Proofs(Incident):
             voter_count = Voters(len(voters) - len(failures), len(voters), stopped=False, noun=True)
             # Followers don't log membership changes, so the logged configuration may be stale. A pre-vote reports the
             # current quorum size.
-            pre_vote_by_quorum = {int(e["needed"]): e for e in self.of("pre-vote", by=server)[-1:] if e["needed"]}
+            pre_vote_by_quorum = {int(e["needed"]): e for e in self.find("pre-vote", by=server)[-1:] if e["needed"]}
             if (
                 voters
                 and config
@@ -248,11 +275,11 @@ class Proofs(Incident):
             elif (
                 len(failures) > 1
                 and not (voters or pre_vote_by_quorum)
-                and (self.of("quorum-lost", by=server) or self.is_open)
+                and (self.find("quorum-lost", by=server) or self.is_open)
             ):
                 yield failures, [first_leaderless], None
 
-    def no_quorum(self) -> Iterator[Proof]:
+    def no_quorum(self) -> Iterator[Evidence]:
         """Yield evidence that the cluster lost quorum."""
         # An isolated server logs the same messages, and a firewall can even produce "connection refused". To confirm
         # quorum loss, the other servers' logs must show that they were stopped, logged nothing until they restarted, or
@@ -260,9 +287,9 @@ class Proofs(Incident):
         without_majority = list(self._without_majority())
         for failures, proof, voters in without_majority:
             since = max(event.time for event in failures) + 1
-            find_failures = partial(self.of, "unreachable", by=failures[0].server)
-            last_start_or_stop = _each(self.of("stop", "start", before=since)[::-1])
-            after = _each(event for event in self.events if event.time > since and event.kind != "config")
+            find_failures = partial(self.find, "unreachable", by=failures[0].server)
+            last_start_or_stop = _first_per(self.find("stop", "start", before=since)[::-1])
+            after = _first_per(event for event in self.events if event.time > since and event.kind != "config")
             down_signs = [e for e in last_start_or_stop if e.kind == "stop" and find_failures(peer=e.server)]
             down_signs += [
                 e for e in after if e.kind == "start" and not find_failures(peer=e.server, after=e.time + ELECTION_S)
@@ -273,60 +300,63 @@ class Proofs(Incident):
             if len(unavailable) > (voters.all - voters.needed if voters else len(failures)):
                 how = f" The log of {down_signs[0].server} shows that it was down." if down_signs else ""
                 summary = f"{headline(None, voters)}, by the last logged configuration. " if voters else ""
-                yield [*failures[:2], *proof, *down_signs], {"headline": summary, "how": how, **_missing(failures)}
+                yield (
+                    [*failures[:2], *proof, *down_signs],
+                    {"headline": summary, "how": how, **_describe_peers(failures)},
+                )
 
-    def alone(self) -> Iterator[Proof]:
+    def alone(self) -> Iterator[Evidence]:
         """Yield evidence that a server can't reach a majority, whether it's isolated or its peers are down."""
         for failures, proof, voters in self._without_majority():
             count = f" A majority needs {voters.needed} of the {voters.all} voters last logged." if voters else ""
-            yield failures[:2] + proof, {"count": count, **_missing(failures)}
+            yield failures[:2] + proof, {"count": count, **_describe_peers(failures)}
 
-    def slow_disk(self) -> Iterator[Proof]:
+    def slow_disk(self) -> Iterator[Evidence]:
         """Yield evidence that a disk sync took too long."""
         # etcd also blames the disk when its process was paused, so only a measured sync time counts as evidence.
         involved = (self.old, self.loss.server) if self.loss and self.old else ("",)
-        for sync in _longest([event for server in involved for event in self.of("slow-sync", by=server)]):
+        for sync in _longest([event for server in involved for event in self.find("slow-sync", by=server)]):
             late_heartbeats = _longest(
-                self.of("late-heartbeat", by=sync.server, after=sync.time - 1, before=sync.time + 1)
+                self.find("late-heartbeat", by=sync.server, after=sync.time - 1, before=sync.time + 1)
             )
             yield (
                 [sync, *late_heartbeats],
                 {"effect": " It led, and sent no heartbeats meanwhile." if late_heartbeats else ""},
             )
 
-    def leader_stopped(self) -> Iterator[Proof]:
+    def leader_stopped(self) -> Iterator[Evidence]:
         """Yield evidence that the leader was shut down gracefully."""
-        if self.old and (stops := self.of("stop", by=self.old)) and self.loss:
-            reactions = self.of("timeout", "quorum-lost", "newer-term")
+        if self.old and (stops := self.find("stop", by=self.old)) and self.loss:
+            reactions = self.find("timeout", "quorum-lost", "newer-term")
             if not reactions or reactions[0].time >= stops[0].time - 1:
                 yield stops[:1] + reactions[:1], {}
 
-    def transfer(self) -> Iterator[Proof]:
+    def transfer(self) -> Iterator[Evidence]:
         """Yield evidence that the leader started a leadership transfer."""
-        if transfers := [event for event in self.of("transfer") if (event["leader"] or event.server) == self.old]:
+        if transfers := [event for event in self.find("transfer") if (event["leader"] or event.server) == self.old]:
             yield [transfers[0], transfers[-1]], {}
 
-    def leader_ended(self) -> Iterator[Proof]:
+    def leader_ended(self) -> Iterator[Evidence]:
         """Yield evidence that the leader's process exited without a graceful shutdown."""
-        if self.old and self.loss and not self.of(*STEPS_DOWN, "stop", by=self.old):
+        if self.old and self.loss and not self.find(*STEP_DOWN_EVENTS, "stop", by=self.old):
             since = self.loss.time if self.loss.facts.logs_stale_probe_failures else -inf
-            failures = self.of(
+            failures = self.find(
                 "unreachable", "rpc-refused", peer=self.old, after=since, before=self.loss.time + REPEAT_S
             )
             refused = [event for event in failures if event["reason"] == "refused" or event.kind == "rpc-refused"][:1]
-            if restarts := self.of("start", by=self.old, after=self.loss.time - 10)[:1]:
+            if restarts := self.find("start", by=self.old, after=self.loss.time - 10)[:1]:
                 how = ". It started again: it crashed or was killed, unless the lines of a shutdown are missing."
                 yield [self.loss, *refused, *restarts], {"how": how}
             elif refused:
                 how = ", or a firewall rejects connections to it. These lines do not tell whether it crashed."
                 yield [self.loss, *refused], {"how": how}
 
-    def leader_frozen(self) -> Iterator[Proof]:
+    def leader_frozen(self) -> Iterator[Evidence]:
         """Yield evidence that the leader was paused and stepped down only after it resumed."""
         if self.loss and self.old and self.loss.server != self.old:
             # A leader that's running normally notices within its lease timeout that it has lost its followers.
-            find_own, since = partial(self.of, by=self.old), self.loss.time
-            for step_down in find_own(*STEPS_DOWN)[:1]:
+            find_own, since = partial(self.find, by=self.old), self.loss.time
+            for step_down in find_own(*STEP_DOWN_EVENTS)[:1]:
                 silence_s = step_down.time - since
                 activity = find_own("unreachable", after=since - 5, before=step_down.time - 1)
                 late_responses = find_own("late", after=step_down.time - 3, before=step_down.time)
@@ -341,14 +371,14 @@ class Proofs(Incident):
                 if silence_s > 2 and is_conclusive and not activity:
                     yield [self.loss, step_down, *stalled[:1]], {"woke": clock(step_down.time, start=since)}
 
-    def leader_cut_off(self) -> Iterator[Proof]:
+    def leader_cut_off(self) -> Iterator[Evidence]:
         """Yield evidence that the leader was isolated while the other servers elected a replacement."""
-        for step_down in _each(self.of("quorum-lost")):
+        for step_down in _first_per(self.find("quorum-lost")):
             # A leader that stepped down because of slow responses can also lose a single election, so require more
             # evidence than that.
-            find_own = partial(self.of, by=step_down.server, after=step_down.time)
+            find_own = partial(self.find, by=step_down.server, after=step_down.time)
             failures, failed_campaigns = find_own("unreachable"), find_own("not-won") or find_own("timeout")[1:]
-            timeouts = [e for e in self.of("timeout") if e["leader"] == step_down.server]
+            timeouts = [e for e in self.find("timeout") if e["leader"] == step_down.server]
             next_election = [event for event in self.elections if event.time > step_down.time - ELECTION_S][:1]
             if (
                 failed_campaigns
@@ -362,114 +392,124 @@ class Proofs(Incident):
                     {"peers": "the majority"},
                 )
 
-    def late_answers(self) -> Iterator[Proof]:
+    def late_answers(self) -> Iterator[Evidence]:
         """Yield evidence that the leader stepped down because its followers responded too slowly."""
-        for step_down in self.of("quorum-lost")[:9]:
-            just_before = partial(self.of, by=step_down.server, after=step_down.time - 10, before=step_down.time)
+        for step_down in self.find("quorum-lost")[:9]:
+            just_before = partial(self.find, by=step_down.server, after=step_down.time - 10, before=step_down.time)
             if (late_responses := just_before("late")) and not just_before("unreachable"):
-                yield [*_longest(late_responses), step_down, *_each(late_responses, "peer")], _missing(late_responses)
+                yield (
+                    [*_longest(late_responses), step_down, *_first_per(late_responses, "peer")],
+                    _describe_peers(late_responses),
+                )
 
-    def late_heartbeats(self) -> Iterator[Proof]:
+    def late_heartbeats(self) -> Iterator[Evidence]:
         """Yield evidence that the leader sent heartbeats at least 100 ms late."""
-        if late := [event for event in self.of("late-heartbeat") if seconds(event["duration"]) >= 0.1]:
+        if late := [event for event in self.find("late-heartbeat") if seconds(event["duration"]) >= 0.1]:
             yield _longest(late), {}
 
-    def emptied(self) -> Iterator[Proof]:
+    def emptied(self) -> Iterator[Evidence]:
         """Yield evidence that a server started with an empty data directory."""
-        for event in _each(self.of("behind")):
+        for event in _first_per(self.find("behind")):
             is_empty = event["ours"] in ("0", "1") and int(event["theirs"] or 0) > 5
-            was_added = self.of("change", peer=event.server, before=event.time + 1)
-            if is_empty and (not was_added or self.of("stop", by=event.server)):
-                yield [event, *self.of("start", by=event.server)[:1]], {}
+            was_added = self.find("change", peer=event.server, before=event.time + 1)
+            if is_empty and (not was_added or self.find("stop", by=event.server)):
+                yield [event, *self.find("start", by=event.server)[:1]], {}
 
-    def no_vote(self) -> Iterator[Proof]:
+    def no_vote(self) -> Iterator[Evidence]:
         """Yield evidence that a running server isn't a voter."""
         config = self.config
-        rejections = _each(self.of("stranger"), "peer")
+        rejections = _first_per(self.find("stranger"), "peer")
         if config and config.kind == "change":
-            vote_requests = _each(self.of("has-leader", after=-inf if config["what"] else config.time), "peer")
+            vote_requests = _first_per(self.find("has-leader", after=-inf if config["what"] else config.time), "peer")
             rejections += [event for event in vote_requests if event["peer"] not in config.voters]
-        for event in [*_each(self.of("not-member", "unknown-to-peer")), *rejections]:
+        for event in [*_first_per(self.find("not-member", "unknown-to-peer")), *rejections]:
             server = event["peer"] if event in rejections else event.server
-            if not self.of("leader", "follows", by=server, after=event.time):
+            if not self.find("leader", "follows", by=server, after=event.time):
                 config_evidence = [config] if config and server not in config.voters else []
-                yield [event, *config_evidence, *self.of("removal")[:1]], {"who": server}
+                yield [event, *config_evidence, *self.find("removal")[:1]], {"who": server}
 
-    def no_peers(self) -> Iterator[Proof]:
+    def no_peers(self) -> Iterator[Evidence]:
         """Yield evidence that a server doesn't know of any peers, so it can't start an election."""
-        for event in _each(self.of("no-peers")):
-            if not self.of(*LEADS, "candidate", "behind", after=event.time):
-                yield [event, *self.of("no-leader")[-1:]], {}
+        for event in _first_per(self.find("no-peers")):
+            if not self.find(*HAS_LEADER_EVENTS, "candidate", "behind", after=event.time):
+                yield [event, *self.find("no-leader")[-1:]], {}
 
-    def deaf_follower(self) -> Iterator[Proof]:
+    def deaf_follower(self) -> Iterator[Evidence]:
         """Yield evidence that a follower keeps campaigning even though the cluster has a leader."""
-        for first in _each(self.of("has-leader"), "peer"):
-            rejections = self.of("has-leader", by=first.server, peer=first["peer"])
-            if len(rejections) >= 3 and not (self.successor or self.of("timeout", *STEPS_DOWN, by=first.server)):
+        for first in _first_per(self.find("has-leader"), "peer"):
+            rejections = self.find("has-leader", by=first.server, peer=first["peer"])
+            if len(rejections) >= 3 and not (
+                self.successor or self.find("timeout", *STEP_DOWN_EVENTS, by=first.server)
+            ):
                 yield [first, rejections[-1]], {}
 
-    def leader_silent(self) -> Iterator[Proof]:
+    def leader_silent(self) -> Iterator[Evidence]:
         """Yield evidence that a follower timed out waiting for the leader."""
-        timeouts = [event for event in self.of("timeout") if event["leader"]]
-        if timeouts and (self.elections or not self.of("late", "unreachable", peer=timeouts[0].server)):
-            yield timeouts[:1] + (self.of("unreachable", peer=self.old) or self.of("candidate"))[:1], {}
+        timeouts = [event for event in self.find("timeout") if event["leader"]]
+        if timeouts and (self.elections or not self.find("late", "unreachable", peer=timeouts[0].server)):
+            yield timeouts[:1] + (self.find("unreachable", peer=self.old) or self.find("candidate"))[:1], {}
 
-    def leader_lost(self) -> Iterator[Proof]:
+    def leader_lost(self) -> Iterator[Evidence]:
         """Yield evidence that the leader stepped down."""
-        for step_down in (self.of("quorum-lost", "newer-term") or self.of("deposed"))[:1]:
-            higher_terms = self.of(
+        for step_down in (self.find("quorum-lost", "newer-term") or self.find("deposed"))[:1]:
+            higher_terms = self.find(
                 "newer-term", "higher-term", by=step_down.server, after=step_down.time - 1, before=step_down.time
             )[-1:]
             because = "".join(f": {event['peer'] or 'a peer'} had a higher term" for event in higher_terms)
             because = ": it heard no majority" if step_down.kind == "quorum-lost" else because
-            failures = self.of("unreachable", by=step_down.server)
+            failures = self.find("unreachable", by=step_down.server)
             yield [step_down, *higher_terms, *failures[:1]], {"because": because, "away": _cannot_reach(failures)}
 
-    def no_winner(self) -> Iterator[Proof]:
+    def no_winner(self) -> Iterator[Evidence]:
         """Yield evidence that a server is campaigning and no election has succeeded."""
-        for campaign in self.of(*STANDS)[:1] if self.is_open else ():
-            failures = self.of("unreachable", by=campaign.server)
-            yield [campaign, *failures[:1], *self.of("not-won")[-1:]], {"away": _cannot_reach(failures)}
+        for campaign in self.find(*CAMPAIGN_EVENTS)[:1] if self.is_open else ():
+            failures = self.find("unreachable", by=campaign.server)
+            yield [campaign, *failures[:1], *self.find("not-won")[-1:]], {"away": _cannot_reach(failures)}
 
-    def first_election(self) -> Iterator[Proof]:
+    def first_election(self) -> Iterator[Evidence]:
         """Yield evidence that an election was part of a normal startup."""
-        if self.elections and (campaigns := self.of(*STANDS)) and not self.old:
-            yield from (([start], {}) for start in self.of("start", before=campaigns[0].time + 1))
+        if self.elections and (campaigns := self.find(*CAMPAIGN_EVENTS)) and not self.old:
+            yield from (([start], {}) for start in self.find("start", before=campaigns[0].time + 1))
 
-    def election(self) -> Iterator[Proof]:
+    def election(self) -> Iterator[Evidence]:
         """Yield evidence that a server took part in an election."""
-        election_events = self.of(*STANDS, "leader")
-        if election_events and not (self.old and self.of("late", "unreachable") and not self.elections):
-            yield election_events[:1], {"away": _cannot_reach(self.of("unreachable", by=election_events[0].server))}
+        election_events = self.find(*CAMPAIGN_EVENTS, "leader")
+        if election_events and not (self.old and self.find("late", "unreachable") and not self.elections):
+            yield election_events[:1], {"away": _cannot_reach(self.find("unreachable", by=election_events[0].server))}
 
-    def stopped(self) -> Iterator[Proof]:
+    def stopped(self) -> Iterator[Evidence]:
         """Yield evidence that a server was shut down gracefully."""
-        for stop in self.of("stop")[:1]:
-            restarts, other_stops = self.of("start", by=stop.server, after=stop.time)[:1], _each(self.of("stop"))[1:]
+        for stop in self.find("stop")[:1]:
+            restarts, other_stops = (
+                self.find("start", by=stop.server, after=stop.time)[:1],
+                _first_per(self.find("stop"))[1:],
+            )
             # A shutdown can't explain problems that started before it.
-            if not self.of("unreachable", "late", "has-leader", before=stop.time - 1):
+            if not self.find("unreachable", "late", "has-leader", before=stop.time - 1):
                 also = "".join(f" So does the log of {event.server}." for event in other_stops)
                 yield (
                     [stop, *restarts, *other_stops],
                     {"again": ", and the next start" if restarts else "", "also": also},
                 )
 
-    def peer_away(self) -> Iterator[Proof]:
+    def peer_away(self) -> Iterator[Evidence]:
         """Yield evidence that a server can't reach one or more of its peers."""
-        for first in self.of("unreachable", "late")[:1]:
-            failures = self.of("unreachable", "late", by=first.server)
-            first_per_peer = _each(failures, "peer") or [first]
+        for first in self.find("unreachable", "late")[:1]:
+            failures = self.find("unreachable", "late", by=first.server)
+            first_per_peer = _first_per(failures, "peer") or [first]
             recoveries = (
-                self.of("reached", peer=first["peer"], after=failures[-1].time)[:1] if len(first_per_peer) == 1 else []
+                self.find("reached", peer=first["peer"], after=failures[-1].time)[:1]
+                if len(first_per_peer) == 1
+                else []
             )
             later = " It answered again later." if recoveries else ""
             if not self.elections:
                 later += " No line shows a new leader."
             silence = f" It has heard nothing for {seconds(first['duration']) / 60:,.0f} minutes."
             values = {"silence": silence if seconds(first["duration"]) >= 120 else "", "later": later}
-            yield [*first_per_peer, failures[-1], *recoveries], _missing(failures) | values
+            yield [*first_per_peer, failures[-1], *recoveries], _describe_peers(failures) | values
 
-    def slow(self) -> Iterator[Proof]:
+    def slow(self) -> Iterator[Evidence]:
         """Yield evidence of slow requests or repeatedly late heartbeats."""
-        if delays := self.of("slow-request") or self.of("late-heartbeat")[5:]:
+        if delays := self.find("slow-request") or self.find("late-heartbeat")[5:]:
             yield _longest(delays), {}

@@ -55,7 +55,9 @@ MESSAGES: Final = [
     for kind, row in [*TABLE["events"].items(), *CAUSE_TABLE.items(), *TABLE["harmless"].items()]
     for source in (row if isinstance(row, list) else row.get("messages", ()))
 ]
-_BY_WORDS: Final = {m.words.encode(): [n for n, one in enumerate(MESSAGES) if one.words == m.words] for m in MESSAGES}
+_BY_WORDS: Final = {
+    m.words.encode(): [n for n, other in enumerate(MESSAGES) if other.words == m.words] for m in MESSAGES
+}
 _HEX: Final = b"0123456789abcdef"
 _FIELDS: Final = {key: name for name, keys in TABLE["fields"].items() for key in keys}
 _FIELD: Final = re.compile(

@@ -123,14 +123,14 @@ def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambd
             reader.read(path, server, progress)
         except (OSError, EOFError, zlib.error) as error:
             raise Unreadable(f"{path}: can't read the file: {getattr(error, 'strerror', None) or error}") from None
-    reader.forget_oldest()
+    reader.drop_oldest()
     logs, by_source = reader.logs, defaultdict[tuple[str, str], list[Event]](list)
     _complete_years(logs.events)
     for event in logs.events:
         by_source[event.file, event.server].append(event)
     for events in by_source.values():
         _order(events)
-        _tell_servers_apart(events)
+        _identify_servers(events)
     logs.events = [event for events in by_source.values() for event in events]
     _name_peers(logs.events, reader.addresses)
     logs.shifts = [shift for cluster in clusters(logs.events) for shift in _align_clocks(cluster)]
@@ -176,7 +176,7 @@ class _Reader:
                 lines, size = lines + block.count(b"\n") + (not block.endswith(b"\n")), size + len(block)
                 progress(path, size)
                 if len(self.logs.events) > 2 * MAX_EVENTS:
-                    self.forget_oldest()
+                    self.drop_oldest()
         self.logs.lines += lines
 
     def _time(self, line: Line) -> float | None:
@@ -208,7 +208,7 @@ class _Reader:
             event.voters = (*ids, *(address for suffrage, _, address in servers if suffrage == "Voter"))
         self.logs.events.append(event)
 
-    def forget_oldest(self) -> None:
+    def drop_oldest(self) -> None:
         events = self.logs.events
         if len(events) > MAX_EVENTS:
             newest = sorted(events, key=lambda event: event.time)[-MAX_EVENTS:]
@@ -249,7 +249,7 @@ def _order(events: list[Event]) -> None:
         event.product = event.product or product
 
 
-def _tell_servers_apart(events: Sequence[Event]) -> None:
+def _identify_servers(events: Sequence[Event]) -> None:
     """Identify servers by the address or ID that they log for themselves.
 
     This is needed when the filename doesn't identify the server, or when one file contains lines from several servers.
@@ -336,7 +336,7 @@ def clusters(events: Sequence[Event]) -> list[list[Event]]:
     return [[event for event in events if event.server in group] for group in groups]
 
 
-def _witnesses(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
+def _election_observations(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
     """Yield pairs of simultaneous events, where one server saw an election end and another server won it.
 
     The third value is whether both events definitely refer to the same election. A pre-vote doesn't increase the term,
@@ -377,7 +377,9 @@ def _align_clocks(events: Sequence[Event]) -> list[ClockShift]:
     """
     shifts = []
     aligned = set[str]()
-    for observation, win, is_certain in sorted(_witnesses(events), key=lambda pair: abs(pair[0].time - pair[1].time)):
+    for observation, win, is_certain in sorted(
+        _election_observations(events), key=lambda pair: abs(pair[0].time - pair[1].time)
+    ):
         offset_s = observation.time - win.time
         is_zone = abs(offset_s) > 1000 and abs((offset_s + 450) % 900 - 450) < 5
         is_early = offset_s < (-ELECTION_S if observation.kind == "follower" else -1.5)

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import pairwise
 from typing import Final
 
-from raftsim.ops.logs.answers import SHOWN, Answer, notes, nothing_found
+from raftsim.ops.logs.answers import MAX_SHOWN, Answer, notes, nothing_found
 from raftsim.ops.logs.causes import FAULT, HARMLESS
 from raftsim.ops.logs.events import Event, Logs, clock
-from raftsim.ops.logs.incidents import STANDS, STEPS_DOWN
+from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, STEP_DOWN_EVENTS
 from raftsim.report.formatting import count
 from raftsim.report.html import Html, join, tag
 from raftsim.report.html_document import frame
@@ -25,8 +25,8 @@ GAP_S: Final = 3  # A server's state is considered unknown after this long witho
 ROW: Final = 44  # height in pixels
 _STATES: Final = {  # The state that a server is in after each kind of event.
     **dict.fromkeys(("leader", "acquired"), "leader"),
-    **dict.fromkeys(STANDS, "candidate"),
-    **dict.fromkeys((*STEPS_DOWN, "follower", "follows", "start"), "follower"),
+    **dict.fromkeys(CAMPAIGN_EVENTS, "candidate"),
+    **dict.fromkeys((*STEP_DOWN_EVENTS, "follower", "follows", "start"), "follower"),
     "stop": "stopped",
 }
 _LEGEND: Final = {
@@ -39,17 +39,17 @@ _LEGEND: Final = {
 
 
 def page(logs: Logs, answers: Sequence[Answer]) -> str:
-    shown = answers[:SHOWN]
+    shown = answers[:MAX_SHOWN]
     levels = {answer.level for answer in answers} - {HARMLESS}
     total = sum(1 + len(answer.repeats) for answer in answers)
     title = f"{count(total, 'incident')} in {count(logs.lines, 'line')}"
     texts = [*([] if answers else nothing_found(logs)), *notes(logs, answers)]
     header = tag("header", tag("h1", title), *(tag("p", text) for text in texts), _overview(shown))
-    chapters = (_chapter(number, answer) for number, answer in enumerate(shown, 1))
+    sections = (_section(number, answer) for number, answer in enumerate(shown, 1))
     outcome = "open" if levels else "pass"
     if FAULT in levels:
         outcome = "violated"
-    return frame(title, outcome, header, tag("main", *chapters))
+    return frame(title, outcome, header, tag("main", *sections))
 
 
 def _overview(answers: Sequence[Answer]) -> Html | None:
@@ -77,7 +77,7 @@ def _axis(times: Sequence[float], y: float, *, date: bool = False) -> tuple[Call
     return lambda time: f"{4 + 92 * (time - first) / max(last - first, 1e-3):.2f}%", labels
 
 
-def _chapter(number: int, answer: Answer) -> Html:
+def _section(number: int, answer: Answer) -> Html:
     events = answer.incident.events
     shown_events = {*events[: MARKS // 2], *events[-MARKS // 2 :], *answer.proof}
     lines = {(event.file, event.number): event for event in [*events, *answer.proof] if event in shown_events}
@@ -87,7 +87,7 @@ def _chapter(number: int, answer: Answer) -> Html:
         tag("h2", f"{number}. {clock(answer.time, date=True)}", tag("small", answer.level)),
         tag("p", answer.says, class_="reason"),
         *(tag("p", *_with_code(text)) for text in answer.remarks()),
-        _time_line(events, ids, answer.proof),
+        _timeline(events, ids, answer.proof),
         tag("ul", *(tag("li", label, class_=f"key {state}") for state, label in _LEGEND.items()), class_="legend"),
         tag("p", "The proof. A click on a dot of the time line adds its line.", class_="aside"),
         tag("ol", *(_line(event, id, is_proof=event in answer.proof) for event, id in ids.items()), class_="lines"),
@@ -99,7 +99,7 @@ def _with_code(text: str) -> Iterator[str]:
     return (tag("code", part) if n % 2 else part for n, part in enumerate(text.split("`")))
 
 
-def _time_line(events: Sequence[Event], ids: dict[Event, str], proof: Sequence[Event]) -> Html:
+def _timeline(events: Sequence[Event], ids: dict[Event, str], proof: Sequence[Event]) -> Html:
     servers = sorted({event.server for event in events})[:9]
     x, axis = _axis([event.time for event in events], ROW * len(servers) + 14)
     parts = [axis]
@@ -108,7 +108,7 @@ def _time_line(events: Sequence[Event], ids: dict[Event, str], proof: Sequence[E
         parts += [tag("text", server, x="0%", y=y - 14), tag("line", x1="4%", x2="96%", y1=y, y2=y, class_="unknown")]
         parts += [tag("line", x1=x(a), x2=x(b), y1=y, y2=y, class_=state) for a, b, state in _spans(server_events)]
         for event in sorted((event for event in server_events if event in ids), key=proof.__contains__):
-            dot = tag("circle", tag("title", _words(event)), cx=x(event.time), cy=y, r=7 if event in proof else 4)
+            dot = tag("circle", tag("title", _describe(event)), cx=x(event.time), cy=y, r=7 if event in proof else 4)
             parts.append(tag("a", dot, href=f"#{ids[event]}", class_="proof" if event in proof else None))
     return tag("svg", *parts, class_="logs", height=ROW * len(servers) + 18, aria_label="The servers over time")
 
@@ -129,7 +129,7 @@ def _spans(events: Sequence[Event]) -> list[tuple[float, float, str]]:
     return spans
 
 
-def _words(event: Event) -> str:
+def _describe(event: Event) -> str:
     """Describe an event the way a simulated run would, or fall back to the log message's fixed text."""
     if event.kind in ("stop", "start"):
         return phrase("fault", {"start": "restart"}.get(event.kind, "stop"), ["", event.server], Names({}))
@@ -140,5 +140,5 @@ def _words(event: Event) -> str:
 
 
 def _line(event: Event, id: str, *, is_proof: bool) -> Html:
-    caption = tag("small", f"{clock(event.time)} {_words(event)} ({event.file}:{event.number})")
+    caption = tag("small", f"{clock(event.time)} {_describe(event)} ({event.file}:{event.number})")
     return tag("li", caption, tag("pre", event.text), id=id, class_="proof" if is_proof else None)
