@@ -1,4 +1,6 @@
-"""Analyze server logs for `raftsim explain`. Each product's messages are defined in `products/*/logs.toml`.
+"""Analyze server logs for `raftsim explain`.
+
+Each product's messages are defined in `products/*/logs.toml`.
 
 - `message_table.py` merges those files with `messages.toml` and `causes.toml`.
 - `classify_lines.py` matches each line against the known messages.

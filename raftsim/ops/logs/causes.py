@@ -56,7 +56,7 @@ CAUSES: Final = [Cause(name, **row) for name, row in CAUSE_TABLE.items()]
 def _first_per(events: Iterable[Event], key: str = "") -> list[Event]:
     """Return the first event for each server, or for each value of the field `key`.
 
-    The result is limited to nine events, which is more than a typical cluster has servers.
+    At most nine events are returned, since real clusters have fewer servers than that.
     """
     first_events: dict[str, Event] = {}
     for event in events:
@@ -69,7 +69,7 @@ def _longest(events: list[Event]) -> list[Event]:
 
 
 def _describe_peers(events: list[Event]) -> dict[str, str]:
-    """Return template values that list the unreachable peers, with the most informative reason for each in parentheses."""
+    """Return template values that list the unreachable peers and the most informative reason for each."""
     peer_reasons = {(event["peer"], "timeout" if event.kind == "late" else event["reason"]) for event in events}
     reasons = reversed(TABLE["reasons"].items())
     by_peer = {
@@ -313,7 +313,7 @@ class Proofs(Incident):
 
     def slow_disk(self) -> Iterator[Evidence]:
         """Yield evidence that a disk sync took too long."""
-        # etcd also blames the disk when its process was paused, so only a measured sync time counts as evidence.
+        # etcd also blames the disk when its process was paused, so only a measured sync time is evidence.
         involved = (self.old, self.loss.server) if self.loss and self.old else ("",)
         for sync in _longest([event for server in involved for event in self.find("slow-sync", by=server)]):
             late_heartbeats = _longest(

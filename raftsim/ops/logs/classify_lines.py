@@ -146,8 +146,9 @@ def _is_ignored(message: Message, text: str) -> bool:
 
 
 def _search(message: Message, text: str) -> re.Match[str] | None:
-    """Search for a message, starting shortly before its literal text. This is much faster than searching the whole
-    line.
+    """Search for a message, starting shortly before its literal text.
+
+    This is much faster than searching the whole line.
     """
     position = text.lower().find(message.words)
     return message.pattern.search(text, max(0, position - 160)) if position >= 0 else None

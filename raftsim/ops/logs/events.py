@@ -315,7 +315,7 @@ def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
 def clusters(events: Sequence[Event]) -> list[list[Event]]:
     """Split events into clusters, which are groups of servers that never mention each other.
 
-    A group counts as a cluster only if its voters are known or it includes logs from several servers. If there are
+    A group is a cluster only if its voters are known or it includes logs from several servers. If there are
     fewer than two such groups, all events stay together.
     """
     mentioned = defaultdict[str, set[str]](set)

@@ -1,6 +1,7 @@
-"""Render the diagnoses as a single HTML document without scripts. Each incident has a timeline with one row per server.
+"""Render the diagnoses as a single HTML document without scripts.
 
-Horizontal positions are percentages of the width, so that text doesn't shrink on a phone.
+Each incident has a timeline with one row per server. Horizontal positions are percentages of the width, so that text
+doesn't shrink on a phone.
 """
 
 from __future__ import annotations
