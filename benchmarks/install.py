@@ -30,7 +30,7 @@ from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.log import HardState, SnapshotMeta
 from raftsim.raft.output import Chunk, Write
-from raftsim.server.storage.snapshot_file import place_of
+from raftsim.server.storage.snapshot_file import parse_name
 
 BEFORE_S = 2.0  # how long the client writes before the third server starts
 _TIMEOUT_S = 10 * START_TIMEOUT_S
@@ -136,7 +136,7 @@ def _start(nodes: Sequence[ClusterNode]) -> None:
 def _has_snapshot(node: ClusterNode) -> bool:
     """Return whether the server has a complete snapshot on disk. Partial snapshots have different filenames."""
     directory = raft_dir(node.plan.data_dir) / "snapshots"
-    return any(place_of(path.name) for path in directory.iterdir())
+    return any(parse_name(path.name) for path in directory.iterdir())
 
 
 def _has_caught_up(leader: ClusterNode, node: ClusterNode) -> bool:

@@ -110,7 +110,7 @@ def _cluster_options(mark: pytest.Mark | None, directory: Path) -> tuple[Cluster
     `directory` is the directory that contains the test.
     """
     from raftsim.agent.config_values import MAX_SERVERS
-    from raftsim.agent.import_state_machine import absolute, found_from, name_of
+    from raftsim.agent.import_state_machine import absolute, name_of, resolve_from
     from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
 
     options = dict(mark.kwargs) if mark else {}
@@ -120,7 +120,7 @@ def _cluster_options(mark: pytest.Mark | None, directory: Path) -> tuple[Cluster
         )
     pool_options = {key: bool(options.pop(key, False)) for key in ("in_process", "reuse")}
     machine = name_of(options.pop("machine", ""))
-    config = {MACHINE: absolute(found_from(directory, machine))} if machine else {}
+    config = {MACHINE: absolute(resolve_from(directory, machine))} if machine else {}
     spec = ClusterSpec(**options, http_port=0, rpc_port=0, faults=True, config=config)
     if spec.nodes not in range(1, MAX_SERVERS + 1) or spec.raft_protocol not in {2, 3}:
         raise pytest.UsageError(

@@ -35,7 +35,7 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
 
 # Some tests open thousands of connections, and macOS begins with 256 files.
-system.raise_open_files(10_000)
+system.raise_open_file_limit(10_000)
 
 # Files of long tests without shared fixtures. Their tests are spread over all workers, so that no worker runs such a
 # file alone at the end.

@@ -14,7 +14,7 @@ from raftsim.network.addresses import RPC_PORT, split_address
 def unreachable_addresses(resolved: Resolved) -> Iterator[str]:
     """Yield a message for each advertised address that other hosts can't connect to."""
     for key in ("advertise.rpc", "advertise.http"):
-        setting = resolved.said.get(key)
+        setting = resolved.values.get(key)
         if setting and _is_wildcard(split_address(setting.value, 1)[0]):
             problem = f"other hosts can't connect to {setting.value}"
             yield f"{setting.place}: {key}: {problem}; specify an address they can reach, or omit this key"
@@ -24,15 +24,15 @@ def likely_mistakes(resolved: Resolved) -> Iterator[str]:
     """Yield a warning for each setting that is probably a mistake."""
     from difflib import get_close_matches
 
-    region = resolved.said["region"]
+    region = resolved.values["region"]
     default_region = str(KEYS["region"].default)
     if not region.value.startswith(default_region) and get_close_matches(region.value, [default_region], 1, 0.8):
         hint = f'did you mean "{default_region}"?'
         yield f"{region.place}: region: {region.value}: {hint} Servers in different regions can't form a cluster"
-    name = resolved.said.get("name")
-    port = resolved.said.get("ports.rpc")
-    servers = resolved.said.get("raftsim.servers")
-    if "advertise.rpc" in resolved.said or port is None or servers is None:
+    name = resolved.values.get("name")
+    port = resolved.values.get("ports.rpc")
+    servers = resolved.values.get("raftsim.servers")
+    if "advertise.rpc" in resolved.values or port is None or servers is None:
         return
     own_name = name.value if name else socket.gethostname()
     for server in servers.value:

@@ -35,15 +35,15 @@ class SourcedValue:
     `value` is what the agent uses, `written` is the raw value in the file, and `place` is its location, such as
     `n1.hcl:3`. For a secret, `written` is REDACTED so that it can't end up in any output.
 
-    `adds` marks a list that is appended to the lists from earlier files. If the value is a template that matches no
-    address on this host, `not_here` holds the error message and `value` is only a placeholder.
+    `appends` marks a list that is appended to the lists from earlier files. If the value is a template that matches no
+    address on this host, `address_error` holds the error message and `value` is only a placeholder.
     """
 
     value: Any
     written: Any
     place: str
-    adds: bool = False
-    not_here: str = ""
+    appends: bool = False
+    address_error: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +51,7 @@ class Layer:
     """The values from one source, indexed by dotted key. `problems` lists its errors, each with a location."""
 
     source: str
-    said: Mapping[str, SourcedValue]
+    values: Mapping[str, SourcedValue]
     warnings: list[str] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
 
@@ -60,7 +60,7 @@ class Layer:
 class Resolved:
     """The result of merging all sources with the defaults. Each value keeps its location."""
 
-    said: Mapping[str, SourcedValue]
+    values: Mapping[str, SourcedValue]
     sources: tuple[str, ...]
     warnings: tuple[str, ...]
 
@@ -85,7 +85,7 @@ def _checked(place: str, key: str, value: object) -> SourcedValue:
     except ConfigError as error:
         if not isinstance(error.__cause__, AddressNotFound):
             raise
-        return SourcedValue(check_value(place, key, value, anywhere=True), value, place, not_here=str(error))
+        return SourcedValue(check_value(place, key, value, anywhere=True), value, place, address_error=str(error))
 
 
 def resolve(layers: Sequence[Layer]) -> Resolved:
@@ -99,12 +99,12 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
         raise ConfigError(problems[0])
     merged: dict[str, SourcedValue] = {}
     for layer in layers:
-        for key, setting in layer.said.items():
+        for key, setting in layer.values.items():
             previous = merged.get(key)
             if previous is not None and isinstance(setting.value, dict):
                 value = previous.value | setting.value
                 setting = SourcedValue(value, value, f"{previous.place}, {setting.place}")
-            elif previous is not None and setting.adds:
+            elif previous is not None and setting.appends:
                 place = f"{previous.place}, {setting.place}"
                 written = [*dict.fromkeys([*previous.written, *setting.written])]
                 setting = SourcedValue(check_value(place, key, written), written, place)
@@ -166,7 +166,7 @@ def check_layer(
     """
     reader = _Reader(place or (lambda _key: source), lenient=lenient)
     reader.block("", "", document)
-    return Layer(source, reader.said, reader.warnings, reader.problems)
+    return Layer(source, reader.values, reader.warnings, reader.problems)
 
 
 def _read_file(path: Path, *, lenient: bool) -> Layer:
@@ -187,7 +187,7 @@ class _Reader:
     """Walk a document and collect all errors instead of stopping at the first."""
 
     def __init__(self, place: Callable[[str], str], *, lenient: bool) -> None:
-        self.said: dict[str, SourcedValue] = {}
+        self.values: dict[str, SourcedValue] = {}
         self.warnings: list[str] = []
         self.problems: list[str] = []
         self._place = place
@@ -217,7 +217,7 @@ class _Reader:
 
     def _add_value(self, where: str, key: str, value: object, *, adds: bool) -> None:
         try:
-            self.said[key] = replace(_checked(where, key, value), adds=adds)
+            self.values[key] = replace(_checked(where, key, value), appends=adds)
         except ConfigError as error:
             self.problems.append(str(error))
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 from raftsim.network.addresses import RPC_PORT, join_address, split_address
 from raftsim.network.discovery_request import addresses_of
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import unresolved
+from raftsim.server.discovery import describe_unresolved
 
 CHECK_INTERVAL_S: Final = 1.0  # how often to check whether this server is isolated
 
@@ -79,7 +79,7 @@ async def contact_all(
         return {target: f"failed to join {target}: {error}"}
     except OSError as error:
         resolve_errors[target] = _reason(error)
-        return {target: unresolved({target: resolve_errors[target]})[0]}
+        return {target: describe_unresolved({target: resolve_errors[target]})[0]}
     resolve_errors.pop(target, None)
     errors = await asyncio.gather(*(_try_contact(contact, target, address) for address in addresses))
     return dict(zip(addresses, errors, strict=True))

@@ -31,7 +31,7 @@ class DeferredSignals:
 
     def __enter__(self) -> Self:
         if threading.current_thread() is threading.main_thread():
-            for number in system.ENDING_SIGNALS:
+            for number in system.TERMINATION_SIGNALS:
                 # None means the handler wasn't installed from Python.
                 if signal.getsignal(number) not in (signal.SIG_IGN, None):
                     self._old_handlers[number] = signal.signal(number, self._handle)

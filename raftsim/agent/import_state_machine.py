@@ -39,7 +39,7 @@ class NamedMachine:
     def __call__(self) -> Machine:
         return import_state_machine(self.name)
 
-    def for_clients(self) -> None:
+    def check_for_clients(self) -> None:
         """Check that the machine provides sample commands for simulated clients. Raises ConfigError."""
         machine = self()
         _check_samples(self.name, machine)
@@ -56,14 +56,14 @@ def is_machine_name(name: str) -> bool:
     return factory.isidentifier() and (is_file or all(part.isidentifier() for part in module.split(".")))
 
 
-def found_from(directory: Path, name: str) -> str:
+def resolve_from(directory: Path, name: str) -> str:
     """Convert a name whose path is relative to `directory` into one that resolves from the working directory."""
     path, _, factory = name.rpartition(":")
     return f"{os.path.normpath(directory / path)}:{factory}" if path.endswith(SUFFIX) else name
 
 
 def relative_to(directory: Path, name: str) -> str:
-    """Make the path in `name` relative to `directory`. This is the inverse of `found_from`."""
+    """Make the path in `name` relative to `directory`. This is the inverse of `resolve_from`."""
     path, _, factory = name.rpartition(":")
     return f"{os.path.relpath(path, directory)}:{factory}" if path.endswith(SUFFIX) else name
 

@@ -7,10 +7,10 @@ from typing import Any
 
 from raftsim.server.ports import Observer
 
-Acts = Mapping[str, Callable[[Any], None]]  # an observer's handlers, indexed by event kind
+Handlers = Mapping[str, Callable[[Any], None]]  # an observer's handlers, indexed by event kind
 
 
-def combined(*observers: Acts) -> Observer:
+def combined(*observers: Handlers) -> Observer:
     """Return an observer that passes each event to the handlers for its kind, in the order given."""
     table: dict[str, list[Callable[[Any], None]]] = {}
     for handlers in observers:

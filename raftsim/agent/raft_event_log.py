@@ -10,7 +10,7 @@ from raftsim.base import log_markers
 from raftsim.raft.change_ops import VOTER
 from raftsim.raft.config import Config
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
-from raftsim.server.autopilot import Wish
+from raftsim.server.autopilot import PlannedChange
 from raftsim.trace import events
 
 RAFT: Final = "raftsim.raft"
@@ -40,7 +40,7 @@ class EventLog:
             loss.witness,
         )
 
-    def _autopilot_acted(self, change: Wish) -> None:
+    def _autopilot_acted(self, change: PlannedChange) -> None:
         verb = "promoted" if change.op == VOTER else "removed"
         self._logger.info("autopilot %s %s: %s", verb, change.id, change.reason)
 

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
 STARTING: Final = "==> Starting raftsim agent..."
 STARTED: Final = "==> raftsim agent started! Log data will stream in below:"
 ERROR_PREFIX: Final = "==> Error starting agent: "
-STOPS: Final = "stopping the server: "  # logged before the reason for a failure
-OLD_STOPS: Final = "this server stops: "  # the same marker in logs written by earlier releases
+STOPPING_PREFIX: Final = "stopping the server: "  # logged before the reason for a failure
+OLD_STOPPING_PREFIX: Final = "this server stops: "  # the same marker in logs written by earlier releases
 _KEY_WIDTH = 18
 
 

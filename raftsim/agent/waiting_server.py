@@ -18,12 +18,12 @@ from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.output import ChunkWanted, Write
-from raftsim.server.discovery import Assembly, Decision
+from raftsim.raft.output import ChunkRequest, Write
+from raftsim.server.discovery import Decision, Discovery
 from raftsim.server.node import Node
 from raftsim.server.node_view import NodeView
 from raftsim.server.peer_messages import PeerInfo, PeerMessage
-from raftsim.server.planned_assembly import PlannedAssembly
+from raftsim.server.planned_discovery import PlannedDiscovery
 from raftsim.server.regions import Regions
 from raftsim.server.requests import OK, Outcome, Request
 from raftsim.server.status_types import ServerStatus
@@ -38,7 +38,7 @@ class _NullPorts:
         raise AssertionError(f"unexpected write by a server that has no cluster: {write}")
 
     def save_snapshot(self, meta: SnapshotMeta, state: Iterator[bytes]) -> None: ...
-    def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None: ...
+    def read_chunk(self, wanted: ChunkRequest, max_bytes: int) -> None: ...
     def compact(self, index: int) -> None: ...
     def set_peers(self, addresses: Mapping[str, str]) -> None: ...
 
@@ -53,7 +53,7 @@ class _NullPorts:
 
 
 class _WaitingView(NodeView):
-    def __init__(self, node: Node, assembly: Assembly) -> None:
+    def __init__(self, node: Node, assembly: Discovery) -> None:
         super().__init__(node)
         self._assembly = assembly
 
@@ -100,9 +100,9 @@ class WaitingServer(Contacts):
         )
         process = secrets.token_hex(8)
         if plan is None:
-            self._assembly = Assembly(info, config.bootstrap_expect, config.retry_join, (regions.mine,), process)
+            self._assembly = Discovery(info, config.bootstrap_expect, config.retry_join, (regions.mine,), process)
         else:
-            self._assembly = PlannedAssembly(info, plan, (regions.mine,), process)
+            self._assembly = PlannedDiscovery(info, plan, (regions.mine,), process)
         self.node = _WaitingView(self._node, self._assembly)
         self._has_plan = plan is not None
         self._max_tries = _max_discovery_tries(config, info, plan)

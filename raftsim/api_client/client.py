@@ -65,7 +65,7 @@ class ApiError(Exception):
         self.hint = hint
 
 
-class Answer(NamedTuple):
+class Response(NamedTuple):
     """An HTTP response with any status code.
 
     `raftsim` is true if the server identifies itself as raftsim. `location` is the target of a redirect.
@@ -139,13 +139,13 @@ class Client:
         client.common = self.common
         return client
 
-    def ask(self, path: str, document: object = None, **query: str) -> Answer:
+    def ask(self, path: str, document: object = None, **query: str) -> Response:
         """GET `path`, or POST `document` to a read-only endpoint, and return the response regardless of its status."""
         method = "GET" if document is None else "POST"
         body = b"" if document is None else json.dumps(document).encode()
         with self._connected() as connection:
             response = connection.request(method, self._target(path, query), self.headers, body)
-            return Answer(
+            return Response(
                 response.status, _body(response), response.header("Raftsim") == "1", response.header("Location")
             )
 

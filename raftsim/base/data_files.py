@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 
-def shipped(name: str) -> Path:
+def bundled_directory(name: str) -> Path:
     """Return the path of a bundled directory, which is inside the installed package or next to it in a checkout."""
     package = Path(__file__).parents[1]
     installed = package / "data" / name

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from raftsim.base.data_files import shipped
+from raftsim.base.data_files import bundled_directory
 from raftsim.base.moved_topics import MOVED_TOPICS
 
 INDEX: Final = "README.md"
@@ -24,7 +24,7 @@ _HIDDEN_BLOCK: Final = re.compile(r"^<!--.*?-->\n+", re.MULTILINE | re.DOTALL)
 
 def topics() -> dict[str, Path]:
     """Return the path of each page, by topic."""
-    return {path.stem: path for path in sorted(shipped("docs").rglob("*.md")) if path.name != INDEX}
+    return {path.stem: path for path in sorted(bundled_directory("docs").rglob("*.md")) if path.name != INDEX}
 
 
 def visible_text(page: Path) -> str:
@@ -36,7 +36,7 @@ def sections() -> dict[str, dict[str, str]]:
     """Return the manual's index: the topics under each heading, with their descriptions."""
     topics_by_heading: dict[str, dict[str, str]] = {}
     heading = _FIRST_GROUP
-    for block in re.split(r"\n(?=- )|\n\n", visible_text(shipped("docs") / INDEX)):
+    for block in re.split(r"\n(?=- )|\n\n", visible_text(bundled_directory("docs") / INDEX)):
         if entry := _INDEX_ENTRY.match(block):
             description = " ".join((entry["title"] + entry["rest"]).split())
             topics_by_heading.setdefault(heading, {})[Path(entry["path"]).stem] = description

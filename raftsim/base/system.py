@@ -25,7 +25,7 @@ NEEDS_UNIX: Final = "this feature requires Linux or macOS; on Windows, run rafts
 NO_SERVERS: Final = "live servers require Linux or macOS; on Windows, run raftsim in WSL 2"
 
 if sys.platform == "win32" or sys.platform == "emscripten":  # emscripten is Python in a browser
-    ENDING_SIGNALS: tuple[int, ...] = (2, 15)  # SIGINT and SIGTERM, without importing `signal` in a browser
+    TERMINATION_SIGNALS: tuple[int, ...] = (2, 15)  # SIGINT and SIGTERM, without importing `signal` in a browser
     resource: Any
 
     def __getattr__(name: str) -> Any:
@@ -40,7 +40,7 @@ else:
     from signal import ITIMER_REAL, SIGALRM, SIGCONT, SIGHUP, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1, setitimer
     from socket import AF_UNIX, recv_fds, send_fds
 
-    ENDING_SIGNALS: tuple[int, ...] = (SIGINT, SIGTERM, SIGHUP)
+    TERMINATION_SIGNALS: tuple[int, ...] = (SIGINT, SIGTERM, SIGHUP)
 
 POLLIN: Final = 1  # `poll` flags, which are the same on every system that has it
 POLLOUT: Final = 4
@@ -154,7 +154,7 @@ def _exit_with_parent(parent: int) -> None:
     os._exit(1)
 
 
-def run_instead(command: Sequence[str], environment: Mapping[str, str]) -> NoReturn:
+def exec_program(command: Sequence[str], environment: Mapping[str, str]) -> NoReturn:
     """Replace this process with another program."""
     if sys.platform == "win32":  # on Windows, `execve` exits immediately and loses the exit code
         import subprocess
@@ -171,7 +171,7 @@ def peak_memory() -> int:
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit_bytes
 
 
-def raise_open_files(desired: int) -> int:
+def raise_open_file_limit(desired: int) -> int:
     """Raise the open file limit as close to `desired` as the system allows, and return the resulting limit."""
     if sys.platform == "win32":
         return desired

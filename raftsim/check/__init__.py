@@ -1,6 +1,6 @@
-"""The checkers. `Judges` checks a run's events, and `linearizable` checks a client history.
+"""The checkers. `Checkers` checks a run's events, and `linearizable` checks a client history.
 
-- `all_checkers.py` lists the invariants and defines `Judges`, which dispatches each event to them.
+- `all_checkers.py` lists the invariants and defines `Checkers`, which dispatches each event to them.
 - `elections.py`, `logs.py`, `commitment.py`, `membership.py`, `reads.py`, `messages.py`, `queues.py`, and
   `server_errors.py` define the invariants. Each takes O(1) time per event.
 - `expected_state.py` and `reference_log.py` reconstruct each server's state from the events alone.

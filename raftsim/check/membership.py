@@ -21,7 +21,7 @@ class ConfigurationSafety(Invariant):
     """
 
     name: ClassVar[str] = "configuration safety"
-    says: ClassVar[str] = "the old and new majorities overlap in every membership change"
+    description: ClassVar[str] = "the old and new majorities overlap in every membership change"
 
     def on_config(self, node: ExpectedServer, config: Any) -> str | None:
         if node.role != LEADER:

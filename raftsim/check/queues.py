@@ -22,7 +22,9 @@ class Queues:
 
 class BoundedQueues(Invariant):
     name: ClassVar[str] = "bounded queues"
-    says: ClassVar[str] = "a server's uncommitted entries, command sizes, and pending requests stay within their limits"
+    description: ClassVar[str] = (
+        "a server's uncommitted entries, command sizes, and pending requests stay within their limits"
+    )
 
     def __init__(self, expected: ExpectedState) -> None:
         self._limits = expected.limits

@@ -12,7 +12,7 @@ class ReadIndex(Invariant):
     """A read sees every entry that was committed on any server before the read was requested (dissertation 6.4)."""
 
     name: ClassVar[str] = "read index"
-    says: ClassVar[str] = "a read sees every entry that was committed before the read was requested"
+    description: ClassVar[str] = "a read sees every entry that was committed before the read was requested"
 
     def __init__(self, expected: ExpectedState) -> None:
         super().__init__(expected)

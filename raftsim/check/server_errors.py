@@ -20,7 +20,7 @@ class NoException(Invariant):
     """
 
     name: ClassVar[str] = "no exception"
-    says: ClassVar[str] = (
+    description: ClassVar[str] = (
         "no exception ever escapes a server, and no server stops because it has no space for a snapshot"
     )
 

@@ -13,9 +13,9 @@ _PROGRAM: Final = ".py"
 
 
 def builds_folder() -> Path:
-    from raftsim.local_cluster.state_folder import state_folder
+    from raftsim.local_cluster.state_dir import state_dir
 
-    return state_folder() / "compiled"
+    return state_dir() / "compiled"
 
 
 def use_compiled_form(scenarios: Sequence[str] = (), mutant: str = "") -> bool:

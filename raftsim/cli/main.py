@@ -53,10 +53,10 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _complete() -> int:
     """Print shell completions for the line in COMP_LINE."""
-    from raftsim.cli.arguments.shell_completion import candidates, typed
+    from raftsim.cli.arguments.shell_completion import candidates, line_before_cursor
     from raftsim.cli.command_tree import raftsim
 
-    for candidate in candidates(raftsim, typed(os.environ)):
+    for candidate in candidates(raftsim, line_before_cursor(os.environ)):
         print(candidate)
     return 0
 
@@ -91,10 +91,10 @@ def _report_bug(error: Exception) -> None:
     """Save the traceback to a file, replacing any previous one, and print the file's path."""
     import traceback
 
-    from raftsim.local_cluster.state_folder import state_folder
+    from raftsim.local_cluster.state_dir import state_dir
 
     print(f"raftsim: internal error: {type(error).__name__}: {error}", file=sys.stderr)
-    path = state_folder() / "last-crash.txt"
+    path = state_dir() / "last-crash.txt"
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("".join(traceback.format_exception(error)), encoding="utf-8", errors="backslashreplace")

@@ -17,7 +17,7 @@ def interruptible() -> Iterator[None]:
 
     SIGHUP is left alone if it's already being ignored, as it is under nohup.
     """
-    others = [number for number in system.ENDING_SIGNALS if signal.getsignal(number) != signal.SIG_IGN]
+    others = [number for number in system.TERMINATION_SIGNALS if signal.getsignal(number) != signal.SIG_IGN]
     numbers = {signal.SIGINT, signal.SIGTERM, *others}
     previous_handlers = {number: signal.signal(number, signal.default_int_handler) for number in numbers}
     try:
@@ -33,5 +33,5 @@ def unwind_on_signals() -> None:
     def exit_on_signal(number: int, _frame: object) -> NoReturn:
         sys.exit(128 + number)
 
-    for number in set(system.ENDING_SIGNALS) - {signal.SIGINT}:
+    for number in set(system.TERMINATION_SIGNALS) - {signal.SIGINT}:
         signal.signal(number, exit_on_signal)

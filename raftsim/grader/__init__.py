@@ -20,10 +20,10 @@ Simulating one seed:
 
 Producing a result:
 
-- `judgement.py`: runs seeds until one fails, using `sweep_subject.py` to spread them over several processes
+- `grading.py`: runs seeds until one fails, using `sweep_subject.py` to spread them over several processes
 - `shortest_run.py`: removes the faults that aren't needed to reproduce a failure, and records the run
 - `failure_page.py`: writes the HTML report for the failure
 - `browser_editor.py`: does all of this for the web UI's editor
 
-`judge_file.py` implements `raftsim judge`, which checks a recorded trace or history.
+`check_file.py` implements `raftsim judge`, which checks a recorded trace or history.
 """

@@ -7,8 +7,8 @@ from io import StringIO
 from pathlib import Path
 from typing import Any, Final
 
+from raftsim.grader.grading import grade
 from raftsim.grader.implementation import BadImplementation
-from raftsim.grader.judgement import judge
 from raftsim.grader.program_process import MAX_PRINTED
 from raftsim.grader.run import Options
 from raftsim.grader.sweep_subject import UserRaft
@@ -18,7 +18,7 @@ SEEDS: Final = 200  # same as the default for `raftsim test`
 _TRACE: Final = "run.jsonl"
 
 
-def judge_text(text: str, only: str, progress: Callable[[str], None]) -> dict[str, Any]:
+def grade_source(text: str, only: str, progress: Callable[[str], None]) -> dict[str, Any]:
     """Test the source code in `text` and return the same result as `raftsim test -json`, with two extra keys.
 
     `trace` holds the trace of the shortest failing run, or of the first run if none failed. `printed` holds the tail of
@@ -30,7 +30,7 @@ def judge_text(text: str, only: str, progress: Callable[[str], None]) -> dict[st
     Path(FILE).write_text(text, encoding="utf-8")
     printed = StringIO()
     try:
-        result = judge(UserRaft(FILE, Options(only=only)), range(SEEDS), progress)
+        result = grade(UserRaft(FILE, Options(only=only)), range(SEEDS), progress)
         run = result.record(_TRACE, printed)
     except BadImplementation as error:
         return {"error": str(error)}

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Final, NamedTuple, TextIO
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.grader.grading import GraderResult
 from raftsim.grader.implementation import BadImplementation
-from raftsim.grader.judgement import Judgement
 from raftsim.grader.shortest_run import Recorded
-from raftsim.local_cluster.state_folder import state_folder, unwritable
+from raftsim.local_cluster.state_dir import state_dir, unwritable
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report import report_files
 from raftsim.report.read_trace import read_trace
@@ -20,14 +20,14 @@ from raftsim.report.report_model import Facts, Run
 MAX_FILES: Final = 60  # number of files to keep from recent runs, at three files per run
 
 
-class Shown(NamedTuple):
+class ReportedRun(NamedTuple):
     """A recorded run and the URL of its report."""
 
     run: Recorded
     page: str
 
 
-def record(result: Judgement, trace: str, output: TextIO | None) -> Shown:
+def record(result: GraderResult, trace: str, output: TextIO | None) -> ReportedRun:
     """Record the run for this result, and write a report if it failed. Raises Failure."""
     directory = _reports_directory()
     name = re.sub(r"\W+", "-", Path(result.subject.source).stem)
@@ -36,9 +36,9 @@ def record(result: Judgement, trace: str, output: TextIO | None) -> Shown:
     with failing(BadImplementation):
         run = result.record(path, output)
     if result.failure is None:
-        return Shown(run, "")
+        return ReportedRun(run, "")
     _write_report(file, result, run, path)
-    return Shown(run, f"{file.as_uri()}#play=1&event={run.event}")
+    return ReportedRun(run, f"{file.as_uri()}#play=1&event={run.event}")
 
 
 def _reports_directory() -> Path:
@@ -46,7 +46,7 @@ def _reports_directory() -> Path:
 
     Raises Failure if the directory isn't writable.
     """
-    directory = state_folder() / "tests"
+    directory = state_dir() / "tests"
     try:
         directory.mkdir(parents=True, exist_ok=True)
         for old_file in sorted(directory.iterdir(), key=lambda file: file.stat().st_mtime)[:-MAX_FILES]:
@@ -56,7 +56,7 @@ def _reports_directory() -> Path:
     return directory
 
 
-def _write_report(file: Path, result: Judgement, run: Recorded, trace: str) -> None:
+def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -> None:
     subject = result.subject
     violation = run.ending.violation
     assert violation is not None

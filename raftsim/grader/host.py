@@ -125,7 +125,7 @@ class UserHost:
             self._save_s = save_s
             self._report_fault("slow disk", self.name, repr(save_s))
 
-    def redraw(self, seed: str) -> None:
+    def reseed(self, seed: str) -> None:
         self._rng.seed(f"{seed}/node/{self.name}")
 
     def pause(self) -> None:
@@ -152,7 +152,7 @@ class UserHost:
 
     def deliver(self, message: Any) -> None:
         network = self._network
-        if (network.holds or network.clogs) and network.keeps(self, message):
+        if (network.holds or network.clogs) and network.delay_if_blocked(self, message):
             return
         if (message.src, self.id) in network.cuts:
             network.drop(self, message, CUT)

@@ -25,7 +25,9 @@ class ApplyOrder:
     """Each server applies every entry, in order. It starts over after a restart because its state machine is empty."""
 
     name: ClassVar[str] = "apply order"
-    says: ClassVar[str] = "after every start, a server applies entries in order from index 1, without skipping any"
+    description: ClassVar[str] = (
+        "after every start, a server applies entries in order from index 1, without skipping any"
+    )
 
     def __init__(self, _: ExpectedState) -> None: ...
 
@@ -48,7 +50,7 @@ class TermsRise:
     """The part of `Ordering` that can be checked using only the term."""
 
     name: ClassVar[str] = "terms rise"
-    says: ClassVar[str] = "a server's term never decreases"
+    description: ClassVar[str] = "a server's term never decreases"
 
     def __init__(self, _: ExpectedState) -> None: ...
 
@@ -91,7 +93,7 @@ RULES: Final = (
 )
 SAYS: Final[Mapping[str, str]] = {
     **HISTORY_RULES,
-    **{rule.invariant.name: rule.invariant.says for rule in RULES},
+    **{rule.invariant.name: rule.invariant.description for rule in RULES},
     SERVICE: "once all faults have ended, the cluster elects a leader and serves requests",
 }
 # How to expose each fact, in the order that an implementation typically adds them.

@@ -14,8 +14,8 @@ from random import Random
 from typing import Any, Final, TextIO
 
 from raftsim.check import UNKNOWN, VIOLATED, Map, linearizable
-from raftsim.check.all_checkers import Judges
-from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, broken_guarantees
+from raftsim.check.all_checkers import Checkers
+from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, violated_guarantees
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.grader import contract, rules
 from raftsim.grader.cluster import Livelock, SourceLocator, UserCluster
@@ -117,7 +117,7 @@ class Run:
         names = options.names(seed)
         self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes, stalls=user.is_lab)
         run_seed = seed + (self.plan.variant << 64)  # seeds everything except the faults
-        self.judges = Judges(invariants=invariants(user.facts))
+        self.judges = Checkers(invariants=invariants(user.facts))
         self.world: Simulation[UserHost] = Simulation(
             names, seed=run_seed, network=None, judges=self.judges, strict=True, observers=observers
         )
@@ -160,7 +160,7 @@ class Run:
         return Ending(
             violation=violation,
             plan=replace(self.plan, faults=tuple(self._started_faults)),
-            judged=frozenset(self.judges.judged) | self._final_checks,
+            judged=frozenset(self.judges.first_checked) | self._final_checks,
             tracebacks=self.cluster.tracebacks,
             calls=self.cluster.calls,
             events=self.world.events,
@@ -255,7 +255,7 @@ class Run:
         history = clients.history()
         model = Map()
         now = self.world.now
-        for violation in broken_guarantees(history, final, now, model):
+        for violation in violated_guarantees(history, final, now, model):
             raise InvariantViolated(violation)
         result = linearizable(history, model)
         if result.verdict == VIOLATED:

@@ -133,7 +133,7 @@ def record(
         else:
             verdict = "unknown" if ending.undecided else "pass"
             reason = ending.undecided
-        writer.end(verdict, reason, run.judges.judged)
+        writer.end(verdict, reason, run.judges.first_checked)
     line = re.match(r"(.*?):(\d+)", observer.place)
     steps = [(record.time, sentence(record, Names(ids))) for record in highlights(observer.faults)]
     steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]

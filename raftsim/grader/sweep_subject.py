@@ -13,7 +13,7 @@ from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAM
 from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Options, Run
 from raftsim.grader.state_facts import ROLE, TERM
 from raftsim.grader.trial_runs import load_and_probe
-from raftsim.scenario.library import shell_word
+from raftsim.scenario.library import shell_quote
 from raftsim.scenario.record_replay import EXEC
 
 
@@ -75,7 +75,7 @@ class UserRaft:
         """Return the command that reproduces this seed's run."""
         default_servers = MIXED if self.lab else Options().servers
         servers = "" if self.options.servers == default_servers else f" -servers={self.options.servers}"
-        source = shell_word(self.source)
+        source = shell_quote(self.source)
         if self.lab:
             source = f"-lab={source}"
         elif self.is_program:

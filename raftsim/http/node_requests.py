@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from functools import partial, wraps
 from typing import Any
 
-from raftsim.http.outcome_errors import failure
-from raftsim.http.request_response import Answer, NodeRequest
+from raftsim.http.outcome_errors import failure_response
+from raftsim.http.request_response import HandlerResult, NodeRequest
 from raftsim.server import requests
 from raftsim.server.requests import OK, Outcome, Request
 
@@ -28,27 +28,27 @@ class WithFallback:
     older: Request
 
 
-Steps = Generator[Request | Attempt | WithFallback, Outcome, Answer]
+Steps = Generator[Request | Attempt | WithFallback, Outcome, HandlerResult]
 
 
-def node_handler(handler: Callable[..., Steps]) -> Callable[..., Answer]:
+def node_handler(handler: Callable[..., Steps]) -> Callable[..., HandlerResult]:
     """Turn a generator function into a handler.
 
     The generator can query the node any number of times with `outcome = yield request`, and then returns its response.
     """
 
     @wraps(handler)
-    def start(*args: Any) -> Answer:
+    def start(*args: Any) -> HandlerResult:
         return _next(handler(*args), None)
 
     return start
 
 
-def _next(steps: Steps, outcome: Outcome | None) -> Answer:
+def _next(steps: Steps, outcome: Outcome | None) -> HandlerResult:
     try:
         request = steps.send(outcome)  # type: ignore[arg-type]  # None starts the generator
     except StopIteration as stop:
-        result: Answer = stop.value
+        result: HandlerResult = stop.value
         return result
     resume = partial(_next, steps)
     if isinstance(request, Attempt):
@@ -58,10 +58,10 @@ def _next(steps: Steps, outcome: Outcome | None) -> Answer:
     return NodeRequest(request, resume)
 
 
-def rendered(pending: NodeRequest, outcome: Outcome) -> Answer:
+def render_outcome(pending: NodeRequest, outcome: Outcome) -> HandlerResult:
     """Resume a handler with the node's `outcome`, and return its next result."""
     if pending.older is not None and outcome.reason == requests.TOO_OLD:
         return NodeRequest(pending.older, pending.render)
     if pending.renders_failures or outcome.kind == OK:
         return pending.render(outcome)
-    return failure(outcome)
+    return failure_response(outcome)

@@ -39,7 +39,7 @@ _CODES: Final = {requests.INVALID: 400, requests.BUSY: 429}
 _TRANSIT_FAILURES: Final = (requests.UNREACHABLE, requests.LINK_LOST, requests.TIMED_OUT)
 
 
-def failure(outcome: Outcome) -> HttpResponse:
+def failure_response(outcome: Outcome) -> HttpResponse:
     """Return the error response for a refused or unknown outcome."""
     rollback = requests.rollback_of(outcome)
     text = _MESSAGES[outcome.reason](outcome) if rollback is None else _rolled_back(outcome, rollback)

@@ -10,7 +10,7 @@ from collections.abc import AsyncGenerator
 from typing import TYPE_CHECKING, Final
 
 from raftsim.http.errors import HttpError
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead
 from raftsim.http.server_interface import OtherRegion, ServerInfo
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
@@ -83,7 +83,7 @@ async def _forward(
             is_buffered = response.status != 200 or "Content-Length" in response.headers
             body = await response.read() if is_buffered else b""
         except ClientError:  # The connection was lost after the request was sent, so a write may have taken effect.
-            yield failure(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
+            yield failure_response(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
             return
         async with response:
             headers = {

@@ -41,7 +41,7 @@ from raftsim.http.errors import HttpError
 from raftsim.http.params import require_method
 from raftsim.http.query import unescape
 from raftsim.http.region_forwarding import forwarded
-from raftsim.http.request_response import Answer, Handler, HttpRequest, HttpResponse, text_response
+from raftsim.http.request_response import Handler, HandlerResult, HttpRequest, HttpResponse, text_response
 from raftsim.http.server_interface import ServerInfo
 
 Segments = tuple[str | None, ...]
@@ -127,7 +127,7 @@ def _wrapped_handler(path: str, route: Route) -> Handler:
     """Wrap the route's handler with method checking, authorization, and CORS headers."""
     methods = route.methods.split()
 
-    def checked(request: HttpRequest, info: ServerInfo) -> Answer:
+    def checked(request: HttpRequest, info: ServerInfo) -> HandlerResult:
         require_method(request, *methods)
         return route.handler(request, info)
 
@@ -145,7 +145,7 @@ _EXACT: Final = {_segments(path): handler for path, handler in _GUARDED_EXACT.it
 _SUBTREES: Final = {_segments(prefix.removesuffix("/")): handler for prefix, handler in _GUARDED_SUBTREES}
 
 
-def handle(request: HttpRequest, info: ServerInfo) -> Answer:
+def handle(request: HttpRequest, info: ServerInfo) -> HandlerResult:
     """Find and call the handler for `request`."""
     handler = _match_plain_path(request.raw_path)
     if handler is None:

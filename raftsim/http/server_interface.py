@@ -17,7 +17,7 @@ if TYPE_CHECKING:  # simulated servers don't use this module, and they start fas
     from raftsim.network.faults import Faults
 
 
-class AclFacts(Protocol):
+class AclInfo(Protocol):
     """This server's local ACL settings and files, which aren't part of the replicated state."""
 
     @property
@@ -112,7 +112,7 @@ class ServerInfo(Protocol):
         """Stream the log of the server at `address`. See `remote_log.follow_log`."""
 
     @property
-    def acl(self) -> AclFacts | None:
+    def acl(self) -> AclInfo | None:
         """The ACL settings, or None if ACLs are disabled and every client has full access."""
 
     def metrics(self) -> dict[str, Any]:

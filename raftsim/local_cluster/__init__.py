@@ -9,6 +9,6 @@
 - `merged_events.py`: all servers' events merged into one live trace
 - `action_log.py` and `history.py`: the cluster's history
 - `supervise.py`: keeps a foreground cluster running
-- `state_folder.py`: where clusters are stored
+- `state_dir.py`: where clusters are stored
 - `errors.py` and `port_conflicts.py`: `ClusterError`, and advice for when a port is in use
 """

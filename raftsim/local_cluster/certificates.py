@@ -12,7 +12,7 @@ from typing import Any, Final
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.contexts import client_context
-from raftsim.network.tls.pem_files import ca_files, certificate_files, issuing, write_pem
+from raftsim.network.tls.pem_files import ca_files, certificate_files, import_certificates, write_pem
 
 _DOMAIN: Final = "nomad"
 _REGION: Final = "global"
@@ -30,7 +30,7 @@ class Certificates:
     def create(self) -> None:
         """Create the CA and use it to sign the server and CLI certificates. Raises ClusterError."""
         try:
-            issue = issuing()
+            issue = import_certificates()
             self._directory.mkdir(mode=0o700)
             ca = issue.create_ca()
             write_pem(ca, self._ca, self._ca_key)

@@ -40,7 +40,7 @@ from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.server_starters import CAN_FORK, ForkingProcess, execute
-from raftsim.local_cluster.state_folder import state_dir_hint, unwritable
+from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
 from raftsim.machine.acl_records import digest
 
 READY_TIMEOUT_S = 30.0

@@ -12,11 +12,11 @@ from typing import Any, Final
 from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.local_node import ClusterNode, faults_file_of
-from raftsim.server.faults.clock_model import TRUE, ClockModel
-from raftsim.server.faults.fault_json import difference, model_of
+from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
+from raftsim.server.faults.fault_json import difference, parse_model
 
 CUT: Final = "cut"
-_NO_FAULTS: Final = model_of({})
+_NO_FAULTS: Final = parse_model({})
 _INDEFINITE_S: Final = 1e9  # a stall longer than this is treated as indefinite
 LinkFaults = Mapping[tuple[str, str], str]  # maps (source name, target name) to CUT or a description of the fault
 
@@ -26,7 +26,7 @@ class ServerFaults:
     """The faults on a server's disk, clock, and state machine. They stay in effect across restarts."""
 
     disk: Mapping[str, Any] = field(default_factory=dict)
-    dial: ClockModel = TRUE
+    clock: ClockModel = TRUE_CLOCK
     apply_s: float = 0.0
 
 
@@ -55,7 +55,9 @@ def link_changes(before: LinkFaults, now: LinkFaults) -> Iterator[list[str]]:
 def server_faults(node: ClusterNode) -> ServerFaults:
     faults = faults_file_of(node)
     clock = faults.get("clock")
-    return ServerFaults(faults.get("disk", {}), ClockModel(**clock) if clock else TRUE, faults.get("apply_s", 0.0))
+    return ServerFaults(
+        faults.get("disk", {}), ClockModel(**clock) if clock else TRUE_CLOCK, faults.get("apply_s", 0.0)
+    )
 
 
 def server_changes(
@@ -71,10 +73,10 @@ def server_changes(
         yield ["disk", name, "mend"]
         old = []
     yield from (["disk", name, *fault] for fault in new if fault not in old)
-    if now.dial != before.dial:
-        changed_at = max(now.dial.set_at, since)
-        jump_s = round(now.dial.shows(changed_at) - before.dial.shows(changed_at), 6)
-        yield ["clock", name, str(now.dial.rate), str(jump_s)]
+    if now.clock != before.clock:
+        changed_at = max(now.clock.set_at, since)
+        jump_s = round(now.clock.reading_at(changed_at) - before.clock.reading_at(changed_at), 6)
+        yield ["clock", name, str(now.clock.rate), str(jump_s)]
     if now.apply_s != before.apply_s:
         yield ["slow apply", name, str(now.apply_s)]
 
@@ -86,7 +88,7 @@ def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[
     """
     links = faults_file_of(node).get("links", {})
     id = node.plan.id
-    models = {peer: difference(model_of(model), _NO_FAULTS) for peer, model in links.get("models", {}).items()}
+    models = {peer: difference(parse_model(model), _NO_FAULTS) for peer, model in links.get("models", {}).items()}
     yield from (((id, peer), description) for peer, description in models.items() if description)
     yield from (((src, dst), CUT) for src, dst in links.get("cuts", []))
     if node.state() == RUNNING:

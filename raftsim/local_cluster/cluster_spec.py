@@ -21,7 +21,7 @@ from raftsim.raft.settings import Settings
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the agent configuration key for the state machine
-BEHIND = "127.0.0.2"  # another product's server listens for peers on this address (see relay.py)
+BACKEND_HOST = "127.0.0.2"  # another product's server listens for peers on this address (see relay.py)
 _FILE = "cluster.json"
 _DEFAULTS = Settings()
 

@@ -40,7 +40,7 @@ class HistoryEvent:
     detail: str = ""
 
 
-def moments(directory: Path, plan: Plan) -> list[HistoryEvent]:
+def read_history(directory: Path, plan: Plan) -> list[HistoryEvent]:
     """Return the cluster's full history in chronological order."""
     events = [HistoryEvent(action.time, action.what, action.node) for action in action_log.read(directory)]
     for node in plan.nodes:

@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from raftsim.agent.process import DEAD, ProcessId
 from raftsim.agent.server_files import FAULTS, NODE_ID
-from raftsim.agent.startup_text import ERROR_PREFIX, OLD_STOPS, STARTING, STOPS
+from raftsim.agent.startup_text import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
@@ -74,7 +74,7 @@ class ClusterNode:
         path.chmod(0o600)  # restrict access before writing the key
         path.write_text(json.dumps(config, indent=2) + "\n")
 
-    def speak(self, peer_protocol: int) -> None:
+    def set_peer_protocol(self, peer_protocol: int) -> None:
         """Make the next process use this peer protocol, to emulate an older version of raftsim."""
         config = self._config()
         config["raftsim"]["peer_protocol"] = peer_protocol
@@ -197,7 +197,7 @@ class ClusterNode:
             self._child.wait()
         return exited
 
-    def ending(self) -> str:
+    def describe_exit(self) -> str:
         """Briefly describe how the process started by this object exited, giving its exit code or signal."""
         code = self._child.poll() if self._child else None
         if code is None:
@@ -217,7 +217,7 @@ class ClusterNode:
     def stop_reason(self) -> str:
         """Return why the server last failed to start or stopped on its own, or "" if an operator stopped it."""
         last_run = self._tail().rpartition(STARTING)[2]
-        markers = [marker for marker in (ERROR_PREFIX, STOPS, OLD_STOPS) if marker in last_run]
+        markers = [marker for marker in (ERROR_PREFIX, STOPPING_PREFIX, OLD_STOPPING_PREFIX) if marker in last_run]
         return last_run.rpartition(markers[0])[2].partition("\n")[0] if markers else ""
 
     def status(self, credentials: Credentials) -> dict[str, Any] | None:
@@ -325,7 +325,7 @@ def blocked_peers(node: ClusterNode) -> list[str]:
         return []
 
 
-def write_whole(path: Path, text: str) -> None:
+def write_atomically(path: Path, text: str) -> None:
     """Atomically write a file that other threads and processes may be reading."""
     temp_path = path.with_suffix(".tmp")
     temp_path.write_text(text)

@@ -24,9 +24,9 @@ from raftsim.server.secret_filter import SecretFilter
 from raftsim.server.status_types import ServerStatus
 from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, ROLE, START, SYNCED
 from raftsim.trace.file import Header
-from raftsim.trace.kept_events import KeptEvents, without_number
 from raftsim.trace.merge import Merge, Record
-from raftsim.trace.state_so_far import StateSoFar
+from raftsim.trace.recent_events import RecentEvents, encode_unnumbered
+from raftsim.trace.state_checkpoint import StateCheckpoint
 
 PATH: Final = "/v1/raftsim/events"
 REPORT_DELAY_S: Final = 0.09  # servers report an event within this time plus one window
@@ -56,9 +56,9 @@ class MergedEvents:
         self._cluster = cluster
         self._initial_nodes = list(cluster.nodes.values())
         self._without_secrets = SecretFilter(secrets.token_bytes()) if cluster.plan.spec.acl else None
-        self._state = StateSoFar()
+        self._state = StateCheckpoint()
         servers = {node.plan.name: node.plan.id for node in self._initial_nodes}
-        self._buffer = KeptEvents(Header("", "", 0, servers, __version__), self._current_state)
+        self._buffer = RecentEvents(Header("", "", 0, servers, __version__), self._current_state)
         self._received: SimpleQueue[Received] = SimpleQueue()
         self._stopped = threading.Event()
         self.news = threading.Event()
@@ -75,7 +75,7 @@ class MergedEvents:
         self._thread.join()
 
     def follow(self) -> Generator[list[str], None, None]:
-        """Stream the trace (see `KeptEvents.follow`). Multiple threads can do this concurrently."""
+        """Stream the trace (see `RecentEvents.follow`). Multiple threads can do this concurrently."""
         return self._buffer.follow()
 
     def recorded(self) -> Generator[list[str], None, None]:
@@ -118,12 +118,12 @@ class MergedEvents:
         self._now_s = record["time"]
         event = record["time"], record["node"], record["kind"], record["fields"]
         self._state.note(*event)
-        self._buffer.add(self._now_s, record["cause"], without_number(*event))
+        self._buffer.add(self._now_s, record["cause"], encode_unnumbered(*event))
 
     def _current_state(self) -> Iterator[str]:
         """Return the events that recreate the current state."""
         now_s = self._now_s
-        return (without_number(now_s, *event) for event in self._state.told(now_s))
+        return (encode_unnumbered(now_s, *event) for event in self._state.as_events(now_s))
 
     def _watch_faults(self) -> None:
         """Report changes to link and server faults as `fault` events, as the simulator does in its traces."""

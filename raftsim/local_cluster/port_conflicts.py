@@ -12,7 +12,7 @@ from raftsim.agent.process import DEAD
 from raftsim.local_cluster.cluster_spec import Plan, load_plan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.state_folder import cluster_dir, cluster_names
+from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
 
 FREE_PORTS: Final = "choose free ports with -http-port=0 -rpc-port=0"
 

@@ -24,7 +24,7 @@ from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_whole
+from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_atomically
 from raftsim.local_cluster.server_starters import Start, execute
 from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from raftsim.local_cluster.relay import Relay
 
 T = TypeVar("T")
-Answer = tuple[int, bytes]  # a response's status and body
+Response = tuple[int, bytes]  # a response's status and body
 
 FAILURES: Final = (OSError, HTTPException, ValueError, LookupError, TypeError)  # a missing or unexpected response
 PATIENCE_S: Final = 60.0  # how long a product may take to form its cluster or add a server
@@ -83,7 +83,7 @@ class ProductNode(ClusterNode, ABC):
     version_banner: ClassVar[str]  # the start of the --version output, case-insensitive
     ids_are_names: ClassVar[bool] = False  # operators identify servers by name
     arguments: ClassVar[tuple[str, ...]]  # the arguments before the configuration filename
-    raft_folder: ClassVar[str]  # relative to the data directory
+    raft_subdir: ClassVar[str]  # relative to the data directory
     paths: ClassVar[tuple[str, ...]] = ()  # the Nomad API path prefixes that the product serves
     lacks: ClassVar[tuple[str, ...]] = ()  # unsupported steps and conditions, as named in scenario/live/on_product.py
     # The product can be up to this many times slower than raftsim with the same election timeouts.
@@ -121,16 +121,16 @@ class ProductNode(ClusterNode, ABC):
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None: ...
 
     @abstractmethod
-    def remove(self, id: str) -> Answer: ...
+    def remove(self, id: str) -> Response: ...
 
     @abstractmethod
-    def transfer(self, id: str) -> Answer: ...
+    def transfer(self, id: str) -> Response: ...
 
-    def promote(self, id: str) -> Answer:
+    def promote(self, id: str) -> Response:
         """Wait for autopilot to promote the server to a voter."""
         return self.await_member(id, voter=True)
 
-    def join(self, other: NodePlan) -> Answer:
+    def join(self, other: NodePlan) -> Response:
         """Give this server the address of another server to join."""
         return 501, f"{self.product} doesn't support joining {other.name} by address".encode()
 
@@ -163,7 +163,7 @@ class ProductNode(ClusterNode, ABC):
 
     @property
     def raft_dir(self) -> Path:
-        return Path(self.plan.data_dir, self.raft_folder)
+        return Path(self.plan.data_dir, self.raft_subdir)
 
     @property
     def faults_path(self) -> Path:
@@ -195,7 +195,7 @@ class ProductNode(ClusterNode, ABC):
                 env=_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)},
                 start_new_session=True,
             )
-        write_whole(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")
+        write_atomically(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")
         self.relay = relay
         relay.start()
 
@@ -289,7 +289,7 @@ class ProductNode(ClusterNode, ABC):
         return {"links": links, "holds": {}, "disk": {}, "applied_slowly": 0, "messages": 0}
 
     def block(self, peer_ids: list[str], credentials: Credentials) -> int:
-        write_whole(self.directory / BLOCKED, json.dumps(peer_ids))
+        write_atomically(self.directory / BLOCKED, json.dumps(peer_ids))
         return sum(count for *_, count in self.change_faults({"links": {}}, credentials)["links"])
 
     def blocked(self, credentials: Credentials) -> list[str]:  # noqa: ARG002
@@ -297,7 +297,7 @@ class ProductNode(ClusterNode, ABC):
 
     # Helpers for adapters
 
-    def request(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S) -> Answer:
+    def request(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S) -> Response:
         """Send a request. A `body` that isn't bytes is encoded as JSON.
 
         ConnectionRefusedError means that nothing was sent.
@@ -334,10 +334,10 @@ class ProductNode(ClusterNode, ABC):
             return max(leaders, key=lambda leader: leader[1].term)
         raise LookupError("there's no leader")
 
-    def await_member(self, id: str, *, voter: bool) -> Answer:
+    def await_member(self, id: str, *, voter: bool) -> Response:
         """Wait for the leader to add a running server, which it does automatically. Raises ClusterError."""
 
-        def added() -> Answer:
+        def added() -> Response:
             _, state = self.leader()
             if not any(member.id == id and (member.voter or not voter) for member in state.members):
                 role = " as a voter" if voter else ""

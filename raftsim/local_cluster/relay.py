@@ -21,10 +21,10 @@ from threading import Lock, Thread
 from typing import Any, Final
 
 from raftsim.agent.process import DEAD
-from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.local_node import ClusterNode, blocked_peers, faults_file_of
 from raftsim.network.addresses import LOOPBACK
-from raftsim.server.faults.fault_json import model_of
+from raftsim.server.faults.fault_json import parse_model
 from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
 
 _POLL_S: Final = 0.05
@@ -72,7 +72,7 @@ class Relay(Thread):
                 cuts.update(map(tuple, links.get("cuts", ())))
                 cuts.update(link for peer in blocked_peers(node) for link in ((id, peer), (peer, id)))
                 clogs.update(((src, dst), until) for src, dst, until in links.get("clogs", ()))
-                models.update(((id, peer), model_of(model)) for peer, model in links.get("models", {}).items())
+                models.update(((id, peer), parse_model(model)) for peer, model in links.get("models", {}).items())
             self._cuts = cuts
             self._clogs = clogs
             self._models = models
@@ -105,7 +105,7 @@ class Relay(Thread):
                 if sender.plan.gossip_port == port and (relay := getattr(sender, "relay", None)):
                     if self._is_held(link):
                         return
-                    send = partial(_send, relay.packets, data, (BEHIND, self._node.plan.gossip_port))
+                    send = partial(_send, relay.packets, data, (BACKEND_HOST, self._node.plan.gossip_port))
                     asyncio.get_running_loop().call_at(self._arrival(link, len(data)), send)
 
     def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -121,7 +121,7 @@ class Relay(Thread):
             forward = await asyncio.to_thread(self._sender, source, target), self._node.plan.id
             reverse = forward[1], forward[0]
             await asyncio.wait_for(self._await_open(forward, reverse), _CONNECT_S)
-            server_reader, server_writer = await asyncio.open_connection(BEHIND, target[1])
+            server_reader, server_writer = await asyncio.open_connection(BACKEND_HOST, target[1])
             with closing(server_writer):
                 async with asyncio.TaskGroup() as tasks:
                     for stream, sink, link in (reader, server_writer, forward), (server_reader, writer, reverse):

@@ -58,7 +58,7 @@ class StatusChanges:
         if status.pid != old_pid:
             self._roles.pop(status.name, None)
             if status.pid is None:
-                yield _line(status.name, "DOWN", self._cluster.nodes[status.name].ending())
+                yield _line(status.name, "DOWN", self._cluster.nodes[status.name].describe_exit())
             else:
                 yield _line(status.name, "RESTARTED", f"pid {status.pid}")
         elif (old_state, status.process) == (RUNNING, PAUSED):

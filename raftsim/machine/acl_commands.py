@@ -32,7 +32,7 @@ IF_UNCHANGED: Final = "if-unchanged"
 SINCE: Final = {ADD: 8, IF_UNCHANGED: 8}  # the peer protocol that introduced each kind, if it isn't the oldest one
 
 MAX_NAME_CHARS: Final = 256  # applies to token names and policy descriptions
-MAX_POLICIES_OF_TOKEN: Final = 64
+MAX_POLICIES_PER_TOKEN: Final = 64
 _POLICY_NAME: Final = re.compile(r"[a-zA-Z0-9-]{1,128}")
 _UUID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 _MAX_INT64: Final = (1 << 63) - 1
@@ -165,7 +165,7 @@ def _are_names(names: Names) -> bool:
 
 
 def _is_token(name: str, kind: str, policies: Names) -> bool:
-    valid_policies = len(policies) <= MAX_POLICIES_OF_TOKEN and _are_names(policies)
+    valid_policies = len(policies) <= MAX_POLICIES_PER_TOKEN and _are_names(policies)
     return valid_policies and len(name) <= MAX_NAME_CHARS and kind in (CLIENT, MANAGEMENT)
 
 

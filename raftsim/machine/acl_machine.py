@@ -82,7 +82,7 @@ class WithAcl:
             return self._machine.check_command(data)
         return acl_commands.SINCE.get(acl_commands.decode(data)[0])
 
-    def lives(self) -> list[tuple[str, int, int]]:
+    def token_lifetimes(self) -> list[tuple[str, int, int]]:
         """Return (accessor, creation time, expiration time) for each expiring token, in Unix nanoseconds."""
         tokens = self._table.tokens.values()
         return [(token.accessor, token.create_ns, token.expires_ns) for token in tokens if token.expires_ns]
@@ -190,7 +190,7 @@ class WithAcl:
     def _create(self, index: int, *fields: Any) -> dict[str, Any]:
         """Like `_add`, but first remove the tokens that have expired according to the proposing server's clock."""
         now_ns = fields[6]
-        for accessor, _, expires_ns in self.lives():
+        for accessor, _, expires_ns in self.token_lifetimes():
             if expires_ns <= now_ns:
                 self._remove_token(index, accessor)
         return self._add(index, *fields)

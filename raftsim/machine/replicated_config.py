@@ -62,13 +62,13 @@ class ReplicatedConfig(Generic[C]):
         return chain(self._kind.head(self.config), self._machine.snapshot())
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
-        config, rest = self._kind.without_head(state)
+        config, rest = self._kind.split_snapshot(state)
         yield from self._machine.restore(rest)
         self.config = config  # in the same slice in which the inner state machine replaced its state
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         """Restore an operator's snapshot, setting both of the configuration's indexes to `index`."""
-        config, rest = self._kind.without_head(state)
+        config, rest = self._kind.split_snapshot(state)
         yield from self._machine.replace(index, rest)
         self.config = replace(config, create_index=index, modify_index=index)
 
@@ -127,7 +127,7 @@ class ConfigKind(Generic[C]):
         packed = msgpack.packb(astuple(config))
         return [self.prefix + len(packed).to_bytes(_LENGTH_BYTES, "big") + packed]
 
-    def without_head(self, state: Iterable[bytes]) -> tuple[C, Iterator[bytes]]:
+    def split_snapshot(self, state: Iterable[bytes]) -> tuple[C, Iterator[bytes]]:
         """Split a snapshot into the configuration and the inner state machine's state.
 
         Raises ValueError if the configuration is incomplete.

@@ -127,7 +127,7 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
     return index, variables
 
 
-def count_of(state: Iterable[bytes]) -> int:
+def count_variables(state: Iterable[bytes]) -> int:
     """Return the variable count from the header, without reading any further. Raises ValueError."""
     header = next((plain for plain in _unpack_objects(state) if plain is not _PAUSE), None)
     _, count = _parse_header(header)

@@ -33,7 +33,7 @@ class Latency:
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class Requirements:
     """The cluster and conditions to recommend timeouts for.
 
     `failed` is the number of servers that are down, including the leader. A leader must be able to pause for `pause_s`
@@ -126,7 +126,7 @@ class Measured:
     longest_s: float
 
 
-def measured(status: dict[str, Any]) -> Measured:
+def read_measurements(status: dict[str, Any]) -> Measured:
     """Extract the measurements from a leader's status.
 
     The one-way latency is half the round trip to the slowest responsive follower. Raises KeyError or TypeError if

@@ -10,7 +10,7 @@ from raftsim.api_client.client import ApiError, Client, record, reported
 from raftsim.measure.advice_inputs import (
     MIN_SAMPLES,
     Measured,
-    measured,
+    read_measurements,
 )
 
 PATIENCE_S: Final = 15.0
@@ -23,7 +23,7 @@ def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
     with reported("Error measuring the cluster"):
         while True:
             try:
-                leader = measured(record(client.read("/v1/raftsim/status", leader="true")))
+                leader = read_measurements(record(client.read("/v1/raftsim/status", leader="true")))
             except (KeyError, TypeError) as error:
                 raise ApiError(f"the response isn't a raftsim server status: {error!r}") from error
             if leader.voters == 1:

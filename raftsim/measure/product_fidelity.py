@@ -8,10 +8,10 @@ from functools import partial
 from typing import Final
 
 from raftsim.measure.fidelity import CLIENTS, GROUP, longest_outage
-from raftsim.scenario.language.load import drawn
+from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.live.on_product import as_simulated, slack_of
 from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.runner import Tell, play_live, run
@@ -26,7 +26,7 @@ FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # real products use f
 
 
 @dataclass(frozen=True, slots=True)
-class Course:
+class RunSummary:
     """A summary of one run.
 
     `leaders` lists the leaders in order. `lost` is whether an acknowledged write was lost, or None if that wasn't
@@ -44,14 +44,18 @@ class Course:
 class _AllCaughtUp:
     """A substitute for `converged`, because the logs are almost never identical while clients are writing."""
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         leader = view.leader() or ""
-        return OneLeader(()).holds(view) and view.is_whole() and {*view.members(leader)} <= {leader, *view.followers()}
+        return (
+            OneLeader(()).holds(view)
+            and view.all_caught_up()
+            and {*view.members(leader)} <= {leader, *view.followers()}
+        )
 
 
-def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course]:
+def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, RunSummary]:
     """Run a scenario in the simulator and on its product, with clients writing continuously. Return both summaries."""
-    scenario = replace(drawn(scenario, seed), varies={}, on=scenario.on)
+    scenario = replace(resolve_vary(scenario, seed), varies={}, on=scenario.on)
     checks = [check for condition in scenario.expect for check in condition.final_checks]
     expect = scenario.expect
     if not any(isinstance(check, Durable) for check in checks):
@@ -84,10 +88,10 @@ def _replace_converged(action: Action) -> Action:
     return replace(action, condition=replace(action.condition, clauses=clauses))
 
 
-def _summarize(play: Callable[[Tell, Look], Report]) -> Course:
+def _summarize(play: Callable[[Tell, Look], Report]) -> RunSummary:
     leaders: list[str] = []
 
-    def observe(_now_s: float, _line: int, view: View) -> None:
+    def observe(_now_s: float, _line: int, view: ObservedState) -> None:
         if (leader := view.leader()) and [leader] != leaders[-1:]:
             leaders.append(leader)
 
@@ -98,19 +102,19 @@ def _summarize(play: Callable[[Tell, Look], Report]) -> Course:
     elif report.verdict == PASS:
         lost = False
     pause_s = longest_outage(report.histories.get(GROUP, []))
-    return Course(report.verdict, report.problem, tuple(leaders), pause_s, lost)
+    return RunSummary(report.verdict, report.problem, tuple(leaders), pause_s, lost)
 
 
 @dataclass(frozen=True, slots=True)
 class ProductComparison:
     """The results of comparing a product with its model.
 
-    `courses` holds the runs for each mode, "simulated" or "real". `failures` holds each failed run with its mode and
+    `runs` holds the runs for each mode, "simulated" or "real". `failures` holds each failed run with its mode and
     seed.
     """
 
-    courses: dict[str, list[Course]]
-    failures: list[tuple[str, int, Course]]
+    runs: dict[str, list[RunSummary]]
+    failures: list[tuple[str, int, RunSummary]]
 
 
 def compare_with_product(
@@ -120,8 +124,8 @@ def compare_with_product(
     comparison = ProductComparison({"simulated": [], "real": []}, [])
     for number, seed in enumerate(seeds, 1):
         show_progress(f"{scenario.name} on {scenario.cluster.product.name}: run {number} of {len(seeds)}")
-        for mode, summary in zip(comparison.courses, run_both(scenario, seed, slack), strict=True):
-            comparison.courses[mode].append(summary)
+        for mode, summary in zip(comparison.runs, run_both(scenario, seed, slack), strict=True):
+            comparison.runs[mode].append(summary)
             if summary.reason:
                 comparison.failures.append((mode, seed, summary))
     return comparison

@@ -17,7 +17,7 @@ from random import Random
 from statistics import fmean, pstdev
 from typing import Final
 
-from raftsim.measure.advice_inputs import NoAdvice, Wanted
+from raftsim.measure.advice_inputs import NoAdvice, Requirements
 from raftsim.measure.published.election_formula import Timing
 from raftsim.measure.published.election_trial import Election, elect
 from raftsim.measure.published.experiment_result import curve
@@ -63,7 +63,7 @@ class Row:
         return abs(self.simulated_s / self.failover_s - 1) <= TOLERANCE + self.sampling_error
 
 
-def timing(requirements: Wanted, timeout_s: float) -> Timing:
+def timing(requirements: Requirements, timeout_s: float) -> Timing:
     return Timing(
         servers=requirements.servers,
         failed=requirements.failed,
@@ -75,7 +75,7 @@ def timing(requirements: Wanted, timeout_s: float) -> Timing:
     )
 
 
-def pause_s(requirements: Wanted, timeout_s: float) -> float:
+def pause_s(requirements: Requirements, timeout_s: float) -> float:
     """Return the longest that a leader can pause without triggering an election.
 
     In the worst case, the pause starts a full interval after the last heartbeat, and the next heartbeat is slow to
@@ -85,7 +85,7 @@ def pause_s(requirements: Wanted, timeout_s: float) -> float:
     return max(0.0, timeout_s - timeout_s / HEARTBEATS - spread_s)
 
 
-def objection(requirements: Wanted, timeout_s: float, split: float) -> str:
+def objection(requirements: Requirements, timeout_s: float, split: float) -> str:
     """Explain why these timeouts are too short, or return "" if they're long enough."""
     tolerated_s = pause_s(requirements, timeout_s)
     if timeout_s < LATENCY_FACTOR * requirements.latency.mean_s:
@@ -97,7 +97,7 @@ def objection(requirements: Wanted, timeout_s: float, split: float) -> str:
     return ""
 
 
-def elections_s(requirements: Wanted, timeout_s: float, seeds: Sequence[int]) -> list[tuple[float, bool]]:
+def elections_s(requirements: Requirements, timeout_s: float, seeds: Sequence[int]) -> list[tuple[float, bool]]:
     """Simulate one failover per seed. For each, return the time since the leader crashed and whether a vote split."""
     election = Election(
         servers=requirements.servers,
@@ -120,7 +120,7 @@ def elections_s(requirements: Wanted, timeout_s: float, seeds: Sequence[int]) ->
     return elections
 
 
-def row(requirements: Wanted, timeout_s: float, trials: int, seed: int, executor: Executor) -> Row:
+def row(requirements: Requirements, timeout_s: float, trials: int, seed: int, executor: Executor) -> Row:
     batches = [range(first, min(first + BATCH, seed + trials)) for first in range(seed, seed + trials, BATCH)]
     results = executor.map(partial(elections_s, requirements, timeout_s), batches)
     outcomes = [outcome for result in results for outcome in result]
@@ -144,7 +144,7 @@ def row(requirements: Wanted, timeout_s: float, trials: int, seed: int, executor
 class Advice:
     """A recommendation. `rows` are sorted by timeout, and `best` is the shortest one that meets every requirement."""
 
-    wanted: Wanted
+    wanted: Requirements
     trials: int
     rows: tuple[Row, ...]
     best: Row
@@ -165,7 +165,7 @@ class Advice:
 
 
 def advise(
-    requirements: Wanted, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]
+    requirements: Requirements, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]
 ) -> Advice:
     """Recommend timeouts, simulating `trials` failovers for each row.
 

@@ -7,7 +7,7 @@ import math
 import time  # not its functions by name: browsers import this module, and lack `thread_time`
 from collections.abc import Callable
 
-from raftsim.server.faults.clock_model import TRUE, ClockModel
+from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 
 
 class LoopClock:
@@ -85,7 +85,7 @@ class FaultyClock(LoopClock):
 
     def __init__(self) -> None:
         super().__init__()
-        self._model = TRUE
+        self._model = TRUE_CLOCK
 
     def set(self, model: ClockModel) -> None:
         """Switch to `model`, which maps `time.monotonic` to the time that this clock reports."""
@@ -94,11 +94,11 @@ class FaultyClock(LoopClock):
         self._set_timer()
 
     def now(self) -> float:
-        return self._model.shows(time.monotonic())
+        return self._model.reading_at(time.monotonic())
 
     def wall_ns(self) -> int:
         true_time = time.monotonic()
-        return time.time_ns() + round((self._model.shows(true_time) - true_time) * 1e9)
+        return time.time_ns() + round((self._model.reading_at(true_time) - true_time) * 1e9)
 
     def _seconds_to(self, deadline: float) -> float:
         return self._model.true_time(deadline) - time.monotonic()

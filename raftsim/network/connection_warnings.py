@@ -33,11 +33,11 @@ class ConnectionWarnings:
         self._last_logged_s = {key: at_s for key, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
         if reason in self._last_logged_s:
             return
-        self.tell(remote, reason)
+        self.warn(remote, reason)
         if len(self._last_logged_s) < MAX_PERSISTENT:
             self._last_logged_s[reason] = now_s
 
-    def tell(self, remote: str, reason: str) -> None:
+    def warn(self, remote: str, reason: str) -> None:
         """Log that the connection with `remote` was closed, and why."""
         now_s = self._now()
         if now_s >= self._window_ends_s:

@@ -32,7 +32,7 @@ from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.network.wire.handshake import read_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView
 from raftsim.server.regions import Regions
 
 ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
@@ -50,7 +50,7 @@ class DiscoveryPort:
 
     def __init__(
         self,
-        assembly: Assembly,
+        assembly: Discovery,
         retry_interval_s: float,
         on_progress: Callable[[str], None],
         tls: TlsPorts | None = None,
@@ -78,7 +78,7 @@ class DiscoveryPort:
 
         Returns None after `max_tries` attempts plus the assembly's grace period. A `max_tries` of 0 means no limit.
         """
-        server = await listening.listen(self._connect, *bind_address, self._tls, self._warnings.tell, self._api_url)
+        server = await listening.listen(self._connect, *bind_address, self._tls, self._warnings.warn, self._api_url)
         try:
             while self._assembly.decision is None and not self._should_give_up(max_tries):
                 await self._round_until_decided()
@@ -155,14 +155,14 @@ class DiscoveryPort:
         """
         response = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
         self._record_view(response.view, address)
-        return self._assembly.obstacle_at(response.view.info.name)
+        return self._assembly.ineligible_reason_for(response.view.info.name)
 
     async def _ask(self, address: str) -> str:
         """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
         try:
             await self.meet(address)
         except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
-            self._warnings.tell(address, str(error))
+            self._warnings.warn(address, str(error))
             self._assembly.rejections[address] = str(error)
             return f"{address}: {error}"
         except OSError as error:
@@ -170,11 +170,11 @@ class DiscoveryPort:
         self._assembly.rejections.pop(address, None)
         return ""
 
-    def _record_view(self, view: View, queried_address: str) -> None:
+    def _record_view(self, view: DiscoveryView, queried_address: str) -> None:
         if self._regions is not None:
-            self._regions.hear(view.regional, time.monotonic())
+            self._regions.merge(view.regional, time.monotonic())
         old_view = self._assembly.view
-        self._assembly.hear(view, queried_address)
+        self._assembly.receive_view(view, queried_address)
         if self._assembly.decision is not None:
             self._decided.set()
         elif self._assembly.view != old_view:
@@ -198,10 +198,10 @@ class DiscoveryPort:
                 writer.close()
                 await writer.wait_closed()
         except KeyMismatch as mismatch:
-            self._warnings.tell("{}:{}".format(*writer.get_extra_info("peername")), str(mismatch))
+            self._warnings.warn("{}:{}".format(*writer.get_extra_info("peername")), str(mismatch))
         except ForeignProtocol as foreign:
             host, port = writer.get_extra_info("peername")[:2]
-            self._warnings.tell(f"{host}:{port}", foreign.at_rpc_port(self._api_url))
+            self._warnings.warn(f"{host}:{port}", foreign.at_rpc_port(self._api_url))
             writer.write(foreign.response(self._api_url))
         except (OSError, ProtocolViolation) as error:
             _logger.debug("rejected an unidentified connection: %s", error or type(error).__name__)
@@ -227,6 +227,6 @@ class DiscoveryPort:
         require_certificate(writer.transport, self._tls, writer.write)
         address = read_hello(payload).info.address
         if address not in self._assembly.missing:
-            self._assembly.hear_of(address)
+            self._assembly.dialed_by_member(address)
             self._next_try = -inf
             self._view_changed.set()

@@ -14,7 +14,7 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_answer, encode_discovery
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
-from raftsim.server.discovery import MAX_MET
+from raftsim.server.discovery import MAX_INITIAL_SERVERS
 
 CONNECT_S: Final = 5.0
 ANSWER_S: Final = 25.0  # allows for a membership change that waits for a leader and for other changes
@@ -29,7 +29,7 @@ async def addresses_of(address: str) -> list[str]:
     hosts = {
         f"[{sockaddr[0]}]" if family == socket.AF_INET6 else sockaddr[0] for family, _, _, _, sockaddr in addr_infos
     }
-    return sorted(f"{host}:{port}" for host in hosts)[: 2 * MAX_MET]
+    return sorted(f"{host}:{port}" for host in hosts)[: 2 * MAX_INITIAL_SERVERS]
 
 
 async def ask_server(address: str, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY) -> Answer:

@@ -54,7 +54,7 @@ class DiskFaults(FileFaults):
         """Apply faults before an operation that modifies the disk. Raises OSError if the operation is set to fail."""
         with self._changed:
             if self._stalled_until > time.monotonic():
-                self.felt["stall"] += 1
+                self.effect_count["stall"] += 1
             while (remaining_s := self._stalled_until - time.monotonic()) > 0:
                 self._changed.wait(min(remaining_s, 3600.0))
         self.check(operation, path)
@@ -64,13 +64,13 @@ class DiskFaults(FileFaults):
         with self._changed:
             taken = int(min(count, self._free_bytes))
             self._free_bytes -= taken
-            self.felt["fill"] += int(taken < count)
+            self.effect_count["fill"] += int(taken < count)
             return taken
 
     def sync_took(self, seconds: float) -> None:
         """Sleep long enough to stretch a sync that took `seconds` to its minimum duration."""
         if self.sync is not None:
-            self.felt["slow"] += int(self.slow)
+            self.effect_count["slow"] += int(self.slow)
             time.sleep(max(0.0, self.sync.draw(self._rng) - seconds))
 
 

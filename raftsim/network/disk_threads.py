@@ -19,7 +19,7 @@ from typing import Final, Protocol
 
 from raftsim.network.worker_thread import Worker
 from raftsim.raft.log import SnapshotMeta
-from raftsim.raft.output import ChunkWanted, Write
+from raftsim.raft.output import ChunkRequest, Write
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import NoSpace
 from raftsim.server.storage.gc_pause import collector_paused
@@ -32,7 +32,7 @@ class Completions(Protocol):
 
     def synced(self, seq: int) -> None: ...
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
-    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None: ...
+    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None: ...
 
 
 class _Stopped(Exception):
@@ -73,7 +73,7 @@ class DiskThreads:
     def save_snapshot(self, meta: SnapshotMeta, state: Iterator[bytes]) -> None:
         self._saver.put(lambda: self._save(meta, state))
 
-    def read_chunk(self, request: ChunkWanted, max_bytes: int) -> None:
+    def read_chunk(self, request: ChunkRequest, max_bytes: int) -> None:
         self._reader.put(lambda: self._read(request, max_bytes))
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
@@ -107,7 +107,7 @@ class DiskThreads:
                 raise _Stopped
             yield part
 
-    def _read(self, request: ChunkWanted, max_bytes: int) -> None:
+    def _read(self, request: ChunkRequest, max_bytes: int) -> None:
         data, last = self._data.read_chunk(request.index, request.offset, max_bytes) or (None, False)
         self._loop.call_soon_threadsafe(self._node.chunk_read, request, data, last)
 

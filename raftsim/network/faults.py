@@ -17,8 +17,8 @@ from raftsim.network.disk_faults import DiskFaults
 from raftsim.network.link_faults import Hold, LinkFaults
 from raftsim.raft.messages import Message
 from raftsim.server.faults import fault_json
-from raftsim.server.faults.clock_model import TRUE, ClockModel
-from raftsim.server.faults.fault_json import mapping_of, number_of, texts_of
+from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
+from raftsim.server.faults.fault_json import expect_mapping, expect_number, expect_strings
 from raftsim.server.faults.file_faults import MUTATING
 from raftsim.trace.events import APPLY, DELIVER
 
@@ -47,14 +47,14 @@ class Faults:
 
     def change(self, request: Mapping[str, Any]) -> None:
         """Apply a fault request. If any section is invalid, raise ValueError without changing anything."""
-        sections = mapping_of(request, tuple(self._parsers))
+        sections = expect_mapping(request, tuple(self._parsers))
         validated = [self._parsers[section](value) for section, value in sections.items()]
         for apply in validated:
             apply()
 
     def report(self) -> dict[str, Any]:
         """Return the effects that the faults have had so far, as plain data."""
-        links = [[*link, sign, count] for (link, sign), count in sorted(self.links.felt.items()) if count]
+        links = [[*link, sign, count] for (link, sign), count in sorted(self.links.effect_count.items()) if count]
         return {
             "links": links,
             "holds": {
@@ -64,7 +64,7 @@ class Faults:
                 }
                 for name, hold in self.links.holds.items()
             },
-            "disk": {fault: count for fault, count in sorted(self.disk.felt.items()) if count},
+            "disk": {fault: count for fault, count in sorted(self.disk.effect_count.items()) if count},
             "applied_slowly": self._slow_applies,
             "messages": self._messages,
         }
@@ -84,10 +84,10 @@ class Faults:
 
     def _links(self, value: Any) -> PendingChange:
         """Parse `{"cuts": [[src, dst], ...], "clogs": [[src, dst, until], ...], "models": {peer: model}}`."""
-        fields = mapping_of(value, ("cuts", "clogs", "models"))
+        fields = expect_mapping(value, ("cuts", "clogs", "models"))
         cuts = frozenset(_link(pair) for pair in _lists(fields.get("cuts", []), 2))
-        clogs = {_link(clog[:2]): number_of(clog[2]) for clog in _lists(fields.get("clogs", []), 3)}
-        models = {peer: fault_json.model_of(model) for peer, model in _object(fields.get("models", {})).items()}
+        clogs = {_link(clog[:2]): expect_number(clog[2]) for clog in _lists(fields.get("clogs", []), 3)}
+        models = {peer: fault_json.parse_model(model) for peer, model in _object(fields.get("models", {})).items()}
 
         def apply() -> None:
             self.links.cuts = cuts
@@ -101,7 +101,7 @@ class Faults:
 
         Existing holds are kept if they're listed, and removed otherwise.
         """
-        specs = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
+        specs = {name: expect_mapping(spec, ("match", "limit")) for name, spec in _object(value).items()}
         if len(specs) > MAX_HOLDS:
             raise ValueError(f"too many holds (the limit is {MAX_HOLDS})")
         new_holds = {name: _hold(spec) for name, spec in specs.items()}
@@ -114,7 +114,7 @@ class Faults:
 
     def _release(self, value: Any) -> PendingChange:
         """Parse `{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`."""
-        fields = mapping_of(value, ("hold", "verb", "numbers"))
+        fields = expect_mapping(value, ("hold", "verb", "numbers"))
         name = fields.get("hold")
         verb = fields.get("verb")
         numbers = fields.get("numbers")
@@ -122,19 +122,19 @@ class Faults:
             raise ValueError(
                 f"expected an existing hold, a verb ({', '.join(RELEASES)}), and a list of message numbers"
             )
-        message_numbers = [int(number_of(number)) for number in numbers]
+        message_numbers = [int(expect_number(number)) for number in numbers]
         return lambda: self.links.release(name, verb, message_numbers)
 
     def _disk(self, value: Any) -> PendingChange:
         """Parse `{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`."""
-        fields = mapping_of(value, ("sync", "slow", "failing", "room", "stalled_until"))
-        sync = fault_json.delay_of(fields["sync"]) if "sync" in fields else None
+        fields = expect_mapping(value, ("sync", "slow", "failing", "room", "stalled_until"))
+        sync = fault_json.parse_delay(fields["sync"]) if "sync" in fields else None
         failing = _object(fields.get("failing", {}))
-        if not failing.keys() <= set(MUTATING) or not set(texts_of(list(failing.values()))) <= _ERRORS.keys():
+        if not failing.keys() <= set(MUTATING) or not set(expect_strings(list(failing.values()))) <= _ERRORS.keys():
             raise ValueError(f"'failing' must map operations ({', '.join(MUTATING)}) to errors ({', '.join(_ERRORS)})")
-        slow = number_of(fields.get("slow", 0))
-        free_bytes = number_of(fields["room"]) if "room" in fields else float("inf")
-        stalled_until = number_of(fields.get("stalled_until", 0))
+        slow = expect_number(fields.get("slow", 0))
+        free_bytes = expect_number(fields["room"]) if "room" in fields else float("inf")
+        stalled_until = expect_number(fields.get("stalled_until", 0))
 
         def apply() -> None:
             self.disk.sync = sync
@@ -147,12 +147,16 @@ class Faults:
 
     def _clock(self, value: Any) -> PendingChange:
         """Parse `{"set_at": time, "shown": time, "rate": 1.1}`. An empty object restores the correct time."""
-        fields = mapping_of(value, ("set_at", "shown", "rate"))
-        model = ClockModel(*(number_of(fields.get(key)) for key in ("set_at", "shown", "rate"))) if fields else TRUE
+        fields = expect_mapping(value, ("set_at", "shown", "rate"))
+        model = (
+            ClockModel(*(expect_number(fields.get(key)) for key in ("set_at", "shown", "rate")))
+            if fields
+            else TRUE_CLOCK
+        )
         return lambda: self.clock.set(model)
 
     def _apply(self, value: Any) -> PendingChange:
-        seconds = number_of(value, MAX_APPLY_S)
+        seconds = expect_number(value, MAX_APPLY_S)
 
         def apply() -> None:
             self._apply_s = seconds
@@ -172,8 +176,8 @@ class Faults:
 
 
 def _hold(spec: Mapping[str, Any]) -> Hold:
-    match = fault_json.match_of(spec.get("match"))
-    limit = int(number_of(spec["limit"], 1e9)) if "limit" in spec else None
+    match = fault_json.parse_match(spec.get("match"))
+    limit = int(expect_number(spec["limit"], 1e9)) if "limit" in spec else None
     return Hold(match, limit)
 
 
@@ -190,5 +194,5 @@ def _lists(value: Any, length: int) -> list[list[Any]]:
 
 
 def _link(pair: list[Any]) -> tuple[str, str]:
-    src, dst = texts_of(pair)
+    src, dst = expect_strings(pair)
     return src, dst

@@ -19,7 +19,7 @@ from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import View
+from raftsim.server.discovery import DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.roster import MAX_SEEN
 
@@ -36,7 +36,7 @@ class IdentityClaims:
     """Tracks which process is running as each server, to the best of this server's knowledge."""
 
     def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
-        self._request = DiscoveryRequest(View(own_hello.info, own_hello.cluster_id, process=own_hello.process))
+        self._request = DiscoveryRequest(DiscoveryView(own_hello.info, own_hello.cluster_id, process=own_hello.process))
         self._tls = tls
         self._key = key
         self._claims: dict[str, _Claim] = {}  # keyed by server ID

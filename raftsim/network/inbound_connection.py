@@ -18,7 +18,7 @@ from raftsim.network.connection import Connection
 from raftsim.network.limits import NO_CLIENTS
 from raftsim.network.listening import stop_listening
 from raftsim.network.peer_streams import require_certificate
-from raftsim.network.remote_log import STREAM_START, LogLink, LogWanted, decode_log_request
+from raftsim.network.remote_log import STREAM_START, LogLink, LogRequest, decode_log_request
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import client_protocol, cluster_key, handshake, refusal
 from raftsim.network.wire.client_protocol import Dismissal
@@ -59,7 +59,7 @@ class Listener:
         """Start listening. Raises OSError with a user-facing message if the port can't be opened."""
         rpc = self.port
         connect = partial(Inbound, self)
-        self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
+        self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.warn, rpc.api_url)
 
     async def stop(self) -> None:
         self.abort()
@@ -223,11 +223,11 @@ class Inbound(Connection):
         """Return the `response` frame, followed by its key proof if one is needed."""
         return response if self.key_challenge is None else self.key_challenge.with_proof(response)
 
-    def _follow_log(self, log_request: LogWanted) -> None:
+    def _follow_log(self, log_request: LogRequest) -> None:
         """Stream this server's log to another server. Raises ProtocolViolation if it belongs to a different cluster."""
         if log_request.cluster_id != self.own_hello.cluster_id:
             raise ProtocolViolation(f"the peer belongs to a different cluster ({log_request.cluster_id!r})")
-        self.log = LogLink(self.transport, self._port.service.log_wanted(log_request), self.with_proof(STREAM_START))
+        self.log = LogLink(self.transport, self._port.service.open_log(log_request), self.with_proof(STREAM_START))
 
     def _greet_client(self, payload: bytes) -> None:
         """Accept a client's hello.
@@ -347,7 +347,7 @@ class Inbound(Connection):
     def _warn(self, reason: str, *, persistent: bool = False) -> None:
         address = self.transport.get_extra_info("peername")
         remote = f"{address[0]}:{address[1]}" if address else "an unknown address"
-        warn = self._port.warnings.warn_persistent if persistent else self._port.warnings.tell
+        warn = self._port.warnings.warn_persistent if persistent else self._port.warnings.warn
         warn(remote if self.peer is None else f"{self.peer.id!r} at {remote}", reason)
 
     def _cancel_deadline(self) -> None:

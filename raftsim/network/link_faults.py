@@ -70,7 +70,7 @@ class LinkFaults:
         self.models: Mapping[str, NetworkModel] = {}
         self.holds: dict[str, Hold] = {}
         self.dropped = 0
-        self.felt: Counter[tuple[Link, str]] = Counter()
+        self.effect_count: Counter[tuple[Link, str]] = Counter()
         self.observer: Observer | None = None
         self._link_model = LinkModel(Random())
 
@@ -87,19 +87,19 @@ class LinkFaults:
             return transmit(message)
         link = (message.src, message.dst)
         now = time.monotonic()
-        self.felt[link, link_model.SENT] += 1
+        self.effect_count[link, link_model.SENT] += 1
         if type(message) in link_model.RELAYED:
             self._later(self._link_model.in_order(link, model, now), transmit, message)
             return True
         copies = self._link_model.send(link, model, message, now)
         if len(copies) > 1:
-            self.felt[link, DUPLICATE] += 1
+            self.effect_count[link, DUPLICATE] += 1
             self._notify(DUPLICATE, message)
         for copy in copies:
             if isinstance(copy, str):
                 self._lose(message, copy)
                 continue
-            self.felt[link, link_model.THIN] += int(model.bytes_per_s < inf)
+            self.effect_count[link, link_model.THIN] += int(model.bytes_per_s < inf)
             self._later(copy, transmit, message)
         return True
 
@@ -110,7 +110,7 @@ class LinkFaults:
         link = (message.src, message.dst)
         until = self.clogs.get(link, -inf)
         if until > time.monotonic():
-            self.felt[link, link_model.CLOG] += 1
+            self.effect_count[link, link_model.CLOG] += 1
             self._later(until, lambda message: self.arrive(message, deliver), message)
         elif not self._is_cut(message, message.src):
             deliver(message)
@@ -138,7 +138,7 @@ class LinkFaults:
         return True
 
     def _lose(self, message: PeerMessage, reason: LossReason) -> None:
-        self.felt[(message.src, message.dst), reason] += 1
+        self.effect_count[(message.src, message.dst), reason] += 1
         self._notify(DROP, (message, reason))
 
     def _notify(self, kind: str, subject: object) -> None:

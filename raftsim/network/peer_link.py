@@ -127,7 +127,7 @@ class Link:
                 self._port.warnings.warn_persistent(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)
             except (ProtocolViolation, TlsError) as error:
-                self._port.warnings.tell(f"{self.peer_id!r} at {self.address}", str(error))
+                self._port.warnings.warn(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)
             except (OSError, ValueError) as error:
                 logger.debug("can't reach %r at %s: %s", self.peer_id, self.address, error or type(error).__name__)

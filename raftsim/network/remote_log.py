@@ -44,7 +44,7 @@ class LogTap(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class LogWanted:
+class LogRequest:
     """A request to stream a server's log.
 
     `level` is the lowest of LEVELS to include, and `location` adds the source file and line number. See
@@ -59,18 +59,18 @@ class LogWanted:
 
 
 _LEVEL: Final = one_of("a log level", *LEVELS)
-_LOG_REQUEST: Final = Family[LogWanted](
-    "a log request", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",))
+_LOG_REQUEST: Final = Family[LogRequest](
+    "a log request", Form(1, LogRequest, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",))
 )
 STREAM_START: Final = frame(pack((LOG_MAGIC, 1)))
 
 
-def encode_log_request(request: LogWanted) -> bytes:
+def encode_log_request(request: LogRequest) -> bytes:
     """Encode the request as a complete frame."""
     return frame(pack((LOG_MAGIC, *_LOG_REQUEST.to_plain(request))))
 
 
-def decode_log_request(payload: bytes) -> LogWanted | None:
+def decode_log_request(payload: bytes) -> LogRequest | None:
     """Decode a log request, or return None for any other message. Raises ProtocolViolation if it's malformed."""
     plain = after_magic(payload, LOG_MAGIC)
     return None if plain is None else _LOG_REQUEST.from_plain(plain)
@@ -104,7 +104,7 @@ class LogLink:
 
 
 async def follow_log(
-    address: str, request: LogWanted, tls: TlsPorts | None, key: ClusterKey = NO_KEY
+    address: str, request: LogRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
 ) -> AsyncGenerator[bytes, None]:
     """Yield log lines from the server at `address` until the stream ends.
 

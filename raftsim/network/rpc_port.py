@@ -8,7 +8,7 @@ from typing import Protocol
 
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.limits import RpcLimits
-from raftsim.network.remote_log import LogTap, LogWanted
+from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.time_slices import TimeSlices
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
@@ -26,7 +26,7 @@ class Service(Protocol):
     def clients_gone(self, callbacks: Collection[Callable[[Outcome], None]]) -> None: ...
     def leader_address(self) -> str: ...
     def knocked(self, request: DiscoveryRequest, respond: Callable[[DiscoveryAnswer], None]) -> None: ...
-    def log_wanted(self, request: LogWanted) -> LogTap: ...
+    def open_log(self, request: LogRequest) -> LogTap: ...
 
 
 CheckIdentity = Callable[[PeerInfo, str, Callable[[str], None]], None]  # see `IdentityClaims.check`

@@ -51,7 +51,7 @@ class Member(NamedTuple):
     voter: bool
 
 
-def inspected(path: Path) -> Inspection:
+def inspect_data_directory(path: Path) -> Inspection:
     """Read the log and snapshots from a data directory or one of its subdirectories. Raises Failure."""
     with failing(StorageError, "failed to open raft logs"):
         return inspect(_server_directory(path))

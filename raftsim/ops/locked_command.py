@@ -70,7 +70,7 @@ def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int
 
     # Install the handlers before starting the command. Otherwise, a signal could kill this process and leave the
     # command running.
-    old_handlers = {number: signal.signal(number, forward) for number in system.ENDING_SIGNALS}
+    old_handlers = {number: signal.signal(number, forward) for number in system.TERMINATION_SIGNALS}
     try:
         child = _start(lock, command)
         for number in pending_signals:

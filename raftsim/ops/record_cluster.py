@@ -10,7 +10,7 @@ from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.history import HistoryEvent, Membership
 from raftsim.raft.roles import LEADER
-from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, hand_to
+from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
 from raftsim.scenario.language.yaml_output import Step
 
 _TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
@@ -103,7 +103,7 @@ class ScenarioFromLog(RecordedSteps):
             query = parse_qs(url.query)
             identifier = next((query[key][0] for key in ("id", "address") if key in query), "")
             if identifier in self._names:
-                yield from hand_to(self._names[identifier])
+                yield from transfer_steps(self._names[identifier])
         elif url.path.startswith("/v1/operator/") and url.path not in _MEMBERSHIP:
             self.left_out.append(f"{request.method} {url.path}")
 
@@ -124,7 +124,7 @@ class ScenarioFromLog(RecordedSteps):
             self._known.add(name)
 
     def _add_final_steps(self, events: Sequence[HistoryEvent]) -> None:
-        if self.deeds:
+        if self.action_count:
             self.pass_time(events[-1].time)
         if self._leader is None:
             return

@@ -34,7 +34,7 @@ def redact_file(path: Path) -> None:
         try:
             state = redacted(archived_state(archive), lambda: str(uuid.uuid4()))
             with owner_only(), temp_path.open("xb") as file:
-                at_once(write_described(file, meta.of_size, state, time.time_ns()))
+                at_once(write_described(file, meta.with_size, state, time.time_ns()))
                 system.sync(file.fileno())
             copymode(path, temp_path)
             temp_path.replace(path)

@@ -37,7 +37,7 @@ class Product:
     # Elections
     heartbeat: str = "100ms"
     election: tuple[str, str] = ("500ms", "1s")
-    times_of: str = "raftsim"  # the configuration that these default timeouts come from
+    timeouts_source: str = "raftsim"  # the configuration that these default timeouts come from
     pre_vote: bool = True
     has_pre_vote_setting: bool = False
     has_fast_failover: bool = False  # whether a dead leader is replaced before the election timeout
@@ -46,8 +46,8 @@ class Product:
     own_timeout: bool = False
     takeover_s: float = 0.5  # the maximum time from an election until clients can write again
     transfer_s: float = 1.0  # the maximum downtime during a leadership transfer
-    hands_over: bool = False  # whether a leader transfers leadership on SIGTERM
-    hands_over_on_removal: bool = False  # whether a leader transfers leadership when it loses its vote
+    transfers_on_stop: bool = False  # whether a leader transfers leadership on SIGTERM
+    transfers_on_removal: bool = False  # whether a leader transfers leadership when it loses its vote
 
     # Membership
     # Whether new servers are automatically promoted after 10 s. In raftsim, this is configurable.
@@ -56,13 +56,13 @@ class Product:
     adds_before_start: bool = False  # whether a new voter counts toward quorum before its process starts
     unnamed_until_started: bool = False  # whether a member is listed without a name until it first starts
     # Whether the leader re-adds a removed server that's still up, in which case only `leave` removes it for good.
-    adds_again: bool = False
+    readds_running_servers: bool = False
     follows_moves: bool = False  # whether servers that move simultaneously can find each other again
     refuse_change: Callable[[Change, Membership], str] = accepts_any_change  # returns the reason for rejection, or ""
 
     # Operator commands
     members: str  # lists the Raft peers
-    look: str  # shows which servers are up
+    status_command: str  # shows which servers are up
     health: str  # shows server health
     remove_by_id: str  # removes the server `{id}`
     remove_by_address: str = ""  # used instead for a server whose ID is its address, if the command differs
@@ -133,7 +133,7 @@ class Product:
         for change in changes:
             op, name = change
             stays_up = not stops and name in (members.voters | members.non_voters) - members.down
-            if self.adds_again and op == REMOVE and stays_up:
+            if self.readds_running_servers and op == REMOVE and stays_up:
                 return f"{self.title} re-adds a running server within 60 s; use 'leave {name}', or stop it first"
             if reason := self.refuse_change(change, members):
                 return reason

@@ -43,7 +43,7 @@ class Server:
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class ReportedLeader:
     """The leader that one server reports.
 
     `leader` is an ID or an address, or "" if the server knows of no leader. `term` is 0 if unknown.
@@ -69,7 +69,7 @@ class Observed:
     servers: tuple[Server, ...]
     lists_members: bool = True
     asked_all: bool = False
-    views: tuple[View, ...] = ()
+    views: tuple[ReportedLeader, ...] = ()
     delay_s: tuple[float, float] | None = None
     may_be_late: bool = False
     # The source document, if it's a raftsim status.

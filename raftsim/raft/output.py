@@ -28,7 +28,7 @@ class Output:
     sync_seq: int
     restore: SnapshotMeta | None  # restore the state machine from this snapshot before applying entries
     apply: tuple[int, int] | None  # the range of indexes (lo, hi] to apply, in order
-    chunks: list[ChunkWanted]
+    chunks: list[ChunkRequest]
     reads: list[tuple[int, int]]  # (read ID, index): serve the read once applied >= index
     events: list[Event]
 
@@ -47,7 +47,7 @@ class Chunk:
 
 
 @dataclass(slots=True)
-class ChunkWanted:
+class ChunkRequest:
     """A request to read the snapshot at `index`, starting at `offset`, and pass the bytes to `Raft.chunk`."""
 
     follower: str

@@ -16,7 +16,7 @@ from __future__ import annotations
 from raftsim.raft import election
 from raftsim.raft.log import Log, SnapshotMeta
 from raftsim.raft.messages import Install, InstallReply
-from raftsim.raft.output import Chunk, ChunkWanted, Committed, ConfigChanged
+from raftsim.raft.output import Chunk, ChunkRequest, Committed, ConfigChanged
 from raftsim.raft.progress import SNAPSHOT, Progress
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
@@ -37,10 +37,10 @@ def send_snapshot(raft: RaftState, follower: str, progress: Progress, now: float
 
 def _request_chunk(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
     progress.chunk_asked = now
-    raft.chunks.append(ChunkWanted(follower, progress.snapshot_index, progress.offset))
+    raft.chunks.append(ChunkRequest(follower, progress.snapshot_index, progress.offset))
 
 
-def send_chunk(raft: RaftState, request: ChunkWanted, data: bytes | None, *, last: bool, now: float) -> None:
+def send_chunk(raft: RaftState, request: ChunkRequest, data: bytes | None, *, last: bool, now: float) -> None:
     """Send a chunk that has been read from disk.
 
     If `data` is None, the snapshot has been deleted, so start over with the latest snapshot.

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from raftsim.check import Judgement, Map, Operation, linearizable
-from raftsim.check.client_history.fewest_operations import fewest
+from raftsim.check.client_history.minimal_violation import minimal_violation
 from raftsim.report import report_model
-from raftsim.report.client_waits import OK, UNKNOWN, TimedRequest, latencies, longest_waits, standstill
+from raftsim.report.client_waits import OK, UNKNOWN, TimedRequest, latencies, longest_waits, longest_write_stall
 from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 
@@ -21,15 +21,20 @@ def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement |
     `histories` holds the operations of each client group. `judgement` is the result of the linearizability check, or
     None if the run ended before the check.
     """
-    calls = calls_of(histories)
+    calls = calls_by_client(histories)
     if not calls:
         return None
     if judgement is None:
         judgement = linearizable([operation for history in histories.values() for operation in history], Map())
-    return Clients(*judged(judgement, None), longest_waits(calls, end_s), latencies(calls), standstill(calls, end_s))
+    return Clients(
+        *summarize_result(judgement, None),
+        longest_waits(calls, end_s),
+        latencies(calls),
+        longest_write_stall(calls, end_s),
+    )
 
 
-def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[TimedRequest]]:
+def calls_by_client(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[TimedRequest]]:
     """Group the calls by client."""
     calls: dict[str, list[TimedRequest]] = {}
     for history in histories.values():
@@ -40,7 +45,7 @@ def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[Tim
     return calls
 
 
-def judged(
+def summarize_result(
     judgement: Judgement, times: Mapping[float, float] | None
 ) -> tuple[str, str, tuple[report_model.Operation, ...]]:
     """Return the verdict, the reason, and a minimal illegal subset of the history.
@@ -49,7 +54,7 @@ def judged(
     """
     if judgement.counterexample is None:
         return judgement.verdict, count(judgement.operations, "operation"), ()
-    illegal = fewest(judgement.counterexample, Map())
+    illegal = minimal_violation(judgement.counterexample, Map())
     displayed = tuple(_displayed_operation(operation, times) for operation in illegal[-MAX_ILLEGAL:])
     return judgement.verdict, count(len(illegal), "operation"), displayed
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from math import ceil, inf
 from typing import Final
 
-from raftsim.report.report_model import Client, Latency, Standstill
+from raftsim.report.report_model import Client, Latency, WriteStall
 
 OK: Final = "ok"
 REFUSED: Final = "refused"
@@ -47,7 +47,7 @@ def latencies(clients: Mapping[str, Sequence[TimedRequest]]) -> tuple[Latency, .
     )
 
 
-def standstill(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> Standstill | None:
+def longest_write_stall(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> WriteStall | None:
     """Return the longest period in which a client was waiting to write and no write succeeded."""
 
     def ended_s(request: TimedRequest) -> float:
@@ -65,7 +65,7 @@ def standstill(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> S
             break
         start_s = max(since_s, writes[position].called_s)  # the previous success, or the first request after it
         until_s = max(map(ended_s, writes[position:])) if success_s is None else success_s
-        waits.append(Standstill(start_s, until_s - start_s, success_s is not None))
+        waits.append(WriteStall(start_s, until_s - start_s, success_s is not None))
         since_s = until_s
     return max(waits, key=lambda wait: wait.lasted_s, default=None)
 

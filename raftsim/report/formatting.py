@@ -15,7 +15,7 @@ def clock(time_s: float) -> str:
     return f"{time_s:.3f}{_GAP}s"
 
 
-def lasted(duration_s: float) -> str:
+def duration_text(duration_s: float) -> str:
     if duration_s >= 1:
         return f"{duration_s:,.{1 if duration_s >= 10 else 2}f}{_GAP}s"
     return f"{duration_s * 1000:.{0 if duration_s >= 0.01 else 1}f}{_GAP}ms"

@@ -26,7 +26,9 @@ def kind(verdict: str) -> str:
     return KINDS.get(verdict, "open")
 
 
-def frame(title: str, verdict: str, *body: Child, styles: Sequence[str] = (), scripts: Sequence[str] = ()) -> str:
+def html_document(
+    title: str, verdict: str, *body: Child, styles: Sequence[str] = (), scripts: Sequence[str] = ()
+) -> str:
     """Build a complete document.
 
     `styles` and `scripts` must contain the source of every style and script element in `body`, so that the content

@@ -10,9 +10,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import log10
 from typing import Final
 
-from raftsim.report.formatting import clock, count, lasted, span_label, span_text, span_title
+from raftsim.report.formatting import clock, count, duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
-from raftsim.report.report_model import Mark, Scene, Span, Told, Trace
+from raftsim.report.report_model import Mark, OutputLine, Scene, Span, Trace
 from raftsim.report.widgets import legend, scroll, timed_line
 from raftsim.trace.sentences import loss_text
 
@@ -57,9 +57,9 @@ def _scene(scene: Scene, trace: Trace, number: int) -> Html:
         "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_scene_summary(scene, trace)}"
     )
     message_lines = [
-        Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages
+        OutputLine(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages
     ]
-    mark_lines = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
+    mark_lines = [OutputLine(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
     listing = tag(
         "ol", *map(timed_line, sorted([*message_lines, *mark_lines], key=lambda line: line.time_s)), class_="told"
     )
@@ -143,7 +143,7 @@ def _lane(name: str, top: float, axis: _Axis) -> Html:
 def _folds(axis: _Axis, height: float) -> Iterator[Html]:
     for x, gap in axis.folds:
         yield tag("rect", x=x - FOLD / 2 + 6, y=16, width=FOLD - 12, height=height - 24, class_="fold")
-        yield tag("text", lasted(gap), x=x, y=11, class_="tick")
+        yield tag("text", duration_text(gap), x=x, y=11, class_="tick")
 
 
 def _violation_marker(time_s: float, scene: Scene, axis: _Axis, height: float) -> Html | None:

@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Container
 from typing import Any
 
-from raftsim.check.all_checkers import INVARIANTS, MESSAGES, Judges
+from raftsim.check.all_checkers import INVARIANTS, MESSAGES, Checkers
 from raftsim.check.violation import Violation as CheckerViolation
 from raftsim.report.report_model import Cause, Invariant, Violation
-from raftsim.trace.cause_chain import Chain, pick
+from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.events import SEND
 from raftsim.trace.file import Record
 from raftsim.trace.sentences import sentence
@@ -33,7 +33,7 @@ class Evidence:
         if record.kind == SEND:
             self._checks[f"on_send_{MESSAGES.get(record.fields['type'], '')}"] += 1
         self._checks[f"on_{record.kind}"] += 1
-        if record.kind in Judges.kinds:
+        if record.kind in Checkers.kinds:
             self._events_checked += 1
             if self._first is not None and self._events_checked == self._first.shown:
                 self._event = record.seq
@@ -52,7 +52,7 @@ class Evidence:
         return tuple(
             Invariant(
                 invariant.name,
-                invariant.says,
+                invariant.description,
                 self._check_count(invariant) if invariant.name in judged else 0,
                 violation if first is not None and first.invariant == invariant.name else None,
             )
@@ -64,5 +64,5 @@ class Evidence:
 
     def _causes(self, path: str, names: Names) -> tuple[Cause, ...]:
         chain = self._chain.back_from(self._event)[:MAX_CAUSES]
-        records = pick(path, set(chain))
+        records = read_records(path, set(chain))
         return tuple(Cause(records[seq].time, seq, sentence(records[seq], names)) for seq in chain)

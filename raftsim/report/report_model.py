@@ -16,7 +16,7 @@ _INTERNAL = {"internal": True}  # marks a field that report.json omits
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
+class OutputLine:
     """One line of a step's output. `wrong` is true if the line explains why the run didn't pass.
 
     `verb` is the keyword of the step that the line announces, and `role` is the new role that it reports, if any.
@@ -41,7 +41,7 @@ class Step:
     note: str
     source: str
     time_s: float | None
-    told: tuple[Told, ...]
+    told: tuple[OutputLine, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -133,7 +133,7 @@ class Latency:
 
 
 @dataclass(frozen=True, slots=True)
-class Standstill:
+class WriteStall:
     """The longest period in which a client was waiting to write and no write succeeded."""
 
     since_s: float
@@ -174,7 +174,7 @@ class Invariant:
     """The result for one invariant. `looks` is the number of checks, or 0 if no event exercised the invariant."""
 
     name: str
-    says: str
+    description: str
     looks: int
     violation: Violation | None
 
@@ -193,7 +193,7 @@ class Clients:
     illegal: tuple[Operation, ...]
     clients: tuple[Client, ...]
     latencies: tuple[Latency, ...]
-    standstill: Standstill | None = None
+    standstill: WriteStall | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,15 +7,15 @@ from heapq import heappop, heappush
 from typing import Final
 
 from raftsim.check import Judgement, Map, linearizable
-from raftsim.report.client_results import judged
-from raftsim.report.client_waits import TimedRequest, latencies, longest_waits, standstill
+from raftsim.report.client_results import summarize_result
+from raftsim.report.client_waits import TimedRequest, latencies, longest_waits, longest_write_stall
 from raftsim.report.report_model import Clients
 from raftsim.report.variable_history import BEFORE, Call, NotCheckable, variable_history
 from raftsim.trace.events import APPLY, CRASH, OUTCOME, REQUEST
 from raftsim.trace.export.histories import Decode
 from raftsim.trace.file import Record
 
-MAX_JUDGED: Final = 50_000
+MAX_CHECKED_OPERATIONS: Final = 50_000
 _FUNCTIONS: Final = {"Query": "read", "Command": "write"}
 
 
@@ -62,14 +62,14 @@ class Requests:
             by_client.setdefault(call.client, []).append(
                 TimedRequest(function, call.request.time, returned_s, call.ended)
             )
-        timings = longest_waits(by_client, end_s), latencies(by_client), standstill(by_client, end_s)
+        timings = longest_waits(by_client, end_s), latencies(by_client), longest_write_stall(by_client, end_s)
         judgement = self._check(decode, complete=complete and self._has_all_entries)
         if isinstance(judgement, str):
             return Clients("", judgement, (), *timings)
         records = [record for call in self._calls for record in (call.request, call.response) if record is not None]
         times: dict[float, float] = {record.seq: record.time for record in records}
         times[BEFORE] = records[0].time
-        return Clients(*judged(judgement, times), *timings)
+        return Clients(*summarize_result(judgement, times), *timings)
 
     def _start(self, record: Record) -> None:
         number = heappop(self._free) if self._free else next(self._new_clients)
@@ -84,8 +84,8 @@ class Requests:
 
     def _check(self, decode: Decode, *, complete: bool) -> Judgement | str:
         """Check the history, or return the reason it can't be checked."""
-        if len(self._calls) > MAX_JUDGED:
-            return f"not checked: more than {MAX_JUDGED:,} operations"
+        if len(self._calls) > MAX_CHECKED_OPERATIONS:
+            return f"not checked: more than {MAX_CHECKED_OPERATIONS:,} operations"
         try:
             return linearizable(variable_history(self._calls, self._applied.values(), decode, complete), Map())
         except NotCheckable as error:

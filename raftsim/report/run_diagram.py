@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from math import floor, log10
 from typing import Final
 
-from raftsim.report.formatting import lasted, span_label, span_text, span_title
+from raftsim.report.formatting import duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Facts, Invariant, Span, Trace
 
@@ -26,7 +26,9 @@ def timeline(facts: Facts, trace: Trace) -> Html:
     bottom = TOP + LANE * len(trace.servers)
     lanes = {name: TOP + LANE * number for number, name in enumerate(trace.servers)}
     violated = [invariant for invariant in trace.invariants if invariant.violation]
-    label = f"Timeline from 0 to {lasted(trace.end_s)}, showing the roles and faults of {', '.join(trace.servers)}"
+    label = (
+        f"Timeline from 0 to {duration_text(trace.end_s)}, showing the roles and faults of {', '.join(trace.servers)}"
+    )
     return tag(
         "svg",
         *_axis(scale, bottom),

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from raftsim.report.report_model import Step, Told
+from raftsim.report.report_model import OutputLine, Step
 
 
 def scenario_steps(
-    text: str, lines: Iterable[int], start_times: Mapping[int, float], outputs: Iterable[tuple[int, Told]]
+    text: str, lines: Iterable[int], start_times: Mapping[int, float], outputs: Iterable[tuple[int, OutputLine]]
 ) -> list[Step]:
     """Return the steps of the scenario in `text`.
 
@@ -17,7 +17,7 @@ def scenario_steps(
     result of a final expectation, is listed as a separate step.
     """
     source = text.splitlines()
-    output_by_line: dict[int, list[Told]] = {line: [] for line in lines}
+    output_by_line: dict[int, list[OutputLine]] = {line: [] for line in lines}
     step_of = {within: line for line in output_by_line for within in range(line, _end(source, line) + 1)}
     for line, output in outputs:
         if line:

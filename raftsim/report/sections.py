@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.report.formatting import clock, count, lasted, listed, span_text
+from raftsim.report.formatting import clock, count, duration_text, listed, span_text
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import (
     Client,
@@ -11,9 +11,9 @@ from raftsim.report.report_model import (
     Election,
     Facts,
     Invariant,
+    OutputLine,
     Span,
     Step,
-    Told,
     Trace,
     Violation,
 )
@@ -71,7 +71,7 @@ def elections(trace: Trace) -> Html:
             str(election.term),
             election.leader,
             clock(election.time_s),
-            lasted(election.time_s - election.stood_s),
+            duration_text(election.time_s - election.stood_s),
             votes(election),
         )
         for election in trace.elections
@@ -88,7 +88,7 @@ def statistics(trace: Trace, clients: Clients | None) -> Html:
     kinds = ", ".join(f"{number:,} {kind}" for kind, number in traffic.sent.items())
     reasons = ", ".join(f"{number:,} ({loss_text(reason)})" for reason, number in traffic.lost.items())
     tiles = (
-        ("Longest client wait", "no clients" if longest is None else lasted(longest), ""),
+        ("Longest client wait", "no clients" if longest is None else duration_text(longest), ""),
         ("Elections", str(len(trace.elections)), ""),
         ("Messages between servers", f"{sent:,}", kinds),
         ("Messages lost", f"{lost:,}", reasons),
@@ -106,10 +106,16 @@ def client_timings(clients: Clients) -> Html:
 
     def waited(client: Client) -> str:
         suffix = "" if client.served_again else ", never succeeded"
-        return f"{lasted(client.longest_s)}, starting at {clock(client.since_s)}{suffix}"
+        return f"{duration_text(client.longest_s)}, starting at {clock(client.since_s)}{suffix}"
 
     latency_rows = (
-        (latency.function, f"{latency.count:,}", lasted(latency.p50_s), lasted(latency.p99_s), lasted(latency.max_s))
+        (
+            latency.function,
+            f"{latency.count:,}",
+            duration_text(latency.p50_s),
+            duration_text(latency.p99_s),
+            duration_text(latency.max_s),
+        )
         for latency in clients.latencies
     )
     client_rows = (
@@ -151,7 +157,7 @@ def invariants(trace: Trace) -> Html:
 
 
 def _invariant(invariant: Invariant) -> Html:
-    return join(invariant.name, tag("small", invariant.says))
+    return join(invariant.name, tag("small", invariant.description))
 
 
 def _result(invariant: Invariant) -> Html:
@@ -164,11 +170,11 @@ def _result(invariant: Invariant) -> Html:
 
 def _evidence(invariant: Invariant, violation: Violation) -> Html:
     causes = tag(
-        "ol", *(timed_line(Told(cause.time_s, cause.text)) for cause in reversed(violation.causes)), class_="told"
+        "ol", *(timed_line(OutputLine(cause.time_s, cause.text)) for cause in reversed(violation.causes)), class_="told"
     )
     return tag(
         "div",
-        tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.says, "."),
+        tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.description, "."),
         tag("p", violation.sentence),
         tag(
             "p",

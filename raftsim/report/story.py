@@ -8,18 +8,18 @@ from itertools import groupby
 from math import inf
 from typing import Final
 
-from raftsim.report.formatting import count, lasted, span_text
+from raftsim.report.formatting import count, duration_text, span_text
 from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED
 from raftsim.report.read_roles import LEADER
-from raftsim.report.report_model import Facts, Span, Standstill, Told, Trace
+from raftsim.report.report_model import Facts, OutputLine, Span, Trace, WriteStall
 
 MAX_SENTENCES: Final = 6  # sentences per summary
-HARMLESS: Final = frozenset(  # steps that don't disrupt the cluster
+HARMLESS_STEPS: Final = frozenset(  # steps that don't disrupt the cluster
     {"until", "put", "get", "check", "pick", "run", "save", "say", "ask", "note", "expect"}
 )
 MIN_STALL_S: Final = 0.01  # a shorter wait is just normal write latency
 
-_Weighted = tuple[float, Told]  # a sentence and the duration that it describes; the shortest are omitted first
+_Weighted = tuple[float, OutputLine]  # a sentence and the duration that it describes; the shortest are omitted first
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class _Gap:
     next_leader: str
 
 
-def summary(trace: Trace | None, standstill: Standstill | None) -> str:
+def summary(trace: Trace | None, standstill: WriteStall | None) -> str:
     """Summarize how long the cluster had no leader and how long writes were stalled."""
     text = "; ".join([*_leadership(trace), *_writes(standstill)])
     return f"{text[0].upper()}{text[1:]}." if text else ""
@@ -44,18 +44,18 @@ def _leadership(trace: Trace | None) -> Iterator[str]:
     if not trace.elections:
         yield "no leader was ever elected"
     elif gaps:
-        yield f"no leader for {lasted(sum(gaps))}{' in total' if len(gaps) > 1 else ''}"
+        yield f"no leader for {duration_text(sum(gaps))}{' in total' if len(gaps) > 1 else ''}"
     else:
         yield "there was always a leader after the first election"
 
 
-def _writes(standstill: Standstill | None) -> Iterator[str]:
+def _writes(standstill: WriteStall | None) -> Iterator[str]:
     if standstill and standstill.lasted_s >= MIN_STALL_S:
         suffix = "" if standstill.served_again else ", until the end of the run"
-        yield f"writes stalled for {lasted(standstill.lasted_s)}{suffix}"
+        yield f"writes stalled for {duration_text(standstill.lasted_s)}{suffix}"
 
 
-def story(trace: Trace) -> tuple[list[Told], int]:
+def story(trace: Trace) -> tuple[list[OutputLine], int]:
     """Return sentences about the longest-lasting events, in time order, and the number of omitted sentences."""
     sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace)]
     chosen = sorted(sentences, key=lambda weighted: -weighted[0])[:MAX_SENTENCES]
@@ -63,29 +63,32 @@ def story(trace: Trace) -> tuple[list[Told], int]:
     return in_order, len(sentences) - len(chosen)
 
 
-def live_summary(facts: Facts) -> tuple[list[Told], int]:
+def live_summary(facts: Facts) -> tuple[list[OutputLine], int]:
     """Summarize a live run, whose events aren't recorded, from its disruptive steps and its leader changes."""
     lines = [line for step in facts.steps for line in step.told if not line.wrong and _matters(line)]
     return lines[:MAX_SENTENCES], len(lines[MAX_SENTENCES:])
 
 
-def _matters(line: Told) -> bool:
+def _matters(line: OutputLine) -> bool:
     """Return whether a line belongs in the summary. Harmless steps and roles other than leader don't."""
     if line.role:
         return line.role == LEADER
-    return line.verb not in HARMLESS
+    return line.verb not in HARMLESS_STEPS
 
 
 def _first_leader(trace: Trace) -> Iterator[_Weighted]:
     if trace.elections:
         first = trace.elections[0]
-        yield inf, Told(first.time_s, f"{first.leader} is elected as the first leader.")
+        yield inf, OutputLine(first.time_s, f"{first.leader} is elected as the first leader.")
 
 
 def _violations(trace: Trace) -> Iterator[_Weighted]:
     for invariant in trace.invariants:
         if invariant.violation is not None:
-            yield inf, Told(invariant.violation.time_s, f"The '{invariant.name}' invariant is violated.", wrong=True)
+            yield (
+                inf,
+                OutputLine(invariant.violation.time_s, f"The '{invariant.name}' invariant is violated.", wrong=True),
+            )
 
 
 def _leaderless(trace: Trace) -> Iterator[_Weighted]:
@@ -94,7 +97,7 @@ def _leaderless(trace: Trace) -> Iterator[_Weighted]:
         verb = "is elected" if (gap.to_s, gap.next_leader) in elected else "resumes as leader"
         end = f"until {gap.next_leader} {verb}" if gap.next_leader else "until the end of the run"
         duration_s = gap.to_s - gap.from_s
-        yield duration_s, Told(gap.from_s, f"No leader for {lasted(duration_s)}, {end}.")
+        yield duration_s, OutputLine(gap.from_s, f"No leader for {duration_text(duration_s)}, {end}.")
 
 
 def _faults(trace: Trace) -> Iterator[_Weighted]:
@@ -111,9 +114,9 @@ def _faults(trace: Trace) -> Iterator[_Weighted]:
         elif to_s == inf:
             end = " until the end of the run"
         else:
-            end = f" for {lasted(duration_s)}"
+            end = f" for {duration_text(duration_s)}"
         subject = _server_list([span.server for span in spans], trace, from_s)
-        yield duration_s, Told(from_s, f"{_fault(subject, spans[0], len(spans))}{end}.")
+        yield duration_s, OutputLine(from_s, f"{_fault(subject, spans[0], len(spans))}{end}.")
 
 
 def _fault(subject: str, fault: Span, servers: int) -> str:

@@ -9,7 +9,7 @@ from urllib.parse import quote
 from raftsim.report import widgets
 from raftsim.report.formatting import count
 from raftsim.report.html import Html, tag
-from raftsim.report.html_document import frame, kind, sign
+from raftsim.report.html_document import html_document, kind, sign
 
 # Maps a sweep verdict to the equivalent run verdict and its label.
 VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUOUS")}
@@ -32,7 +32,7 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
     )
     rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
     failure_section = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
-    return frame(f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _coverage(sweep)))
+    return html_document(f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _coverage(sweep)))
 
 
 def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:

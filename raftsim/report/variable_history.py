@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from raftsim.check import Operation
 from raftsim.report.client_waits import OK, REFUSED, UNKNOWN
-from raftsim.trace.command_text import inner
+from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import OUTCOME
 from raftsim.trace.export.histories import SESSION, Decode, items_in
@@ -113,7 +113,7 @@ def variable_history(
 def _change(record: Record, data: str, decode: Decode) -> _Change | None:
     """Decode a command as a change, or return None if it doesn't affect variables."""
     try:
-        command = inner(bytes.fromhex(data))
+        command = unwrap_command(bytes.fromhex(data))
         parts = decode(command) if command else None
     except ValueError as error:
         raise NotCheckable(f"event {record.seq} is a command that the checker doesn't recognize: {error}") from None

@@ -7,7 +7,7 @@ from typing import Final
 
 from raftsim.report.formatting import clock
 from raftsim.report.html import Child, Html, tag
-from raftsim.report.report_model import Told
+from raftsim.report.report_model import OutputLine
 
 MAX_ROWS: Final = 500  # longer tables are truncated
 MAX_OPEN: Final = 15  # longer tables are collapsed
@@ -38,7 +38,7 @@ def legend(kinds: Iterable[tuple[str, str]]) -> Html:
     return tag("ul", *(tag("li", label, class_=f"key {kind}") for kind, label in kinds), class_="legend")
 
 
-def timed_line(line: Told) -> Html:
+def timed_line(line: OutputLine) -> Html:
     """Render one line of a step's output."""
     if line.wrong:
         return tag("li", f"\N{MULTIPLICATION X} {line.text}", class_="wrong")

@@ -9,10 +9,10 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
-from raftsim.base.data_files import shipped
+from raftsim.base.data_files import bundled_directory
 from raftsim.scenario.language.problems import BadScenario, Problem
 
-FOLDER: Final = "scenarios"
+DIRECTORY: Final = "scenarios"
 _YAML: Final = ".yaml"
 _PROGRAM: Final = ".py"
 _PAPER: Final = re.compile("^paper: (.*)", re.MULTILINE)
@@ -24,7 +24,7 @@ def names() -> dict[str, Path]:
     A file in ./scenarios takes precedence over a bundled scenario with the same name.
     """
     paths: dict[str, Path] = {}
-    for directory in (shipped(FOLDER), Path(FOLDER)):
+    for directory in (bundled_directory(DIRECTORY), Path(DIRECTORY)):
         try:
             paths |= {path.stem: path for path in directory.glob(f"*{_YAML}")}
         except OSError:  # Treat an unreadable directory as empty.
@@ -37,7 +37,7 @@ def groups() -> dict[str, dict[str, Path]]:
 
     Each name includes its directory, as in `lectures/election`.
     """
-    directories = sorted(shipped(FOLDER).glob("*/"))
+    directories = sorted(bundled_directory(DIRECTORY).glob("*/"))
     return {
         directory.name: {
             f"{directory.name}/{path.stem}": path for path in sorted(directory.glob(f"*{_YAML}"), key=_section)
@@ -52,7 +52,7 @@ def _section(path: Path) -> str:
     return match[1] if match else ""
 
 
-def is_own(path: Path) -> bool:
+def is_user_scenario(path: Path) -> bool:
     """Return whether a path from `names` is in ./scenarios rather than bundled."""
     return not path.is_absolute()
 
@@ -70,10 +70,10 @@ def find(name: str) -> tuple[Path, str]:
     path = known.get(stem)
     if path is None:
         raise BadScenario(name, [Problem(1, 1, f"scenario not found{_hint(stem, known)}")])
-    return path, str(path) if is_own(path) else stem
+    return path, str(path) if is_user_scenario(path) else stem
 
 
-def shell_word(name: str) -> str:
+def shell_quote(name: str) -> str:
     """Quote a scenario name for the shell.
 
     A name that starts with `-` is a `-do` option, whose steps are already quoted.

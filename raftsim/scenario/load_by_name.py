@@ -74,10 +74,10 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
         )
     from raftsim.agent.import_state_machine import relative_to
     from raftsim.scenario.language.overrides import override
-    from raftsim.scenario.language.read_scenario import folder_of
+    from raftsim.scenario.language.read_scenario import scenario_directory
 
     if machine:
-        settings = (*settings, f"machine={json.dumps(relative_to(folder_of(scenario.file), machine))}")
+        settings = (*settings, f"machine={json.dumps(relative_to(scenario_directory(scenario.file), machine))}")
     try:
         return with_machine(parse(override(scenario.text, settings), scenario.file))
     except BadScenario as error:

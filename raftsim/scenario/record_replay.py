@@ -7,7 +7,7 @@ from typing import Final
 
 from raftsim import __version__
 from raftsim.agent.import_state_machine import NamedMachine, absolute
-from raftsim.scenario.language.load import PROGRAM, drawn, parse
+from raftsim.scenario.language.load import PROGRAM, parse, resolve_vary
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import Play, Tell, play_simulated
 from raftsim.scenario.steps.run_context import Look
@@ -74,6 +74,6 @@ def header_of(scenario: Scenario, seed: int, mutant: str = "") -> Header:
     """Build the trace header for a run."""
     members = Members(seed, scenario.cluster.raft_protocol, identities=scenario.cluster.identities)
     servers = {name: members.add(name).id for name in scenario.cluster.names}
-    settings = drawn(scenario, seed).cluster.settings
+    settings = resolve_vary(scenario, seed).cluster.settings
     lease_s = settings.lease_s if settings.lease_reads else 0.0
     return Header(scenario.file, scenario.text, seed, servers, __version__, mutant, lease_s)

@@ -47,6 +47,6 @@ class RunOptions:
 
     def replay(self, report: Report) -> str:
         """Return the command line that reproduces a run."""
-        from raftsim.scenario.library import shell_word
+        from raftsim.scenario.library import shell_quote
 
-        return f"raftsim run {shell_word(report.file)} -seed={report.seed}{self.flags}"
+        return f"raftsim run {shell_quote(report.file)} -seed={report.seed}{self.flags}"

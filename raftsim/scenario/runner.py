@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from raftsim.check import UNKNOWN, Judgement
 from raftsim.check.violation import violation_message
-from raftsim.scenario.language.load import drawn
+from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.language.python_scenario import error_text, line_in
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken, Target, TargetError
@@ -103,7 +103,11 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
 def _ineffective_faults(context: RunContext) -> list[str]:
     """Return a message for each active link fault that hasn't had an effect yet."""
     try:
-        return [f"{fault.text}: {fault.unfelt}" for fault in context.fault_table.of("links") if not fault.felt()]
+        return [
+            f"{fault.text}: {fault.no_effect_message}"
+            for fault in context.fault_table.of("links")
+            if not fault.effect_count()
+        ]
     except TargetError:  # Live servers may have exited.
         return []
 
@@ -156,7 +160,7 @@ def play_simulated(
     """
     from raftsim.scenario.simulated.sim_target import SimTarget
 
-    scenario = drawn(scenario, seed)
+    scenario = resolve_vary(scenario, seed)
     target = SimTarget(scenario, seed, observers, digested=digested)
     report = run(scenario, target, seed, tell, look, until_s)
     report.virtual_s = target.now()
@@ -182,7 +186,7 @@ def play_live(
     from raftsim.scenario.live.live_target import live_target
     from raftsim.scenario.live.on_product import on_product, refusal
 
-    scenario = on_product(drawn(scenario, seed), scenario.on)
+    scenario = on_product(resolve_vary(scenario, seed), scenario.on)
     if reason := refusal(scenario):  # This seed may have chosen values that weren't checked earlier.
         return Report(scenario.name, scenario.file, seed, INVALID, reason)
     report = Report(scenario.name, scenario.file, seed)

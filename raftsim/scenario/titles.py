@@ -10,7 +10,7 @@ from raftsim.scenario.load_by_name import load_one
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
-# Caches the results of `described` for the bundled scenarios, keyed by `checksum`. Parsing them all would take more
+# Caches the results of `summarize` for the bundled scenarios, keyed by `checksum`. Parsing them all would take more
 # than a second.
 TITLES: Final = "titles.json"
 
@@ -29,7 +29,7 @@ def checksum(path: Path) -> str:
         return ""
 
 
-def described(name: str) -> dict[str, Any]:
+def summarize(name: str) -> dict[str, Any]:
     """Load a scenario, and return its title, its section of the paper, and whether it can run on live servers."""
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.language.simulated_only import only_simulated

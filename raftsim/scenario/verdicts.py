@@ -19,7 +19,7 @@ _VERDICTS: Final = {
     "pass": ("PASS", 0),
 }
 WORST_FIRST: Final = tuple(_VERDICTS)
-WORDS: Final = {verdict: label for verdict, (label, _) in _VERDICTS.items()}
+LABELS: Final = {verdict: label for verdict, (label, _) in _VERDICTS.items()}
 EXIT_CODES: Final = {verdict: code for verdict, (_, code) in _VERDICTS.items()}
 
 
@@ -30,12 +30,12 @@ def exit_code(reports: Sequence[Report]) -> int:
 
 def statistics(report: Report) -> str:
     """Summarize a run's expectations, elections, writes, events, and duration on one line."""
-    from raftsim.scenario.steps.put_and_get import tell
+    from raftsim.scenario.steps.put_and_get import describe_writes
 
     parts = [_plural(report.expectations, "expectation"), _plural(report.elections, "election")]
     operations = sum(map(len, report.histories.values()))
     if report.writes or not operations:
-        parts.append(tell(report.writes))
+        parts.append(describe_writes(report.writes))
     if operations:
         parts.append(f"{operations:,} client operation{'' if operations == 1 else 's'}")
     if report.events is not None:

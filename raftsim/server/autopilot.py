@@ -34,7 +34,7 @@ from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
 
-EVERY_S: Final = 2.0  # interval between checks, as in Nomad
+CHECK_INTERVAL_S: Final = 2.0  # interval between checks, as in Nomad
 
 
 class Autopilot:
@@ -65,8 +65,8 @@ class Autopilot:
         self._check_logs_from = 0.0  # server logs aren't checked before this time (see `new_leader` in `health`)
         self._next_check = 0.0
         self._servers: dict[str, Health] = {}  # by ID, in configuration order
-        self._planned: list[Wish] = []
-        self._in_progress: Wish | None = None
+        self._planned: list[PlannedChange] = []
+        self._in_progress: PlannedChange | None = None
 
     def tick(self, now: float) -> None:
         """Run a check if one is due.
@@ -80,7 +80,7 @@ class Autopilot:
         elif now < self._next_check:
             return
         was_suspended = self._next_check > 0 and now > self._next_check + self._settings.dead_after_s / 2
-        self._next_check = now + EVERY_S
+        self._next_check = now + CHECK_INTERVAL_S
         if was_suspended:
             return  # This process was suspended and received nothing, so the other servers may still be alive.
         config = self._machine.config
@@ -129,7 +129,7 @@ class Autopilot:
             if self._in_progress is not None:
                 return
 
-    def _on_outcome(self, change: Wish, outcome: Outcome) -> None:
+    def _on_outcome(self, change: PlannedChange, outcome: Outcome) -> None:
         if outcome.kind == OK:
             self._observe(AUTOPILOT_CHANGE, change)
         elif rollback_of(outcome) is not None:
@@ -184,7 +184,7 @@ class Autopilot:
 
 
 @dataclass(slots=True)
-class Wish:
+class PlannedChange:
     """A planned membership change, which either promotes a server (VOTER) or removes it (REMOVE).
 
     `reason` explains why the change is planned, in a clause that refers to the server as "it". `held_back` explains why
@@ -197,7 +197,9 @@ class Wish:
     held_back: str
 
 
-def plan_changes(members: Config, config: AutopilotConfig, servers: Mapping[str, Health], now: float) -> list[Wish]:
+def plan_changes(
+    members: Config, config: AutopilotConfig, servers: Mapping[str, Health], now: float
+) -> list[PlannedChange]:
     """Return the planned changes in order: promote live servers, remove dead non-voters, then remove dead voters."""
     learners = [server for server in servers.values() if server.id in members.learners]
     dead = [server for server in learners if not server.alive]
@@ -205,7 +207,7 @@ def plan_changes(members: Config, config: AutopilotConfig, servers: Mapping[str,
     # Skip servers that lost their disk. The protocol promotes them itself once they have caught up.
     promotable = [server for server in learners if server.alive and server.id not in members.returning]
     promotions = [
-        Wish(
+        PlannedChange(
             server.id,
             VOTER,
             f"it has been healthy for {now - server.since:.1f} s",
@@ -213,7 +215,9 @@ def plan_changes(members: Config, config: AutopilotConfig, servers: Mapping[str,
         )
         for server in promotable
     ]
-    removals = [Wish(server.id, REMOVE, server.trouble, _removal_blocker(server, config, servers)) for server in dead]
+    removals = [
+        PlannedChange(server.id, REMOVE, server.trouble, _removal_blocker(server, config, servers)) for server in dead
+    ]
     return promotions + removals
 
 

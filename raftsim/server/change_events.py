@@ -20,7 +20,7 @@ ANY: Final = "*"
 # Must exceed the number of entries applied per turn. Otherwise, no subscriber could keep up while the server is
 # catching up.
 MAX_BATCHES: Final = 4096
-AT_ONCE: Final = 128  # batches that a subscriber reads before yielding to other tasks
+BATCHES_PER_READ: Final = 128  # batches that a subscriber reads before yielding to other tasks
 _NO_KEYS: Final[frozenset[str]] = frozenset()
 
 
@@ -37,7 +37,7 @@ class Batch:
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class EventFilter:
     """A subscriber's filter, made up of a namespace and a set of keys for each topic.
 
     ANY matches every namespace, topic, or key.
@@ -73,7 +73,7 @@ class Events:
         self._end += 1  # so that even up-to-date subscribers get a Gap
         self._wake()
 
-    def follow(self, wanted: Wanted, index: int, wake: Callable[[], None]) -> Subscriber:
+    def follow(self, wanted: EventFilter, index: int, wake: Callable[[], None]) -> Subscriber:
         """Subscribe, starting at the first batch at or after `index`, or at the newest batch if there is none.
 
         An `index` of 0 starts at the oldest batch. Until `Subscriber.leave` is called, `wake` is called whenever new
@@ -102,7 +102,7 @@ class Events:
 class Subscriber:
     """A subscriber's position in the ring buffer, along with its filter."""
 
-    def __init__(self, events: Events, wanted: Wanted, number: int, wake: Callable[[], None]) -> None:
+    def __init__(self, events: Events, wanted: EventFilter, number: int, wake: Callable[[], None]) -> None:
         self._events = events
         self._filter = wanted
         self._number = number
@@ -115,7 +115,7 @@ class Subscriber:
         missed.
         """
         batches: list[Batch] = []
-        while len(batches) < AT_ONCE and (batch := self._events.batch(self._number)) is not None:
+        while len(batches) < BATCHES_PER_READ and (batch := self._events.batch(self._number)) is not None:
             self._number += 1
             matching = [change for change in batch.changes if self._filter.matches(change)]
             if len(matching) == len(batch.changes):

@@ -20,7 +20,7 @@ from raftsim.machine.sessions import Sessions
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
 from raftsim.raft.messages import AppendReply, Message, VoteReply
-from raftsim.raft.output import ChunkWanted, Committed, ConfigChanged, DiskLost, Output, RoleChanged, RolledBack
+from raftsim.raft.output import ChunkRequest, Committed, ConfigChanged, DiskLost, Output, RoleChanged, RolledBack
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
@@ -219,7 +219,7 @@ class Node:
         self.compaction.saved(meta)
         self.clock.schedule_turn()
 
-    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None:
+    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None:
         """Pass on a snapshot chunk that was read for a follower. `data` is None if the snapshot has been deleted."""
         self.raft.chunk(request, data, last=last, now=self.clock.now())
         self.clock.schedule_turn()

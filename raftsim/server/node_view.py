@@ -15,7 +15,7 @@ from raftsim.raft.output import Committed, ConfigChanged, RoleChanged
 from raftsim.raft.raft import Raft
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
-from raftsim.server.discovery import describe_found_servers, unresolved
+from raftsim.server.discovery import describe_found_servers, describe_unresolved
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.peer_messages import PeerInfo
@@ -65,7 +65,7 @@ class NodeView:
         raft = self._node.raft
         return raft.leader is None and raft.config.address(raft.id) is not None
 
-    def first_servers(self) -> tuple[tuple[str, str], ...]:
+    def initial_servers(self) -> tuple[tuple[str, str], ...]:
         """Return the (ID, address) pairs of the cluster's initial servers, or () once entry 1 has been compacted."""
         log = self._node.raft.log
         first = log.slice(0, 1) if log.base_index == 0 else []
@@ -128,7 +128,7 @@ class NodeView:
         return "; ".join(
             [
                 describe_found_servers(len(servers) - len(missing), len(servers), awaited),
-                *unresolved(self.unresolved),
+                *describe_unresolved(self.unresolved),
             ]
         )
 

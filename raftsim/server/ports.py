@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Protocol
 
 from raftsim.raft.log import SnapshotMeta
-from raftsim.raft.output import ChunkWanted, Write
+from raftsim.raft.output import ChunkRequest, Write
 from raftsim.server.peer_messages import PeerMessage
 
 
@@ -28,7 +28,7 @@ class Disk(Protocol):
         `state` may be iterated on another thread. The node saves only one snapshot at a time.
         """
 
-    def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None:
+    def read_chunk(self, wanted: ChunkRequest, max_bytes: int) -> None:
         """Read a snapshot chunk for a follower, then call `Node.chunk_read(wanted, data, last)`.
 
         `data` is at most `max_bytes` of the state, or None if the snapshot has been deleted.

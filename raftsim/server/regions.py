@@ -34,7 +34,7 @@ class Regions:
         self.mine = mine
         self._heard: dict[str, tuple[RegionServer, float]] = {}  # each server and its last contact time, by address
 
-    def hear(self, servers: Sequence[RegionServer], now: float) -> bool:
+    def merge(self, servers: Sequence[RegionServer], now: float) -> bool:
         """Record the servers listed in a discovery message, and return whether the sender is in this region.
 
         The sender comes first in the list. Older releases don't support regions and list no servers.
@@ -62,7 +62,7 @@ class Regions:
     def alive(self, now: float) -> list[RegionServer]:
         return [server for server, last_contact in self._heard.values() if now - last_contact <= SILENCE_S]
 
-    def told(self, now: float) -> tuple[RegionServer, ...]:
+    def advertised(self, now: float) -> tuple[RegionServer, ...]:
         """Return the servers to list in a discovery message, starting with this one."""
         return self.mine, *self.alive(now)
 

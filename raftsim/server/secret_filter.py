@@ -21,7 +21,7 @@ from raftsim.machine.acl_records import PREFIX
 from raftsim.machine.sessions import session_command
 from raftsim.machine.variable_commands import decode_command
 from raftsim.server.requests import INVALID
-from raftsim.trace.command_text import inner
+from raftsim.trace.command_text import unwrap_command
 
 _CODE_BYTES: Final = 6
 _SESSION: Final = b"\xc1"
@@ -70,7 +70,7 @@ class SecretFilter:
         if entry.startswith(PREFIX):
             return self._opaque(entry, PREFIX)
         try:
-            command = inner(entry)
+            command = unwrap_command(entry)
             if command is None:  # an autopilot, scheduler, or session command
                 return data
             cleaned = self._variable_command(decode_command(command))

@@ -121,7 +121,7 @@ class ServerHealthStatus(TypedDict):
     stable_since_ns: int
 
 
-class WishStatus(TypedDict):
+class PlannedChangeStatus(TypedDict):
     """A membership change that autopilot plans to make."""
 
     id: str
@@ -137,7 +137,7 @@ class AutopilotStatus(TypedDict):
     failure_tolerance: int
     voters: list[str]  # most trusted first
     servers: list[ServerHealthStatus]
-    wishes: list[WishStatus]
+    wishes: list[PlannedChangeStatus]
 
 
 class RaftStatus(TypedDict):

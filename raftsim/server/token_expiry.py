@@ -27,7 +27,7 @@ class TokenExpiry:
         self._clock = clock
         self._submit = submit
         self._next_scan = 0.0
-        # When this server first saw each token, keyed by the tuples from `WithAcl.lives`.
+        # When this server first saw each token, keyed by the tuples from `WithAcl.token_lifetimes`.
         self._first_seen: dict[tuple[str, int, int], float] = {}
 
     def tick(self, now: float) -> None:
@@ -35,7 +35,7 @@ class TokenExpiry:
         if now < self._next_scan:
             return
         self._next_scan = now + SCAN_INTERVAL_S
-        self._first_seen = {token: self._first_seen.get(token, now) for token in self._acl.lives()}
+        self._first_seen = {token: self._first_seen.get(token, now) for token in self._acl.token_lifetimes()}
         cutoff_ns = self._clock.wall_ns() - GRACE_PERIOD_S * 1e9
         expired = [
             accessor

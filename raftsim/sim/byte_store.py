@@ -14,10 +14,10 @@ from typing import Final, Literal
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import Write
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, open_wal
-from raftsim.server.storage.errors import StorageError, explained
+from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.log_records import Position
-from raftsim.server.storage.log_recovery import DiskContent, look
+from raftsim.server.storage.log_recovery import DiskContent, read_log
 from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal, WalSettings
 from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
@@ -79,21 +79,21 @@ class ByteStore(Store):
                 self._report_durable(write.chunk.meta)
 
     def save(self, meta: SnapshotMeta, state: bytes) -> None:
-        with explained(self._snapshot_files.path):
+        with as_storage_error(self._snapshot_files.path):
             self._wal.snapshots.save(meta, [state])
         self._report_durable(meta)
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
-        with explained(self._snapshot_files.path):
+        with as_storage_error(self._snapshot_files.path):
             return self._wal.snapshots.read_chunk(index, offset, max_bytes) or (None, False)
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        with explained(self._snapshot_files.path):
+        with as_storage_error(self._snapshot_files.path):
             yield from self._wal.snapshots.load(meta)
 
     def compact(self, index: int, last_seq: int) -> None:
         del last_seq  # Only whole segments are deleted, and never the active one.
-        with explained(self._wal.path):
+        with as_storage_error(self._wal.path):
             self._wal.compact(index)
 
     def refuse(self, reason: str) -> StorageError:
@@ -170,11 +170,11 @@ class ByteStore(Store):
     # File access
 
     def _open(self) -> Wal:
-        with explained(self._raft.path):
+        with as_storage_error(self._raft.path):
             return open_wal(self._raft, self._wal_files, self._snapshot_files, self._identity, SETTINGS, BLOCK_BYTES)
 
     def _read_contents(self) -> DiskContent:
-        return look(self._wal_files, Snapshots(self._snapshot_files, BLOCK_BYTES), SETTINGS.segment_bytes)
+        return read_log(self._wal_files, Snapshots(self._snapshot_files, BLOCK_BYTES), SETTINGS.segment_bytes)
 
     def _report_durable(self, meta: SnapshotMeta) -> None:
         with suppress(FileNotFoundError):  # Newer snapshots may have replaced it during the transfer.

@@ -47,7 +47,7 @@ class Load:
 Choose = Callable[[Random], str]  # returns the name of the server to send to
 
 
-class Place(Protocol):
+class ClientTarget(Protocol):
     """The interface that clients need from a cluster, which may be a `World` or a set of live servers."""
 
     @property
@@ -72,7 +72,7 @@ class Clients:
 
     def __init__(
         self,
-        world: Place,
+        world: ClientTarget,
         load: Load,
         seed: int | str,
         *,
@@ -88,13 +88,13 @@ class Clients:
         self.ended = {OK: 0, REFUSED: 0, UNKNOWN: 0}  # Calls by outcome. A Counter is slow in the compiled build.
         self.stopped = False
         self.operations: list[Operation] = []
-        self.under_way: dict[int, Operation] = {}
+        self.in_flight: dict[int, Operation] = {}
         self.failed_calls: list[tuple[float, float]] = []  # start and end times of the calls that failed
         self._rngs = [Random(f"{seed}/client/{number + 1}") for number in range(load.clients)]
         for number, rng in enumerate(self._rngs):
             _Client(self, f"{name}{number + 1}", rng).schedule_next()
 
-    def redraw(self, seed: str) -> None:
+    def reseed(self, seed: str) -> None:
         """Reseed the clients' random generators. See `World.reseed`."""
         for number, rng in enumerate(self._rngs):
             rng.seed(f"{seed}/client/{number + 1}")
@@ -111,18 +111,18 @@ class Clients:
     @property
     def idle(self) -> bool:
         """Whether all calls have finished."""
-        return not self.under_way
+        return not self.in_flight
 
     def unanswered(self) -> list[tuple[float, float]]:
         """Return the start and end times of all calls that were refused, have an unknown outcome, or are in flight.
 
         The end time of an in-flight call is `inf`.
         """
-        return self.failed_calls + [(operation.called, inf) for operation in self.under_way.values()]
+        return self.failed_calls + [(operation.called, inf) for operation in self.in_flight.values()]
 
     def history(self) -> list[Operation]:
         """Return every operation that may have taken effect, by call time. In-flight operations are left open."""
-        return with_values([*self.operations, *self.under_way.values()])
+        return with_values([*self.operations, *self.in_flight.values()])
 
 
 class _Client:
@@ -156,7 +156,7 @@ class _Client:
         if self.load.open_loop_interval_s is not None:
             operation.process = f"{operation.process}.{self._calls}"
             self.schedule_next()
-        self._clients.under_way[id(operation)] = operation
+        self._clients.in_flight[id(operation)] = operation
         if isinstance(request, Query):
             _Call(self, request, lambda outcome: self._finish(operation, outcome)).send()
         else:
@@ -202,7 +202,7 @@ class _Client:
     def _finish(self, operation: Operation, outcome: Outcome) -> None:
         clients = self._clients
         clients.ended[outcome.kind] += 1
-        del clients.under_way[id(operation)]
+        del clients.in_flight[id(operation)]
         if outcome.kind != REFUSED:
             clients.operations.append(operation)
         if outcome.kind == OK:

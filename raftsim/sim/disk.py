@@ -21,7 +21,7 @@ from typing import Final, Literal, Protocol
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.output import ChunkWanted, Write
+from raftsim.raft.output import ChunkRequest, Write
 from raftsim.server.ports import Disk
 from raftsim.server.storage.errors import NoSpace, StorageError
 from raftsim.sim.byte_store import ByteStore
@@ -72,7 +72,7 @@ class Owner(Protocol):
 
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
 
-    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None: ...
+    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None: ...
 
     def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
         """Record that a snapshot is durable, whether it was taken locally or received from the leader."""
@@ -138,7 +138,7 @@ class SimDisk(Disk):
         self._saving = (meta, state)
         self._schedule(self.model.save_min_s, self.model.save_max_s, self._end_save)
 
-    def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None:
+    def read_chunk(self, wanted: ChunkRequest, max_bytes: int) -> None:
         self._schedule(self.model.sync_min_s, self.model.sync_max_s, lambda: self._end_read(wanted, max_bytes))
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
@@ -221,7 +221,7 @@ class SimDisk(Disk):
             self._saving = None
             self._owner.snapshot_saved(saved)
 
-    def _end_read(self, request: ChunkWanted, max_bytes: int) -> None:
+    def _end_read(self, request: ChunkRequest, max_bytes: int) -> None:
         try:
             data, last = self.store.read(request.index, request.offset, max_bytes)
         except StorageError as error:

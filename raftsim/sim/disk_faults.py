@@ -90,7 +90,7 @@ class DiskFaults:
         """Flip a bit at `offset` in the oldest log segment."""
         self.rot(f"{self._log.path}/{next(iter(self._log.names()), '')}", offset)
 
-    def rottable(self) -> int:
+    def corruptible_bytes(self) -> int:
         """Return the size of the oldest log segment, or 0 if it's the only segment or the disk stores records.
 
         Corruption in that segment can't be mistaken for a torn write, which can only occur at the end of the log.
@@ -100,10 +100,12 @@ class DiskFaults:
         segments = [name for name in self._log.names() if number_of(name)]
         return len(self._log.inodes[segments[0]].durable) if len(segments) > 1 else 0
 
-    def felt(self, fault: str) -> int:
+    def effect_count(self, fault: str) -> int:
         """Return how many times a fault has taken effect on this disk. `fault` is the name of the fault's method."""
         store = self._disk.store
-        return self._disk.effect_counts[fault] + (store.files.felt[fault] if isinstance(store, ByteStore) else 0)
+        return self._disk.effect_counts[fault] + (
+            store.files.effect_count[fault] if isinstance(store, ByteStore) else 0
+        )
 
     def mend(self) -> None:
         """Clear all disk faults. Data that has been lost or corrupted isn't recovered."""

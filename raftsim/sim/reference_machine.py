@@ -12,7 +12,7 @@ from typing import Any, Final
 from raftsim.machine.base import Lease, Listener, Machine, Slices, at_once, leasing, report_changes
 from raftsim.server.requests import OK, Command
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
-from raftsim.trace.command_text import inner
+from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import REQUEST, Event
 
 EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for this check
@@ -82,7 +82,7 @@ class Reference:
         if data is None or subject.kind != OK or self._ended:
             return
         result = plain_answer(subject.value)
-        if inner(data) is not None and (data, repr(result)) not in self._known_results:
+        if unwrap_command(data) is not None and (data, repr(result)) not in self._known_results:
             response = f"{_unwrap_result(data, result)!r} to a client for '{request_text(data)}'"
             self._report_mismatch(
                 event.node, f"{event.node} returned {response}, but that command never produced this result"
@@ -175,4 +175,4 @@ class ComparedMachine:
 
 def _unwrap_result(data: bytes, result: Any) -> Any:
     """Unwrap a result from its session envelope, if it has one."""
-    return result.get("value") if inner(data) != data and isinstance(result, dict) else result
+    return result.get("value") if unwrap_command(data) != data and isinstance(result, dict) else result

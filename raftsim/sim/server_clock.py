@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from math import inf
 
-from raftsim.server.faults.clock_model import TRUE, ClockModel
+from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.ports import Clock
 from raftsim.sim.virtual_time import Timeline
 
@@ -33,7 +33,7 @@ class SimClock(Clock):
     def now(self) -> float:
         if self._skew is None:
             return self._timeline.now
-        return self._skew.shows(self._timeline.now)
+        return self._skew.reading_at(self._timeline.now)
 
     def wall_ns(self) -> int:
         return EPOCH_NS + round(self.now() * 1e9)
@@ -43,7 +43,7 @@ class SimClock(Clock):
 
         A pending timer fires when the adjusted clock reaches its deadline.
         """
-        self._skew = (self._skew or TRUE).turned(self._timeline.now, rate, jump_s)
+        self._skew = (self._skew or TRUE_CLOCK).adjusted(self._timeline.now, rate, jump_s)
         self._armed = inf
         self.wake_at(self._deadline)
 

@@ -91,16 +91,16 @@ class SimFile:
         files = self._files
         files.check("write", self._path)
         offset += files.misdirect_bytes
-        files.felt["misdirect"] += int(files.misdirect_bytes > 0)
+        files.effect_count["misdirect"] += int(files.misdirect_bytes > 0)
         files.misdirect_bytes = 0
         fits = data[: max(0, files.room(self._inode) - offset)]
         allowed = files.spend("write", self._path, len(fits))
         self._inode.write(fits[:allowed], offset)
         if allowed < len(fits):
-            files.felt["cut_power"] += 1
+            files.effect_count["cut_power"] += 1
             raise PowerCut
         if len(fits) < len(data):
-            files.felt["fill"] += 1
+            files.effect_count["fill"] += 1
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), self._path)
 
     def note(self, data: bytes) -> None:
@@ -117,7 +117,7 @@ class SimFile:
             dirty.clear()
             raise
         files.syncs += 1
-        files.felt["lie"] += int(files.lying)
+        files.effect_count["lie"] += int(files.lying)
         if not files.lying:
             self._inode.flush(dirty)
             self._inode.flush_note()
@@ -286,7 +286,7 @@ class SimFiles(FileFaults):
 
     def step(self, operation: str, path: str) -> None:
         if self.spend(operation, path, 1) == 0:
-            self.felt["cut_power"] += 1
+            self.effect_count["cut_power"] += 1
             raise PowerCut
 
     def spend(self, operation: str, path: str, count: int) -> int:

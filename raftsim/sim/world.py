@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from random import Random
 from typing import Final
 
-from raftsim.check.all_checkers import Judges
+from raftsim.check.all_checkers import Checkers
 from raftsim.check.expected_state import Limits
 from raftsim.check.violation import Violation
 from raftsim.machine.base import Listener, Machine
@@ -39,7 +39,7 @@ from raftsim.sim.sample_requests import Samples
 from raftsim.sim.server_config import Observer, ServerConfig
 from raftsim.sim.server_identities import Identity, Members
 from raftsim.sim.simulation import PendingOutcome, Simulation
-from raftsim.trace.events import FAULT, OUTCOME, REQUEST, TOLD_BY_NODE
+from raftsim.trace.events import FAULT, OUTCOME, REQUEST, SERVER_EVENTS
 
 MAX_TIMERS: Final = 1000  # The maximum per caption. The oldest timers are omitted.
 EARLIER_CLUSTER_S: Final = 3.0  # long enough for an election and replication
@@ -97,7 +97,7 @@ class World(Simulation[Host]):
         limits = Limits(
             settings.max_uncommitted_bytes, node_settings.max_command_bytes, node_settings.max_pending_requests
         )
-        checkers = Judges(self._members.names, limits=limits) if judges else None
+        checkers = Checkers(self._members.names, limits=limits) if judges else None
         super().__init__(names, seed=seed, network=network, judges=checkers, strict=strict, observers=observers)
         self._machine = machine
         self._pings = False
@@ -126,8 +126,8 @@ class World(Simulation[Host]):
             store = bootstrapped(self._genesis) if founded else self._new_store(name)
             self._set_up(name, store if held is None else held(name, self._genesis))
         for (src, dst), model in (links or {}).items():
-            self.network.usual[self.ids[src], self.ids[dst]] = model
-        self.network.models.update(self.network.usual)
+            self.network.baseline[self.ids[src], self.ids[dst]] = model
+        self.network.models.update(self.network.baseline)
         for name in self.names:
             if name not in down:
                 self.start(name)
@@ -187,7 +187,7 @@ class World(Simulation[Host]):
         Each timer is formatted as `name left_s since`.
         """
         if self._note_timers not in self.listeners[FAULT]:  # Only runs with captions pay this cost.
-            self._listen(self._note_timers, (FAULT, *TOLD_BY_NODE))
+            self._listen(self._note_timers, (FAULT, *SERVER_EVENTS))
         self._note_timers(None)
         timers = [
             f"{name} {deadline - self.now:.6f} {started:.6f}" for (name, deadline), started in self._timers.items()

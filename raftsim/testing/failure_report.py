@@ -14,7 +14,7 @@ from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, MergedEvents
 from raftsim.raft.roles import LEADER
 from raftsim.testing.cluster import FaultHistory, RaftsimCluster
-from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, TOLD_BY_NODE
+from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, SERVER_EVENTS
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
@@ -86,7 +86,7 @@ class FailureReport:
                 file.writelines(f"{line.rstrip()}\n" for line in lines)
         with TraceReader(str(self._trace)) as trace:
             records = list(trace)
-            self._last_event_s = {record.node: record.time for record in records if record.kind in TOLD_BY_NODE}
+            self._last_event_s = {record.node: record.time for record in records if record.kind in SERVER_EVENTS}
             return _describe(records, Names(trace.header.servers), _REPORTED)
 
 

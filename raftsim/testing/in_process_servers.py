@@ -19,7 +19,7 @@ from typing import Any, Final, TypeVar
 
 from raftsim.agent import ConfigError
 from raftsim.agent.agent import Agent
-from raftsim.agent.config import load, with_room_for_files
+from raftsim.agent.config import load, with_open_file_limit
 from raftsim.agent.logs import Logs
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
@@ -123,7 +123,7 @@ class LoopNode(ClusterNode):
     async def _start(self) -> Agent:
         config = load([self.directory / "agent.json"], {}, dev=False)
         max_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
-        agent = Agent(with_room_for_files(config, max_files), self._loop.logs, self._failed)
+        agent = Agent(with_open_file_limit(config, max_files), self._loop.logs, self._failed)
         await agent.start()
         return agent
 

@@ -4,9 +4,9 @@
 - `event_json.py` encodes events as JSON, and `digest.py` hashes them.
 - `file.py` reads and writes trace files, and `trace_parts.py` indexes long ones.
 - `comparison.py`, `cause_chain.py`, `highlights.py`, and `excerpt.py` compare traces and select events from them.
-- `state_so_far.py` and `active_faults.py` reconstruct the cluster state at a given point in a trace.
+- `state_checkpoint.py` and `active_faults.py` reconstruct the cluster state at a given point in a trace.
 - `sentences.py` describes events in English, using `server_names.py` and `command_text.py`.
 - `server_event_buffer.py` holds a live server's recent events, and `merge.py` combines them across a cluster.
-- `kept_events.py` and `simulation_buffer.py` retain the last few minutes of a running cluster for the web UI.
+- `recent_events.py` and `simulation_buffer.py` retain the last few minutes of a running cluster for the web UI.
 - `export/` converts traces for other tools.
 """

@@ -41,7 +41,7 @@ class ActiveFaults:
                 count = _IDENTITY_FIELDS[verb]
                 self._faults[tuple(words[:count])] = time, tuple(words[count:])
 
-    def told(self, time: float) -> Iterator[tuple[str, ...]]:
+    def as_events(self, time: float) -> Iterator[tuple[str, ...]]:
         """Yield the fields of the `fault` events that would recreate the faults active at `time`."""
         for identity, (since, arguments) in self._faults.items():
             if identity[0] == "clock":

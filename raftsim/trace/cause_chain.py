@@ -28,7 +28,7 @@ class Chain:
         return chain
 
 
-def pick(path: str, seqs: Collection[int]) -> dict[int, Record]:
+def read_records(path: str, seqs: Collection[int]) -> dict[int, Record]:
     """Return the records with the given sequence numbers, in trace order. Raises BadTrace."""
     last = max(seqs, default=0)
     records: dict[int, Record] = {}

@@ -39,7 +39,7 @@ def command(data: str) -> str:
     return text or f"a {size}-byte command"
 
 
-def inner(data: bytes) -> bytes | None:
+def unwrap_command(data: bytes) -> bytes | None:
     """Return the command as the state machine receives it, without its session wrapper.
 
     Returns None if the command isn't for the state machine. Exceptions from msgpack propagate.
@@ -58,7 +58,7 @@ def _describe(data: bytes) -> str:
     """Describe a command, or return "" if its format isn't recognized. Exceptions from msgpack propagate."""
     if internal := _INTERNAL_COMMAND.match(data):
         return f"an internal command ({internal[1].decode()})"
-    inner_data = inner(data)
+    inner_data = unwrap_command(data)
     if inner_data is None:
         return "a session command"
     if _TEXT.fullmatch(inner_data):

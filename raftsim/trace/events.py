@@ -48,8 +48,8 @@ FAULT: Final = "fault"  # plain data: an injected fault
 # Appears in a HALT event's text if a log write failed. Stored traces contain this string, so it must not change.
 LOG_FAILED: Final = "the log takes no more writes"
 
-TOLD_BY_NODE: Final = (WRITE, SYNCED, ROLE, CONFIG, COMMIT, MEMORY, APPLY, RESTORE, SEND, READ, REQUEST, OUTCOME)
-TOLD_BY_WORLD: Final = (DELIVER, DROP, DUPLICATE, START, SNAPSHOT, CRASH, PAUSE, RESUME, ERROR, HALT, WIPE, FAULT)
+SERVER_EVENTS: Final = (WRITE, SYNCED, ROLE, CONFIG, COMMIT, MEMORY, APPLY, RESTORE, SEND, READ, REQUEST, OUTCOME)
+RUNTIME_EVENTS: Final = (DELIVER, DROP, DUPLICATE, START, SNAPSHOT, CRASH, PAUSE, RESUME, ERROR, HALT, WIPE, FAULT)
 
 
 @dataclass(slots=True)

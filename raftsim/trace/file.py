@@ -30,7 +30,7 @@ from raftsim.trace.causes import Causes
 from raftsim.trace.digest import Digest
 from raftsim.trace.event_json import as_json, compact
 from raftsim.trace.event_schema import FIELDS, fits
-from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, Event
+from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS, Event
 from raftsim.trace.trace_parts import PartsWriter
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ MAX_LINE_BYTES: Final = 64 << 20
 GZIP: Final = b"\x1f\x8b"  # the gzip magic number
 _BUFFER_BYTES: Final = 1 << 16  # a call into the gzip module costs more than writing a line
 
-_FITS: Final = {kind: fits(FIELDS[kind]) for kind in TOLD_BY_NODE + TOLD_BY_WORLD}
+_FITS: Final = {kind: fits(FIELDS[kind]) for kind in SERVER_EVENTS + RUNTIME_EVENTS}
 _HEADER: Final = {
     "schema": str,
     "version": str,
@@ -181,7 +181,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
 
 
 @contextmanager
-def unpacked(path: str | int) -> Iterator[IO[bytes]]:
+def open_decompressed(path: str | int) -> Iterator[IO[bytes]]:
     """Open a file for reading, decompressing it if necessary. UTF-16 is converted to UTF-8. Raises OSError."""
     with open(path, "rb") as file:
         start = file.peek(len(GZIP))
@@ -228,7 +228,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         self._line = 0
         self._open = ExitStack()
         try:
-            self._file = self._open.enter_context(unpacked(path))
+            self._file = self._open.enter_context(open_decompressed(path))
             self.header = self._header()
         except OSError as error:
             self._open.close()

@@ -204,7 +204,7 @@ def sentence(record: Record, names: Names) -> str:
     return printable(subject + phrase("event", kind, fields, names))
 
 
-def root(record: Record) -> str:
+def root_cause_text(record: Record) -> str:
     """Explain the origin of an event that has no cause."""
     return WORDS["root"].get(record.kind, WORDS["root"]["other"])
 

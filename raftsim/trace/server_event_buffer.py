@@ -35,7 +35,7 @@ _MESSAGES: Final = frozenset(
 NumberedLine = tuple[int, str]  # (number, line)
 
 
-class Missed(Exception):
+class EventsMissed(Exception):
     """Some of the requested events have been evicted. The client must start over from the current state."""
 
 
@@ -47,7 +47,7 @@ class ServerEventBuffer:
 
     def __init__(self, node: str, now: Callable[[], float]) -> None:
         self.acts: Final[Mapping[str, Callable[[Any], None]]] = {
-            kind: partial(self._add_event, kind) for kind in events.TOLD_BY_NODE + events.TOLD_BY_WORLD
+            kind: partial(self._add_event, kind) for kind in events.SERVER_EVENTS + events.RUNTIME_EVENTS
         }
         self.last = 0  # the number of the newest record
         self._node = node
@@ -80,7 +80,7 @@ class ServerEventBuffer:
         """Return the records after `number`. Raises Missed."""
         oldest = self.last - len(self._ring)
         if not oldest <= number <= self.last:
-            raise Missed
+            raise EventsMissed
         return [self._ring[position] for position in range(number - oldest, len(self._ring))]
 
     def now(self, kind: str, subject: object) -> dict[str, Any]:

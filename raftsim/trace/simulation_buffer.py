@@ -9,10 +9,10 @@ from raftsim.trace.causes import Causes
 from raftsim.trace.event_json import compact, plain
 from raftsim.trace.events import Event
 from raftsim.trace.file import Header
-from raftsim.trace.kept_events import KeptEvents, without_number
+from raftsim.trace.recent_events import RecentEvents, encode_unnumbered
 
 
-class SimulationBuffer(KeptEvents):
+class SimulationBuffer(RecentEvents):
     """An observer that retains recent events. Call it with every event, and call `turn` periodically between events.
 
     `so_far` returns the current state as events. `judged` returns the time at which each invariant was first checked.
@@ -40,4 +40,4 @@ class SimulationBuffer(KeptEvents):
         return next((seq for position, seq in enumerate(same_time, 1) if position == nth), None)
 
     def _text(self, event: Event) -> str:
-        return without_number(event.time, event.node, event.kind, self._show(event.subject))
+        return encode_unnumbered(event.time, event.node, event.kind, self._show(event.subject))

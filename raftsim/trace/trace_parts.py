@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from raftsim.trace.event_json import compact, plain
 from raftsim.trace.events import CRASH, FAULT, ROLE, Event
-from raftsim.trace.state_so_far import LATEST_KINDS, OTHER_STATE_KINDS, StateSoFar
+from raftsim.trace.state_checkpoint import LATEST_KINDS, OTHER_STATE_KINDS, StateCheckpoint
 
 SCHEMA: Final = "raftsim.parts/1"
 LONG_EVENTS: Final = 100_000  # the web UI loads shorter traces in full
@@ -49,7 +49,7 @@ class PartsWriter:
     def __init__(self, path: str, flush: Callable[[], int]) -> None:
         self._path = path
         self._flush = flush
-        self._state = StateSoFar()
+        self._state = StateCheckpoint()
         self._events = 0
         self._now_s = 0.0
         self._step = PART_EVENTS
@@ -69,7 +69,9 @@ class PartsWriter:
             if len(self._marks) > MAX_MARKS:
                 del self._marks[1::2]
         if self._events % self._step == 0:
-            part = Part(before=self._events, time=time, offset=self._flush(), so_far=plain([*self._state.told(time)]))
+            part = Part(
+                before=self._events, time=time, offset=self._flush(), so_far=plain([*self._state.as_events(time)])
+            )
             self._parts.append(compact(part))
             if len(self._parts) > MAX_PARTS:
                 del self._parts[1::2]

@@ -27,7 +27,7 @@ from raftsim.base.errors import Refused
 from raftsim.http.log_filter import is_own_error
 from raftsim.http.origin_check import foreign_header
 from raftsim.trace.file import GZIP
-from raftsim.trace.kept_events import AT_ONCE
+from raftsim.trace.recent_events import BATCH_EVENTS
 from raftsim.web.assets import HEADERS
 from raftsim.web.bundle import served_files
 from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
@@ -176,7 +176,7 @@ class PageServer:
         catching_up = False
         for lines in batches:
             if lines or catching_up:
-                catching_up = len(lines) >= AT_ONCE  # a full batch means that more history is waiting
+                catching_up = len(lines) >= BATCH_EVENTS  # a full batch means that more history is waiting
                 kind = "event: past\n" if catching_up else ""
                 text = "".join(f"data: {line}\n" for line in lines) or "data:\n"
                 async with asyncio.timeout(IDLE_TIMEOUT_S):

@@ -17,7 +17,7 @@ from raftsim.agent.config import (
     keys_needing_restart,
     load,
     with_live_keys,
-    with_room_for_files,
+    with_open_file_limit,
 )
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.network.limits import HttpLimits
@@ -258,8 +258,8 @@ def test_reload_applies_only_live_keys(tmp_path: Path) -> None:
 
 def test_clients_get_half_of_the_open_file_limit(tmp_path: Path) -> None:
     config = load_one(tmp_path, SERVER)
-    assert with_room_for_files(config, 10_000) == config
-    assert with_room_for_files(config, 1000).http_limits == replace(config.http_limits, max_conns=500)
+    assert with_open_file_limit(config, 10_000) == config
+    assert with_open_file_limit(config, 1000).http_limits == replace(config.http_limits, max_conns=500)
 
 
 def test_initial_autopilot_config(tmp_path: Path) -> None:

@@ -62,7 +62,7 @@ def test_maps_are_merged_and_keep_both_locations(tmp_path: Path) -> None:
     first = write(tmp_path / "1.json", SERVER | {"http_api_response_headers": {"A": "1", "B": "1"}})
     second = write(tmp_path / "2.json", {"http_api_response_headers": {"B": "2"}})
     assert load([first, second], {}, dev=False).http_response_headers == {"A": "1", "B": "2"}
-    said = resolve(read_all([first, second], {})).said["http_api_response_headers"]
+    said = resolve(read_all([first, second], {})).values["http_api_response_headers"]
     assert said.place == f"{first}:1, {second}:1"
 
 
@@ -84,7 +84,7 @@ def test_address_lists_accumulate_in_the_older_syntax(tmp_path: Path) -> None:
 def test_every_value_records_its_location(tmp_path: Path) -> None:
     file = tmp_path / "a.yaml"
     file.write_text("region: eu\nraftsim:\n  election_timeout_min: 2s\n")
-    said = resolve(read_all([file], {"log_level": "debug"})).said
+    said = resolve(read_all([file], {"log_level": "debug"})).values
     assert {key: said[key].place for key in ("region", "log_level", "datacenter")} == {
         "region": f"{file}:1",
         "log_level": "command line",
@@ -99,4 +99,4 @@ def test_all_errors_in_a_file_are_reported(tmp_path: Path) -> None:
     file.write_text("nmae: x\nports:\n  http: y\nlog_level: INFO\n")
     (layer,) = read_layers(file)
     assert [problem.partition(" ")[0] for problem in layer.problems] == [f"{file}:1:", f"{file}:3:"]
-    assert {key: said.value for key, said in layer.said.items()} == {"log_level": "INFO"}
+    assert {key: said.value for key, said in layer.values.items()} == {"log_level": "INFO"}

@@ -19,7 +19,7 @@ from raftsim.agent.raft_event_log import EventLog
 from raftsim.raft.change_ops import REMOVE, VOTER
 from raftsim.raft.config import Config, Server
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
-from raftsim.server.autopilot import Wish
+from raftsim.server.autopilot import PlannedChange
 from raftsim.trace import events
 
 LOGGER = logging.getLogger("raftsim.x")
@@ -176,8 +176,8 @@ def test_role_leader_and_configuration_changes_are_logged() -> None:
     observe(events.SYNCED, 3)
     observe(events.MEMORY, DiskLost("c"))
     observe(events.CONFIG, ConfigChanged(8, replace(config, returning=("b",))))
-    observe(events.AUTOPILOT_CHANGE, Wish("b", VOTER, "it has been healthy for 10.0 s", ""))
-    observe(events.AUTOPILOT_CHANGE, Wish("c", REMOVE, "it was last heard 60.0 s ago", ""))
+    observe(events.AUTOPILOT_CHANGE, PlannedChange("b", VOTER, "it has been healthy for 10.0 s", ""))
+    observe(events.AUTOPILOT_CHANGE, PlannedChange("c", REMOVE, "it was last heard 60.0 s ago", ""))
     observe(events.ROLLBACK, RolledBack(9, 10, ("b", "c")))
     assert [line.partition(": ")[2] for line in stream.getvalue().splitlines()] == [
         "entering follower state: term=1 leader=none",

@@ -22,7 +22,7 @@ from raftsim.agent.peers_json import (
     write_peers_info,
 )
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
-from raftsim.local_cluster.history import RECOVERY, moments
+from raftsim.local_cluster.history import RECOVERY, read_history
 from raftsim.raft.config import Config, Server, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
 from raftsim.raft.output import Write
@@ -92,7 +92,7 @@ def test_cluster_history_includes_the_recovery(tmp_path: Path) -> None:
     (note,) = recover(tmp_path / "data", 2, whose())
     (tmp_path / "n1").mkdir()
     (tmp_path / "n1" / "agent.log").write_text(f"2026-11-23T07:00:01.000Z [WARN]  raftsim.agent: {note}\n")
-    (found,) = moments(tmp_path, Plan(ClusterSpec(), (NodePlan("n1", A, 4646, 4647, ""),)))
+    (found,) = read_history(tmp_path, Plan(ClusterSpec(), (NodePlan("n1", A, 4646, 4647, ""),)))
     assert (found.what, found.node, found.detail) == (RECOVERY, "n1", str(file))
 
 

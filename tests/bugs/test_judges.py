@@ -26,7 +26,7 @@ from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm.swarm_run import play_traced
 from raftsim.check import UNKNOWN, Judgement, Operation
-from raftsim.check.all_checkers import INVARIANTS, Judges
+from raftsim.check.all_checkers import INVARIANTS, Checkers
 from raftsim.check.client_history import client_guarantees
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.expected_state import Limits
@@ -237,7 +237,7 @@ def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypat
     if name.startswith("judge"):
         writer = ["run", "run.yaml"] if name == "judge" else ["test", USER_RAFT, "-only=snapshots"]
         assert main([*writer, "-seed=1", "-trace=trace.jsonl"]) == 0
-    checked, observe, judge = set(), Judges.observe, invariants.check_invariants
+    checked, observe, judge = set(), Checkers.observe, invariants.check_invariants
 
     def observe_and_note(self, event):
         observe(self, event)
@@ -247,7 +247,7 @@ def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypat
         checked.update(rule for rule in STATES if AT_STAKE[rule](history, views, step, old))
         return judge(history, views, place, step, old)
 
-    monkeypatch.setattr(Judges, "observe", observe_and_note)
+    monkeypatch.setattr(Checkers, "observe", observe_and_note)
     monkeypatch.setattr(cluster_states, "check_invariants", judge_and_note)
     judges(name, capsys, broken=False)
     assert {*COMMANDS[name][0]} - checked == set()

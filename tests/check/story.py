@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 
-from raftsim.check.all_checkers import Judges
+from raftsim.check.all_checkers import Checkers
 from raftsim.check.expected_state import Limits
 from raftsim.raft.config import Config, of
 from raftsim.raft.log import COMMAND, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
@@ -47,7 +47,7 @@ class Story:
     """`logs` has the log of each server in memory. Ids are names."""
 
     def __init__(self) -> None:
-        self.judges = Judges(limits=Limits(uncommitted_bytes=10, pending_requests=2))
+        self.judges = Checkers(limits=Limits(uncommitted_bytes=10, pending_requests=2))
         self.time = 0.0
         self.events: list[Event] = []
         self.logs: dict[str, list[Entry]] = {}

@@ -84,8 +84,8 @@ def test_an_invariant_counts_as_checked_from_its_first_relevant_event() -> None:
     before: set[str] = set()
     for happens, judged in chapters:
         happens()
-        assert ", ".join(sorted(story.judges.judged.keys() - before)) == judged
-        before |= story.judges.judged.keys()
+        assert ", ".join(sorted(story.judges.first_checked.keys() - before)) == judged
+        before |= story.judges.first_checked.keys()
     assert story.broken == []
     assert before == {invariant.name for invariant in INVARIANTS}
 

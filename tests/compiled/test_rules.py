@@ -13,14 +13,14 @@ from raftsim.compiled.modules import SOURCES, compiled_files
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress
-from raftsim.server.autopilot import Wish
+from raftsim.server.autopilot import PlannedChange
 from raftsim.sim.host import Host
 
 # Objects that are compared by identity. Compiled code makes a tuple anew whenever it is passed on.
 IDENTITY = {
     "first is entry": Entry,
     "raft.hard is not raft.durable.written": HardState,
-    "self._in_progress is change": Wish,
+    "self._in_progress is change": PlannedChange,
     "trips.progress is not progress": Progress,
     "config is self._last_config": Config,
     "dst is not src": Host,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.products.registry import PRODUCTS
-from raftsim.scenario.language.operator_words import STEPS
+from raftsim.scenario.language.operator_shorthand import STEPS
 from tests.docs.pages import DOCS
 from tests.docs.tables import tables
 

@@ -9,7 +9,7 @@ import pytest
 
 import raftsim
 from raftsim.cli import main
-from raftsim.local_cluster.state_folder import state_folder
+from raftsim.local_cluster.state_dir import state_dir
 from tests.docs.commands import PAGE, text
 from tests.docs.tables import table
 
@@ -37,4 +37,4 @@ def test_the_environment_is_what_the_commands_read(monkeypatch: pytest.MonkeyPat
     assert set(table(PAGE, "Environment variables").column("Description")) == read
     monkeypatch.delenv("RAFTSIM_HOME", raising=False)
     monkeypatch.setenv("HOME", "/home/you")
-    assert str(state_folder()) == "/home/you/.local/state/raftsim"
+    assert str(state_dir()) == "/home/you/.local/state/raftsim"

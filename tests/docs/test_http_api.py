@@ -9,7 +9,7 @@ import raftsim.http
 from raftsim.http import routes
 from raftsim.http.acl_requirements import MANAGEMENT_ONLY
 from raftsim.http.endpoints.nomad_stubs import absent_routes
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.network.faults import Faults
 from raftsim.server import requests
 from raftsim.server.requests import LAST_VOTER, NOT_FOUND, REFUSED, TOO_OLD, UNKNOWN, Outcome
@@ -91,7 +91,7 @@ def test_every_outcome_is_there_in_its_words() -> None:
             Outcome("refused", reason=reason, detail=detail),
             Outcome("unknown", reason=reason, detail=detail),
         ):
-            answer = failure(outcome)
+            answer = failure_response(outcome)
             assert (answer.status, answer.body.decode()) in documented
 
 

@@ -29,9 +29,9 @@ from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.partition_shapes import SHAPES
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 from raftsim.scenario.steps.run_report import Report
-from raftsim.scenario.verdicts import EXIT_CODES, WORDS, WORST_FIRST
+from raftsim.scenario.verdicts import EXIT_CODES, LABELS, WORST_FIRST
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.faults.link_model import NetworkModel
@@ -117,7 +117,7 @@ def test_the_units() -> None:
 def test_the_verdicts_and_their_exit_codes() -> None:
     rows = [row for row in table(PAGE, "Verdicts and exit codes").rows if row[0]]
     assert {row[0].strip("`"): (row[1], int(row[2])) for row in rows} == {
-        verdict: (WORDS[verdict], code) for verdict, code in EXIT_CODES.items()
+        verdict: (LABELS[verdict], code) for verdict, code in EXIT_CODES.items()
     }
     assert "the order is " + ", ".join(f"`{verdict}`" for verdict in WORST_FIRST) in UNWRAPPED
 
@@ -127,9 +127,9 @@ def test_the_json_record() -> None:
 
 
 def test_the_defaults() -> None:
-    settings, network = Cluster().settings, NetworkModel()
+    settings, network = ScenarioCluster().settings, NetworkModel()
     cells = {**tables(PAGE, "cluster")[0].column("Default"), **tables(PAGE, "network")[0].column("Default")}
-    assert Cluster().nodes == int(cells["nodes"].strip("`"))
+    assert ScenarioCluster().nodes == int(cells["nodes"].strip("`"))
     assert (settings.election_timeout_min_s, settings.election_timeout_max_s) == (0.5, 1.0)
     assert cells["election"] == "`[500ms, 1s]`"
     assert settings.heartbeat_interval_s == 0.1

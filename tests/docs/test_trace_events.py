@@ -7,7 +7,7 @@ from typing import get_args
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.server.faults.link_model import LossReason
 from raftsim.trace.event_schema import OBJECTS
-from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD
+from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS
 from raftsim.trace.file import _ENDING, _HEADER, _RECORD, SCHEMA
 from tests.docs.tables import REFERENCE, marked, table, tables
 
@@ -15,8 +15,8 @@ PAGE = REFERENCE / "trace-events.md"
 
 
 def test_the_kinds() -> None:
-    assert tuple(table(PAGE, "Server events").column("Fields")) == TOLD_BY_NODE
-    assert tuple(table(PAGE, "Simulator events").column("Fields")) == TOLD_BY_WORLD
+    assert tuple(table(PAGE, "Server events").column("Fields")) == SERVER_EVENTS
+    assert tuple(table(PAGE, "Simulator events").column("Fields")) == RUNTIME_EVENTS
 
 
 def test_the_file() -> None:
@@ -33,7 +33,9 @@ def test_why_messages_are_lost() -> None:
 
 
 def test_the_invariants() -> None:
-    expected = [(invariant.name, f"{invariant.says[0].upper()}{invariant.says[1:]}.") for invariant in INVARIANTS]
+    expected = [
+        (invariant.name, f"{invariant.description[0].upper()}{invariant.description[1:]}.") for invariant in INVARIANTS
+    ]
     assert list(table(PAGE, "Invariants").column("Description").items()) == expected
 
 

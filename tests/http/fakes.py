@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
 
-from raftsim.http.server_interface import AclFacts, OtherRegion
+from raftsim.http.server_interface import AclInfo, OtherRegion
 from raftsim.raft.output import Committed
 from raftsim.server.change_events import Events
 from raftsim.server.node_view import NodeView
@@ -143,7 +143,7 @@ class FakeAgent:
     outcome: Outcome = field(default_factory=lambda: Outcome(OK))
     raft_protocol: int = 2
     faults: FakeFaults | None = None
-    acl: AclFacts | None = None
+    acl: AclInfo | None = None
     state: dict[str, Any] = field(default_factory=status_of)
     others: list[dict[str, Any]] = field(default_factory=list)  # members beside this server
     numbers: dict[str, Any] = field(default_factory=dict)  # result of `metrics`

@@ -12,7 +12,7 @@ from aiohttp import web
 from raftsim.http import routes
 from raftsim.http.endpoints import status
 from raftsim.http.http_server import HttpServer
-from raftsim.http.request_response import Answer, HttpRequest, Streamed
+from raftsim.http.request_response import HandlerResult, HttpRequest, Streamed
 from raftsim.http.server_interface import ServerInfo
 from raftsim.network.limits import HttpLimits
 from tests.http.fakes import Client, FakeAgent, membership, ok
@@ -250,7 +250,7 @@ async def test_burst_runs_all_handlers_before_querying_the_node(
 ) -> None:
     asked_before = []
 
-    def counting(request: HttpRequest, facts: ServerInfo) -> Answer:
+    def counting(request: HttpRequest, facts: ServerInfo) -> HandlerResult:
         asked_before.append(len(agent.asked))
         return status.leader(request, facts)
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import HttpResponse, make_request
 from raftsim.http.routes import clean_path, handle
 from raftsim.server import requests
@@ -56,7 +56,7 @@ def test_every_failure_reason_has_a_message() -> None:
     reasons = {v for k, v in vars(requests).items() if k.isupper() and isinstance(v, str) and k not in names}
     assert len(reasons) >= 12
     for reason in sorted(reasons):
-        assert failure(refused(reason, details.get(reason, "x"))).body
+        assert failure_response(refused(reason, details.get(reason, "x"))).body
 
 
 def test_members_include_status_and_tags() -> None:

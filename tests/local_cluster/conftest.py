@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.state_folder import cluster_names, existing_cluster
+from raftsim.local_cluster.state_dir import cluster_names, existing_cluster
 from raftsim.products.programs import adapter_of
 
 

@@ -15,11 +15,11 @@ from threading import Thread
 import pytest
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.agent.startup_text import STARTING, STOPS
+from raftsim.agent.startup_text import STARTING, STOPPING_PREFIX
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.state_folder import cluster_dir
+from raftsim.local_cluster.state_dir import cluster_dir
 from tests.agent.processes import PATIENCE_S, alive, wait_until
 
 pytestmark = pytest.mark.live
@@ -121,7 +121,7 @@ def test_another_process_can_inspect_and_break_the_cluster(cluster: LocalCluster
     assert [status.pid for status in other.status()] == [status.pid for status in cluster.status()]
     assert other.kill("n2") == "n2"
     assert states(cluster)[1] == DEAD
-    assert cluster.nodes["n2"].ending() == "killed by SIGKILL"
+    assert cluster.nodes["n2"].describe_exit() == "killed by SIGKILL"
 
 
 @pytest.mark.slow
@@ -221,7 +221,7 @@ def test_server_configured_to_leave_is_removed_from_the_configuration(cluster: L
     leaving = cluster.nodes[name]
     assert leaving.signal(signal.SIGTERM)
     assert leaving.wait(PATIENCE_S)
-    assert leaving.ending().startswith("exit 0")
+    assert leaving.describe_exit().startswith("exit 0")
 
     def members() -> set[str]:
         leader = leader_of(cluster.status())
@@ -231,7 +231,7 @@ def test_server_configured_to_leave_is_removed_from_the_configuration(cluster: L
     wait_until(lambda: members() == {node.id for node in cluster.plan.nodes if node.name != name})
 
 
-@pytest.mark.parametrize("marker", [STOPS, "this server stops: "], ids=["current", "earlier release"])
+@pytest.mark.parametrize("marker", [STOPPING_PREFIX, "this server stops: "], ids=["current", "earlier release"])
 def test_stop_reason_is_read_from_the_log(tmp_path: Path, marker: str) -> None:
     node = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0)).nodes["n1"]
     node.log_path.write_text(f"{STARTING}\n2026-11-23T07:00:01.123Z [ERROR] raftsim.agent: {marker}disk full\n")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from math import inf
 
 from raftsim.local_cluster.cluster_faults import CUT, ServerFaults, link_changes, server_changes
-from raftsim.server.faults.clock_model import TRUE
+from raftsim.server.faults.clock_model import TRUE_CLOCK
 
 
 def test_a_mended_link_leaves_the_others_as_they_are() -> None:
@@ -24,10 +24,10 @@ def test_a_mended_link_leaves_the_others_as_they_are() -> None:
 def test_what_was_done_to_a_server() -> None:
     """The disk stalls for 5 s and fails to sync; then only the stall is left. The clock jumps, then runs fast."""
     hangs = {"stalled_until": 105.0}
-    bad = ServerFaults({**hangs, "failing": {"sync": "EIO"}}, TRUE.turned(100, 1, 5))
+    bad = ServerFaults({**hangs, "failing": {"sync": "EIO"}}, TRUE_CLOCK.adjusted(100, 1, 5))
     first = [["disk", "n1", "stall", "4.000"], ["disk", "n1", "fail", "sync", "EIO"], ["clock", "n1", "1", "5.0"]]
     assert list(server_changes("n1", ServerFaults(), bad, 90, 101)) == first
-    fast = ServerFaults(hangs, bad.dial.turned(102, 2, 0), 0.05)
+    fast = ServerFaults(hangs, bad.clock.adjusted(102, 2, 0), 0.05)
     assert list(server_changes("n1", bad, fast, 90, 102)) == [
         ["disk", "n1", "mend"],
         ["disk", "n1", "stall", "3.000"],

@@ -10,7 +10,7 @@ from raftsim.local_cluster import cluster_spec as plan_module
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, load_plan
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.state_folder import cluster_dir
+from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.raft.config import of
 from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir

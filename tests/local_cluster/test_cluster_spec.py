@@ -13,7 +13,7 @@ from raftsim.agent.identity import establish
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, load_plan, make_plan
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.state_folder import cluster_dir, cluster_names, existing_cluster
+from raftsim.local_cluster.state_dir import cluster_dir, cluster_names, existing_cluster
 
 
 def test_node_i_listens_on_the_base_ports_plus_ten_times_i(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ import pytest
 
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.process import ProcessId
-from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
 from raftsim.local_cluster.local_node import BLOCKED, ClusterNode
 from raftsim.local_cluster.relay import Relay
 from raftsim.network.addresses import LOOPBACK
@@ -35,7 +35,7 @@ class Link:
             (node.directory / "pid").write_text(str(ProcessId.of(pid)))
             self.nodes.append(node)
         self.sender, self.server = self.nodes
-        self.listener = opened.enter_context(socket.create_server((BEHIND, self.server.plan.rpc_port)))
+        self.listener = opened.enter_context(socket.create_server((BACKEND_HOST, self.server.plan.rpc_port)))
         self.listener.settimeout(PATIENCE_S)
         self.sender.relay = Relay(self.sender, lambda: self.nodes)
         opened.callback(self.sender.relay.close)
@@ -115,8 +115,8 @@ def test_a_slow_link_delays_bytes(link):
 
 def test_gossip_is_lost_in_a_cut_and_comes_from_the_advertised_address(link):
     ours, theirs = (link.opened.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in link.nodes)
-    ours.bind((BEHIND, link.sender.plan.gossip_port))
-    theirs.bind((BEHIND, link.server.plan.gossip_port))
+    ours.bind((BACKEND_HOST, link.sender.plan.gossip_port))
+    theirs.bind((BACKEND_HOST, link.server.plan.gossip_port))
     theirs.settimeout(PATIENCE_S)
     link.set(cuts=[["n1", "n2"]])
     ours.sendto(b"lost", (LOOPBACK, link.server.plan.gossip_port))

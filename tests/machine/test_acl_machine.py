@@ -136,7 +136,7 @@ def test_adding_a_token_never_removes_other_tokens() -> None:
     made.apply(9, add_command(token(3, expires_ns=20)))
     assert made.apply(10, add_command(token(4, now_ns=30)))["result"] == results.OK
     assert who(made, uuid(103))["token"]["accessor"] == uuid(3)
-    assert made.lives() == [(uuid(3), 10, 20)]
+    assert made.token_lifetimes() == [(uuid(3), 10, 20)]
 
 
 def test_conditional_change_requires_unchanged_policies() -> None:

@@ -9,12 +9,12 @@ import pytest
 from raftsim.measure.advice_inputs import (
     MIN_SAMPLES,
     NoAdvice,
-    Wanted,
+    Requirements,
     long_tail,
-    measured,
     parse_latency,
     parse_pause,
     parse_span,
+    read_measurements,
 )
 from raftsim.server.faults.delays import LongTail, Uniform
 
@@ -73,7 +73,7 @@ def test_an_invalid_latency_is_rejected(text: str, message: str) -> None:
 )
 def test_an_invalid_cluster_is_rejected(changes: dict[str, Any], message: str) -> None:
     with pytest.raises(NoAdvice, match=message):
-        Wanted(
+        Requirements(
             **{"servers": 5, "failed": 2, "latency": parse_latency("1ms"), "write_s": (0, 0), "pause_s": 0, **changes}
         )
 
@@ -96,7 +96,7 @@ def status(syncs: dict[str, Any], *trips: dict[str, Any]) -> dict[str, Any]:
 
 def test_one_way_latency_is_half_the_slowest_round_trip() -> None:
     fast, slow = times(MIN_SAMPLES, 1, 2, 3, 4, 5), times(MIN_SAMPLES, 2, 4, 8, 16, 30)
-    result = measured(status(times(9, 1, 3, 5, 6, 40), fast, slow, NEVER))
+    result = read_measurements(status(times(9, 1, 3, 5, 6, 40), fast, slow, NEVER))
     assert result.latency is not None
     assert result.latency.delay == long_tail(0.002, 0.008).delay
     assert (result.latency.fast_s, result.latency.slow_s) == (0.001, 0.008)
@@ -105,6 +105,6 @@ def test_one_way_latency_is_half_the_slowest_round_trip() -> None:
 
 
 def test_too_few_round_trips_give_no_latency() -> None:
-    result = measured(status(NEVER, times(MIN_SAMPLES - 1, 1, 2, 3, 4, 5), NEVER))
+    result = read_measurements(status(NEVER, times(MIN_SAMPLES - 1, 1, 2, 3, 4, 5), NEVER))
     assert (result.latency, result.samples, result.write_s) == (None, MIN_SAMPLES - 1, (0, 0))
-    assert measured(status(NEVER)).samples == 0
+    assert read_measurements(status(NEVER)).samples == 0

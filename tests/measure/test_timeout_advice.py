@@ -6,7 +6,7 @@ from math import sqrt
 
 import pytest
 
-from raftsim.measure.advice_inputs import NoAdvice, Wanted, parse_latency
+from raftsim.measure.advice_inputs import NoAdvice, Requirements, parse_latency
 from raftsim.measure.timeout_advice import (
     LATENCY_FACTOR,
     MAX_SPLIT_RATE,
@@ -23,8 +23,10 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 
-def wanted(latency: str, servers: int = 5, failed: int = 1, *, write_ms: float = 0, pause_ms: float = 0) -> Wanted:
-    return Wanted(servers, failed, parse_latency(latency), (write_ms / 1000, write_ms / 1000), pause_ms / 1000)
+def wanted(
+    latency: str, servers: int = 5, failed: int = 1, *, write_ms: float = 0, pause_ms: float = 0
+) -> Requirements:
+    return Requirements(servers, failed, parse_latency(latency), (write_ms / 1000, write_ms / 1000), pause_ms / 1000)
 
 
 def quiet(timeout_s: float) -> None:
@@ -51,7 +53,7 @@ def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
     ],
     ids=["uniform", "long tail", "many servers"],
 )
-def test_the_closed_form_is_close_for_random_latencies(of: Wanted, executor: Executor) -> None:
+def test_the_closed_form_is_close_for_random_latencies(of: Requirements, executor: Executor) -> None:
     assert row(of, 0.15, 200, 0, executor).agrees
 
 

@@ -8,7 +8,7 @@ import socket
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 
-from raftsim.network.remote_log import LogTap, LogWanted
+from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Vote
@@ -49,7 +49,7 @@ def info_of(id: str, port: int) -> PeerInfo:
 class FakeTap:
     """A log whose lines are in `text` until they are taken."""
 
-    wanted: LogWanted
+    wanted: LogRequest
     text: bytes = b""
     closed: bool = False
 
@@ -102,7 +102,7 @@ class FakeNode:
     def knocked(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
         answer(Answer(knock.view, "nobody is at home"))
 
-    def log_wanted(self, wanted: LogWanted) -> LogTap:
+    def open_log(self, wanted: LogRequest) -> LogTap:
         self.taps.append(FakeTap(wanted))
         return self.taps[-1]
 

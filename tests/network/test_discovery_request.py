@@ -22,14 +22,14 @@ from raftsim.network.wire.discovery_messages import (
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView
 from raftsim.server.regions import MAX_SERVERS, RegionServer
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Peers, connected, received
 
 
-def view_of(id: str, port: int) -> View:
-    return View(info_of(id, port))
+def view_of(id: str, port: int) -> DiscoveryView:
+    return DiscoveryView(info_of(id, port))
 
 
 async def test_a_server_responds_to_discovery_and_closes(peers: Peers) -> None:
@@ -94,7 +94,7 @@ async def test_the_default_gossip_port_falls_back_to_the_rpc_port(
 
 
 async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: list[int]) -> None:
-    assembly = Assembly(info_of("n1", ports[0]), 2, [])
+    assembly = Discovery(info_of("n1", ports[0]), 2, [])
     deciding = asyncio.create_task(DiscoveryPort(assembly, 60, lambda _: None).run(("127.0.0.1", ports[0]), 0))
     await eventually(lambda: _listening(ports[0]))
     for garbage in (frame(b"\xc1"), b"GET / HTTP/1.1\r\n\r\n", b""):
@@ -103,7 +103,9 @@ async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: lis
         writer.write_eof()
         assert (await reader.read()).startswith(b"HTTP/1.1 400 " if garbage.startswith(b"GET") else b"")
         writer.close()
-    answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(View(info_of("n2", ports[1]), "c")), None)
+    answer = await ask_server(
+        f"127.0.0.1:{ports[0]}", DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), None
+    )
     assert answer.view.cluster_id == ""
     assert await asyncio.wait_for(deciding, 30) == Decision("c", None, running=True)
 
@@ -114,11 +116,11 @@ async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> Non
     async def tell(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
             await reader.read(1)
-            writer.write(encode_discovery(Answer(View(member, "c"))))
+            writer.write(encode_discovery(Answer(DiscoveryView(member, "c"))))
             await writer.drain()
 
     server = await asyncio.start_server(tell, "127.0.0.1", ports[0])
-    assembly = Assembly(info_of("n2", ports[1]), 2, [])
+    assembly = Discovery(info_of("n2", ports[1]), 2, [])
     deciding = asyncio.create_task(DiscoveryPort(assembly, 60, lambda _: None).run(("127.0.0.1", ports[1]), 0))
     await eventually(lambda: _listening(ports[1]))
     _, writer = await asyncio.open_connection("127.0.0.1", ports[1])

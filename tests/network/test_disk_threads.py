@@ -10,12 +10,12 @@ import pytest
 from raftsim.network.disk_threads import DiskThreads
 from raftsim.raft.config import of
 from raftsim.raft.log import HardState, SnapshotMeta
-from raftsim.raft.output import ChunkWanted, Write
-from raftsim.server.storage.errors import DamagedSnapshot, NoSpace, StorageError
+from raftsim.raft.output import ChunkRequest, Write
+from raftsim.server.storage.errors import CorruptSnapshot, NoSpace, StorageError
 from tests.network.helpers import BOUND_S, eventually
 
 META = SnapshotMeta(5, 2, of("n1"), 1)
-WANTED = ChunkWanted("n2", 5, 3)
+WANTED = ChunkRequest("n2", 5, 3)
 
 
 class FakeData:
@@ -67,7 +67,7 @@ class Bench:
         self.data = FakeData()
         self.done: list[int] = []
         self.saved: list[SnapshotMeta | None] = []
-        self.chunks: list[tuple[ChunkWanted, bytes | None, bool]] = []
+        self.chunks: list[tuple[ChunkRequest, bytes | None, bool]] = []
         self.failures: list[str] = []
         self.threads: set[int] = set()
         self.disk = DiskThreads(self.data, self, self._failed)
@@ -85,7 +85,7 @@ class Bench:
         self.threads.add(threading.get_ident())
         self.saved.append(meta)
 
-    def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None:
+    def chunk_read(self, wanted: ChunkRequest, data: bytes | None, last: bool) -> None:
         self.threads.add(threading.get_ident())
         self.chunks.append((wanted, data, last))
 
@@ -151,7 +151,7 @@ async def test_a_long_save_delays_neither_writes_nor_chunks(bench: Bench) -> Non
 
 
 async def test_chunks_are_read_in_request_order(bench: Bench) -> None:
-    gone = ChunkWanted("n3", 4, 0)
+    gone = ChunkRequest("n3", 4, 0)
     bench.disk.read_chunk(WANTED, 7)
     bench.disk.read_chunk(gone, 7)
     bench.disk.compact(3)
@@ -194,7 +194,7 @@ async def test_gc_resumes_after_a_restore(bench: Bench) -> None:
 async def test_a_snapshot_that_cannot_be_saved_or_read_is_a_failure(
     bench: Bench, ask: Callable[[DiskThreads], None]
 ) -> None:
-    bench.data.error = DamagedSnapshot("snapshots/5", 8, "not sound")
+    bench.data.error = CorruptSnapshot("snapshots/5", 8, "not sound")
     ask(bench.disk)
     await eventually(lambda: bench.failures == ["snapshots/5: corrupt at offset 8: not sound"])
     bench.data.error = None

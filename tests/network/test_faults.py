@@ -150,7 +150,7 @@ def test_a_disk_fails_fills_up_and_is_slow(tmp_path: Path) -> None:
     disk.failing = {}
     file.sync()
     file.close()
-    assert disk.felt == {"fill": 2, "fail": 1}
+    assert disk.effect_count == {"fill": 2, "fail": 1}
 
 
 async def test_a_stalled_disk_goes_on_when_it_is_mended(tmp_path: Path) -> None:
@@ -158,7 +158,7 @@ async def test_a_stalled_disk_goes_on_when_it_is_mended(tmp_path: Path) -> None:
     file = disk.directory(tmp_path).create("a", 1)
     disk.stall(time.monotonic() + 3600)
     writing = asyncio.create_task(asyncio.to_thread(file.pwrite, b"x", 0))
-    await eventually(lambda: disk.felt["stall"] == 1)
+    await eventually(lambda: disk.effect_count["stall"] == 1)
     assert not writing.done()
     disk.stall(0.0)
     await writing

@@ -12,7 +12,7 @@ from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.network.wire.handshake import Hello, encode_hello
-from raftsim.server.discovery import View
+from raftsim.server.discovery import DiscoveryView
 from raftsim.server.roster import MAX_SEEN
 from tests.network.helpers import FakeNode, eventually, info_of, vote
 from tests.network.peers import LIMITS
@@ -31,7 +31,7 @@ class Process(FakeNode):
         self.network.set_peers({id: f"127.0.0.1:{port}" for id, port in peers.items()})
 
     def knocked(self, _: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
-        answer(Answer(View(self.info, "c", process=self.network.process)))
+        answer(Answer(DiscoveryView(self.info, "c", process=self.network.process)))
 
 
 @pytest.fixture

@@ -253,11 +253,11 @@ def test_a_flood_of_warnings_is_summarized(caplog: pytest.LogCaptureFixture) -> 
     now_s = 100.0
     complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
     for _ in range(500):
-        complaints.tell("an unknown address", "why not")
+        complaints.warn("an unknown address", "why not")
     assert len(warnings(caplog)) == MAX_LINES
     caplog.clear()
     now_s += WINDOW_S
-    complaints.tell("an unknown address", "again")
+    complaints.warn("an unknown address", "again")
     assert warnings(caplog) == [
         f"suppressed {500 - MAX_LINES} more warnings about closed connections",
         "closed the connection with an unknown address: again",

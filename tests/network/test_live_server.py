@@ -18,7 +18,7 @@ from raftsim.network.event_loop import loop_factory, run
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.raft.output import Write
 from raftsim.raft.roles import FOLLOWER
-from raftsim.server.discovery import View
+from raftsim.server.discovery import DiscoveryView
 from raftsim.server.operator_restore import restore_steps
 from raftsim.server.requests import (
     LEADERSHIP_LOST,
@@ -368,7 +368,7 @@ async def test_a_failed_join_reports_whether_it_may_have_taken_effect(
     await cluster.start()
     try:
         monkeypatch.setattr(cluster.servers["n1"], "client_request", lambda _, done: done(outcome))
-        request = DiscoveryRequest(View(info_of("n2", ports[1]), "c"), joins=True)
+        request = DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c"), joins=True)
         assert (await ask_server(f"127.0.0.1:{ports[0]}", request, None)).refusal == message
     finally:
         await cluster.stop()

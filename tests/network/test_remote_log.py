@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.network import remote_log
 from raftsim.network.listening import stop_listening
-from raftsim.network.remote_log import LOG_MAGIC, LogWanted, encode_log_request, follow_log
+from raftsim.network.remote_log import LOG_MAGIC, LogRequest, encode_log_request, follow_log
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.packing import pack
 from raftsim.raft.errors import ProtocolViolation
@@ -17,7 +17,7 @@ from tests.network.helpers import eventually
 from tests.network.peers import Peers
 
 CLUSTER = "c"
-WANTED = LogWanted(CLUSTER, "DEBUG", as_json=True, location=False)
+WANTED = LogRequest(CLUSTER, "DEBUG", as_json=True, location=False)
 
 
 async def test_lines_are_streamed_until_the_reader_leaves(peers: Peers) -> None:
@@ -63,7 +63,7 @@ async def test_a_silent_server_times_out(ports: list[int], monkeypatch: pytest.M
 
 async def test_servers_that_do_not_stream_their_log(peers: Peers, ports: list[int]) -> None:
     told = await peers.start("n1")
-    stranger = LogWanted("other", "INFO", as_json=False, location=False)
+    stranger = LogRequest("other", "INFO", as_json=False, location=False)
     with pytest.raises(ProtocolViolation):
         await anext(follow_log(peers.addresses["n1"], stranger, None))
     assert not told.node.taps

@@ -88,7 +88,7 @@ def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
     assert ScenarioFromLog(PLAN, [*BEGIN, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
     endless = [HistoryEvent(2.0 + i, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i in range(100)]
-    assert ScenarioFromLog(PLAN, [*BEGIN, *endless]).deeds == MAX_ACTIONS
+    assert ScenarioFromLog(PLAN, [*BEGIN, *endless]).action_count == MAX_ACTIONS
 
 
 def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Sequence
 
 from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.output import Chunk, ChunkWanted, Write
+from raftsim.raft.output import Chunk, ChunkRequest, Write
 
 KEPT = 2  # snapshots
 
@@ -65,7 +65,7 @@ class HandDisk:
             del self.entries[: index - self.base_index]
             self.base_index, self.base_term = index, term
 
-    def read(self, wanted: ChunkWanted, max_bytes: int) -> tuple[bytes | None, bool]:
+    def read(self, wanted: ChunkRequest, max_bytes: int) -> tuple[bytes | None, bool]:
         """The requested bytes, and whether they end the snapshot. None if the snapshot was deleted."""
         for meta, state in self.snapshots:
             if meta.index == wanted.index:

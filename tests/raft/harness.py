@@ -15,7 +15,7 @@ from typing import TypeVar
 from raftsim.raft.config import Config, of
 from raftsim.raft.log import COMMAND, CONFIG, Entry, HardState, SnapshotMeta
 from raftsim.raft.messages import Message
-from raftsim.raft.output import ChunkWanted, Event, Output, Write
+from raftsim.raft.output import ChunkRequest, Event, Output, Write
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
@@ -81,7 +81,7 @@ class Host:
         self.applied: list[Entry] = []
         self.state: list[bytes] = []  # the state of the machine
         self.restored: list[SnapshotMeta] = []
-        self.wanted: list[ChunkWanted] = []
+        self.wanted: list[ChunkRequest] = []
         self.reads: list[tuple[int, int]] = []
         self.events: list[Event] = []
 

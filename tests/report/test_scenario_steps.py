@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.report.report_model import Step, Told
+from raftsim.report.report_model import OutputLine, Step
 from raftsim.report.scenario_steps import scenario_steps
 
 TEXT = """\
@@ -27,7 +27,7 @@ def test_output_belongs_to_its_step() -> None:
     """Output of a part of a step belongs to the step. A final expectation is not a step, but its output is shown as
     well.
     """
-    told = [Told(float(time), f"line {line}") for time, line in enumerate((0, 3, 6, 10, 11, 14))]
+    told = [OutputLine(float(time), f"line {line}") for time, line in enumerate((0, 3, 6, 10, 11, 14))]
     account = list(zip((0, 3, 6, 10, 11, 14), told, strict=True))
     assert scenario_steps(TEXT, [3, 6, 9, 12], {3: 0.0, 6: 1.0, 9: 1.5}, account) == [
         Step(3, "", "run: 1s", 0.0, (told[1],)),

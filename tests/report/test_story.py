@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.report.client_waits import OK, REFUSED, UNKNOWN, TimedRequest, standstill
-from raftsim.report.report_model import Election, Span, Standstill, Trace, Traffic
+from raftsim.report.client_waits import OK, REFUSED, UNKNOWN, TimedRequest, longest_write_stall
+from raftsim.report.report_model import Election, Span, Trace, Traffic, WriteStall
 from raftsim.report.story import MAX_SENTENCES, live_summary, story, summary
 from tests.report.runs import from_text
 
@@ -87,12 +87,12 @@ def test_writes_are_stalled_while_a_client_waits() -> None:
         TimedRequest("put", 0.1, 1.0, REFUSED),
         TimedRequest("put", 1.2, 1.5, OK),
     ]
-    assert standstill({"a": busy}, 9.0) == Standstill(0.1, 1.4, served_again=True)
+    assert longest_write_stall({"a": busy}, 9.0) == WriteStall(0.1, 1.4, served_again=True)
     idle = [TimedRequest("put", 0.0, 0.1, OK), TimedRequest("put", 5.0, 5.2, OK), TimedRequest("get", 5.2, 9.0, OK)]
-    found = standstill({"a": idle}, 9.0)
+    found = longest_write_stall({"a": idle}, 9.0)
     assert found is not None
     assert found.since_s == 5.0
-    assert standstill({"a": busy, "b": [TimedRequest("put", 1.5, None, UNKNOWN)]}, 9.0) == Standstill(
+    assert longest_write_stall({"a": busy, "b": [TimedRequest("put", 1.5, None, UNKNOWN)]}, 9.0) == WriteStall(
         1.5, 7.5, served_again=False
     )
-    assert standstill({"a": idle[2:]}, 9.0) is None
+    assert longest_write_stall({"a": idle[2:]}, 9.0) is None

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.mutants.run_with_mutant import Planted, player_in
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, player_in
 from raftsim.scenario.language.load import load
 from raftsim.scenario.steps.run_report import VIOLATED
 from tests.scenario.planted import TRAPS
@@ -21,7 +21,7 @@ TOLD = re.compile(r"^# With the bug: raftsim run (\S+) -mutant=(\S+)$", re.MULTI
 @pytest.mark.parametrize(("name", "mutant", "judge"), TRAPS, ids=lambda value: str(value).replace(" ", "-"))
 def test_a_scenario_finds_its_planted_bug(name: str, mutant: str, judge: str) -> None:
     scenario = load(str(SCENARIOS / f"{name}.yaml"))
-    with closing(Planted(mutant)) as copy:
+    with closing(MutatedPackage(mutant)) as copy:
         reports = map(player_in(copy), repeat(scenario), range(SEEDS), repeat(lambda _: None))
         found = next((report for report in reports if report.verdict == VIOLATED), None)
     assert found is not None

@@ -10,7 +10,7 @@ from raftsim.scenario import runner
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.model.target import InvariantBroken, TargetError, Ticket
-from raftsim.scenario.model.variable_requests import Ask, ReadVariable
+from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
@@ -107,7 +107,7 @@ def test_background_writes_are_read_back_with_any_outcome() -> None:
 class Forgetful(SimTarget):
     """A cluster that has lost one variable."""
 
-    def submit(self, name: str, ask: Ask) -> Ticket:
+    def submit(self, name: str, ask: ClientRequest) -> Ticket:
         if isinstance(ask, ReadVariable) and ask.path.endswith("key-1"):
             return Done()
         return super().submit(name, ask)

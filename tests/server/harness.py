@@ -11,7 +11,7 @@ from raftsim.machine.base import InvalidRequest, Slices
 from raftsim.raft.config import Config, of
 from raftsim.raft.log import SnapshotMeta, bootstrapped
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
-from raftsim.raft.output import ChunkWanted, Write
+from raftsim.raft.output import ChunkRequest, Write
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from raftsim.server.node import Node
@@ -102,7 +102,7 @@ class Station:
         self.turn_wanted = False
         restored = self.disk.restored()
         self.saving: list[tuple[SnapshotMeta, Iterator[bytes]]] = []
-        self.reading: list[tuple[ChunkWanted, int]] = []
+        self.reading: list[tuple[ChunkRequest, int]] = []
         self.sent: list[PeerMessage] = []
         self.peers: dict[str, str] = {}
         self.used: list[str] = []  # the ports, in the order in which they were used
@@ -133,7 +133,7 @@ class Station:
         assert not self.saving, "two at a time"
         self.saving.append((meta, state))
 
-    def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None:
+    def read_chunk(self, wanted: ChunkRequest, max_bytes: int) -> None:
         self.reading.append((wanted, max_bytes))
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:

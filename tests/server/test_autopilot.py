@@ -10,7 +10,7 @@ import pytest
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Config, Server
-from raftsim.server.autopilot import EVERY_S, plan_changes
+from raftsim.server.autopilot import CHECK_INTERVAL_S, plan_changes
 from raftsim.server.requests import ChangeMembership, Command
 from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.trace.events import AUTOPILOT_CHANGE
@@ -188,7 +188,7 @@ def learners(station: Station) -> str:
 
 def look_again(station: Station, *heard: str) -> None:
     """Run autopilot's next check and its changes, while b, c, and the `heard` servers reply."""
-    for _ in range(round(EVERY_S / 0.1) + 1):
+    for _ in range(round(CHECK_INTERVAL_S / 0.1) + 1):
         station.wait(0.1)
         station.sync()
         for id in ("b", "c", *heard):

@@ -13,7 +13,7 @@ from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.ops.why import status_reasons
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
-from raftsim.server.autopilot import EVERY_S
+from raftsim.server.autopilot import CHECK_INTERVAL_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Query, TransferLeadership
 from raftsim.sim.world import World
@@ -22,7 +22,7 @@ from tests.sim.scenes import change, followers, voters
 
 DEAD_AFTER_S = 5.0
 ACTS = NodeSettings(autopilot=True, dead_after_s=DEAD_AFTER_S)
-SOON_S = DEAD_AFTER_S + 3 * EVERY_S
+SOON_S = DEAD_AFTER_S + 3 * CHECK_INTERVAL_S
 STABLE_S = AutopilotConfig().server_stabilization_time_ns / 1e9
 
 
@@ -63,7 +63,7 @@ def with_a_non_voter(seed: int = 1) -> World:
 def test_three_healthy_servers_can_lose_one() -> None:
     world = World(3, seed=1)
     leader = elected(world)
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     found = seen(world)
     assert (found["healthy"], found["failure_tolerance"], len(found["servers"])) == (True, 1, 3)
     assert found["voters"][0] == world.ids[leader]
@@ -77,10 +77,10 @@ def test_three_healthy_servers_can_lose_one() -> None:
 def test_a_silent_server_is_unhealthy_since_its_last_message() -> None:
     world = World(3, seed=1)
     gone = followers(world)[0]
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     before = {server["name"]: server["stable_since_ns"] for server in seen(world)["servers"]}
     world.crash(gone)
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     found = seen(world)
     assert (found["healthy"], found["failure_tolerance"]) == (False, 0)
     for server in found["servers"]:
@@ -92,7 +92,7 @@ def test_a_silent_server_is_unhealthy_since_its_last_message() -> None:
 def test_a_removed_server_leaves_the_health_report_immediately() -> None:
     world = World(3, seed=1)
     gone = followers(world)[0]
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     assert change(world, **{gone: REMOVE}).kind == OK
     assert f"{gone}.global" not in {server["name"] for server in seen(world)["servers"]}
 
@@ -102,7 +102,7 @@ def test_a_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
     """A leadership transfer alone must not trigger an alert."""
     world = World(3, seed=seed)
     old, new = elected(world), followers(world)[0]
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     assert world.ask(old, TransferLeadership(world.ids[new])).kind == OK
     assert world.ask(new, Query(("autopilot",))).kind == OK  # a linearizable read, as the operator API sends it
     assert world.leader() == new
@@ -114,38 +114,38 @@ def test_a_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
 
 def test_a_non_voter_is_promoted_when_it_was_healthy_for_the_stabilization_time() -> None:
     world = with_a_non_voter()
-    world.run(STABLE_S - EVERY_S)
+    world.run(STABLE_S - CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3"}
     (promise,) = (wish for wish in seen(world)["wishes"])
     assert (promise["does"], promise["held_back"][:24]) == ("promote", "it has been healthy for ")
     assert told(world)[-1].startswith("The autopilot would give a vote to n4.global, but not now: it has been healthy ")
-    world.run(3 * EVERY_S)
+    world.run(3 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3", "n4"}
     settle(world)
 
 
 def test_silence_restarts_the_stabilization_time() -> None:
     world = with_a_non_voter()
-    world.run(STABLE_S - EVERY_S)
+    world.run(STABLE_S - CHECK_INTERVAL_S)
     world.isolate("n4")
-    world.run(2 * EVERY_S)  # it checks at intervals, and notices nothing in between
+    world.run(2 * CHECK_INTERVAL_S)  # it checks at intervals, and notices nothing in between
     world.heal()
-    world.run(STABLE_S - EVERY_S)
+    world.run(STABLE_S - CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3"}
-    world.run(4 * EVERY_S)
+    world.run(4 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3", "n4"}
 
 
 def test_a_new_leader_restarts_the_stabilization_time() -> None:
     world = with_a_non_voter()
-    world.run(STABLE_S - EVERY_S)
+    world.run(STABLE_S - CHECK_INTERVAL_S)
     old = elected(world)
     world.crash(old)
     assert elected(world) != old
     world.restart(old)
-    world.run(STABLE_S - EVERY_S)
+    world.run(STABLE_S - CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3"}
-    world.run(3 * EVERY_S)
+    world.run(3 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3", "n4"}
 
 
@@ -158,7 +158,7 @@ def test_the_core_refuses_to_promote_a_lagging_server() -> None:
     assert host.node is not None
     host.node.raft.progress[world.ids["n4"]].catch_up.last_was_short = False
     host.node.raft.progress[world.ids["n4"]].catch_up.goal = 1 << 40  # the round never ends
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3"}
     assert "entries behind, and its last contact was" in seen(world)["wishes"][0]["held_back"]
 
@@ -170,9 +170,9 @@ def test_one_dead_of_five_is_removed() -> None:
     world = World(5, seed=1, node_settings=ACTS)
     gone = followers(world)[0]
     world.crash(gone)
-    world.run(DEAD_AFTER_S - EVERY_S)
+    world.run(DEAD_AFTER_S - CHECK_INTERVAL_S)
     assert gone in members(world)
-    world.run(2 * EVERY_S + 1)
+    world.run(2 * CHECK_INTERVAL_S + 1)
     assert members(world) == [name for name in world.names if name != gone]
     settle(world, retire=True)
 
@@ -188,7 +188,7 @@ def test_two_dead_of_five_are_removed_one_at_a_time() -> None:
     one, other = followers(world)[:2]
     world.crash(one)
     world.crash(other)
-    world.run(SOON_S + EVERY_S)
+    world.run(SOON_S + CHECK_INTERVAL_S)
     assert voters(world) == set(world.names) - {one, other}
     assert [len(request.changes) for request in asked] == [1, 1]
     settle(world, retire=True)
@@ -229,7 +229,7 @@ def test_a_dead_server_stays_if_the_configuration_says_so(fields: dict[str, Any]
     assert members(world) == sorted(world.names)
     assert [wish["held_back"] for wish in seen(world)["wishes"]] == [reason]
     configure(world)
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     assert gone not in members(world)
 
 
@@ -263,9 +263,9 @@ def test_a_new_leader_waits_before_it_removes_dead_servers() -> None:
     world.run(DEAD_AFTER_S - 1)
     world.crash(old)
     elected(world)
-    world.run(DEAD_AFTER_S - EVERY_S)
+    world.run(DEAD_AFTER_S - CHECK_INTERVAL_S)
     assert members(world) == sorted(world.names)
-    world.run(2 * EVERY_S + 2)
+    world.run(2 * CHECK_INTERVAL_S + 2)
     assert gone not in members(world)
 
 
@@ -282,7 +282,7 @@ def test_a_leader_removes_no_server_after_its_own_pause(how: str) -> None:
         world.resume("n1")
     else:
         world.set_clock("n1", jump_s=2 * DEAD_AFTER_S)
-    world.run(2 * EVERY_S)
+    world.run(2 * CHECK_INTERVAL_S)
     assert members(world) == ["n1", "n2"]
 
 
@@ -360,7 +360,7 @@ def test_the_initial_configuration_is_used_until_an_operator_changes_it() -> Non
     changed = configure(world)  # to the defaults
     world.crash(elected(world))
     elected(world)
-    world.run(3 * EVERY_S)
+    world.run(3 * CHECK_INTERVAL_S)
     assert (config()["min_quorum"], config()["modify_index"]) == (0, changed)
 
 

@@ -13,13 +13,13 @@ from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import acquire_command, delete_command, put_command
 from raftsim.raft.log import COMMAND, CONFIG_SIZE, NOOP, Entry
 from raftsim.raft.messages import Append
-from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Gap, Subscriber, Wanted
+from raftsim.server.change_events import ANY, BATCHES_PER_READ, MAX_BATCHES, EventFilter, Events, Gap, Subscriber
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, UNKNOWN, Command
 from raftsim.sim.world import World
 from tests.server import harness
 
-ALL = Wanted({ANY: frozenset({ANY})}, ANY)
+ALL = EventFilter({ANY: frozenset({ANY})}, ANY)
 
 
 def change(index: int, key: str = "a", **changes: Any) -> Change:
@@ -34,7 +34,7 @@ def filled(*indexes: int) -> Events:
     return events
 
 
-def follow(events: Events, index: int = 0, wanted: Wanted = ALL) -> Subscriber:
+def follow(events: Events, index: int = 0, wanted: EventFilter = ALL) -> Subscriber:
     return events.follow(wanted, index, lambda: None)
 
 
@@ -101,15 +101,15 @@ def test_a_replaced_state_is_a_gap_for_every_subscriber() -> None:
 
 
 def test_batches_per_read_are_limited() -> None:
-    follower = follow(filled(*range(1, AT_ONCE + 11)))
-    assert [len(follower.take()) for _ in range(3)] == [AT_ONCE, 10, 0]
+    follower = follow(filled(*range(1, BATCHES_PER_READ + 11)))
+    assert [len(follower.take()) for _ in range(3)] == [BATCHES_PER_READ, 10, 0]
 
 
 def test_fully_matching_batches_are_shared_and_others_are_filtered() -> None:
     events = filled(3)
     events.changed(change(4, "a"))
     events.changed(change(4, "b"))
-    only_a = Wanted({"Variable": frozenset("a")}, ANY)
+    only_a = EventFilter({"Variable": frozenset("a")}, ANY)
     first, second, part = (follow(events, wanted=wanted).take() for wanted in (ALL, ALL, only_a))
     assert all(mine is yours for mine, yours in zip(first, second, strict=True))
     assert part[0] is first[0]
@@ -140,7 +140,7 @@ def test_filters(topics: dict[str, list[str]], namespace: str, taken: str) -> No
     events.changed(change(3, "c", topic="Token"))
     events.changed(change(4, "d", namespace="third"))
     events.changed(change(5, "e", topic="Token", namespace="", filter_keys=("alias",)))
-    wanted = Wanted({topic: frozenset(keys) for topic, keys in topics.items()}, namespace)
+    wanted = EventFilter({topic: frozenset(keys) for topic, keys in topics.items()}, namespace)
     found = [each.key for batch in follow(events, wanted=wanted).take() for each in batch.changes]
     assert "".join(found) == taken
 

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.raft.config import initial
 from raftsim.server.cluster_id import legacy_cluster_id
-from raftsim.server.discovery import Assembly, Decision, View, name_is_met
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView, name_is_met
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
@@ -33,15 +33,15 @@ class Crowd:
         self.decided: dict[str, Decision] = {}
         self.servers = {name: self.start(name) for name in names}
 
-    def start(self, name: str) -> Assembly:
-        return Assembly(info(name), self.expect, self.lists[name])
+    def start(self, name: str) -> Discovery:
+        return Discovery(info(name), self.expect, self.lists[name])
 
-    def view(self, name: str) -> View:
+    def view(self, name: str) -> DiscoveryView:
         decision = self.decided.get(name)
         if decision is None:
             return self.servers[name].view
         first = decision.first
-        return View(
+        return DiscoveryView(
             info(name), decision.cluster_id, first=tuple((s.id, s.address) for s in first.servers) if first else ()
         )
 
@@ -60,8 +60,8 @@ class Crowd:
         if answered:
             self.hear(name, self.view(other), address)
 
-    def hear(self, name: str, view: View, asked: str) -> None:
-        self.servers[name].hear(view, asked)
+    def hear(self, name: str, view: DiscoveryView, asked: str) -> None:
+        self.servers[name].receive_view(view, asked)
         decision = self.servers[name].decision
         if decision is not None:
             self.decided.setdefault(name, decision)
@@ -96,14 +96,14 @@ def test_the_expected_number_of_servers_bootstraps_one_cluster(lists: dict[str, 
 
 
 def test_a_server_without_a_join_list_reports_that_it_knows_no_others() -> None:
-    assert Assembly(info("a"), 3, ["a:1"]).waits_for.startswith(
+    assert Discovery(info("a"), 3, ["a:1"]).waits_for.startswith(
         "found 1 of 3 servers; no other servers are known, so add"
     )
 
 
 @pytest.mark.parametrize(("expect", "listed", "waits"), [(0, [], True), (0, ["b:1"], False), (3, [], False)])
 def test_only_a_server_with_nothing_to_try_waits_for_a_join(expect: int, listed: list[str], *, waits: bool) -> None:
-    assert Assembly(info("a"), expect, listed).waits_for_join is waits
+    assert Discovery(info("a"), expect, listed).waits_for_join is waits
 
 
 def test_too_few_servers_wait_and_report_who_is_missing() -> None:
@@ -118,21 +118,21 @@ def test_too_few_servers_wait_and_report_who_is_missing() -> None:
 @pytest.mark.parametrize("expect", [0, 3])
 def test_a_server_that_finds_a_cluster_joins_it(expect: int) -> None:
     first = tuple((f"id-{name}", f"{name}:1") for name in "bcd")
-    newcomer = Assembly(info("a"), expect, ["b:1"])
-    newcomer.hear(View(info("b"), "x", first=first), "b:1")
+    newcomer = Discovery(info("a"), expect, ["b:1"])
+    newcomer.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
     assert newcomer.decision == Decision("x", None)
-    late = Assembly(info("d"), 3, ["b:1"])
-    late.hear(View(info("b"), "x", first=first), "b:1")
+    late = Discovery(info("d"), 3, ["b:1"])
+    late.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
     assert late.decision is not None
     assert late.decision.first is not None
     assert late.decision.first.voters == ("id-b", "id-c", "id-d")
 
 
 def test_different_expectations_never_agree() -> None:
-    one, other = Assembly(info("a"), 2, ["b:1"]), Assembly(info("b"), 3, ["a:1"])
+    one, other = Discovery(info("a"), 2, ["b:1"]), Discovery(info("b"), 3, ["a:1"])
     for _ in range(3):
-        one.hear(other.view, "b:1")
-        other.hear(one.view, "a:1")
+        one.receive_view(other.view, "b:1")
+        other.receive_view(one.view, "a:1")
     assert one.decision is other.decision is None
     assert one.waits_for == "found 2 of 2 servers; b.global has bootstrap_expect = 3"
 
@@ -147,7 +147,7 @@ def test_more_servers_than_expected_bootstrap_together(listed: str) -> None:
 
 def test_one_server_that_expects_three_is_enough() -> None:
     crowd = Crowd("abc", 0, {"a": "", "b": "a", "c": "a"})
-    crowd.servers["a"] = Assembly(info("a"), 3, [])
+    crowd.servers["a"] = Discovery(info("a"), 3, [])
     for _ in range(4):
         crowd.round()
     assert (len(crowd.decided), len(crowd.begun())) == (3, 1)
@@ -179,10 +179,10 @@ def test_one_of_a_hosts_two_addresses_is_enough() -> None:
 
 
 def test_own_address_and_aliases_do_not_count_as_extra_servers() -> None:
-    server = Assembly(info("a"), 2, ["a:1", "localhost:1", "other-name-of-b:1"])
-    server.hear(server.view, "localhost:1")
+    server = Discovery(info("a"), 2, ["a:1", "localhost:1", "other-name-of-b:1"])
+    server.receive_view(server.view, "localhost:1")
     assert server.missing == ["other-name-of-b:1"]
-    server.hear(View(info("b"), "", 2, ("a:1", "b:1"), complete=True), "other-name-of-b:1")
+    server.receive_view(DiscoveryView(info("b"), "", 2, ("a:1", "b:1"), complete=True), "other-name-of-b:1")
     assert server.decision is not None
     assert server.decision.first == initial(server.decision.first.servers if server.decision.first else ())
     assert server.decision.cluster_id == legacy_cluster_id(
@@ -222,58 +222,58 @@ def test_the_runs_above_could_have_two_clusters_and_often_have_one() -> None:
 
 
 def test_a_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
-    server = Assembly(info("c"), 2, [])
-    server.hear_of("a:1")
-    server.hear(View(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
+    server = Discovery(info("c"), 2, [])
+    server.dialed_by_member("a:1")
+    server.receive_view(DiscoveryView(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
     assert server.decision is None
-    server.hear(View(info("a"), "x"), "a:1")
+    server.receive_view(DiscoveryView(info("a"), "x"), "a:1")
     assert server.decision == Decision("x", None, running=True)
 
 
 def test_a_hostname_that_dials_must_respond_again() -> None:
-    server = Assembly(info("c"), 3, ["a:1"])
+    server = Discovery(info("c"), 3, ["a:1"])
     server.resolved("a:1", ["10.0.0.1:1"])
-    server.hear(View(info("a"), "", 3), "10.0.0.1:1")
-    server.hear_of("a:1")
+    server.receive_view(DiscoveryView(info("a"), "", 3), "10.0.0.1:1")
+    server.dialed_by_member("a:1")
     assert server.missing == ["a:1"]
     server.resolved("a:1", ["10.0.0.1:1"])
     assert server.missing == ["a:1"]
 
 
 def test_a_duplicate_node_id_is_reported() -> None:
-    server = Assembly(info("a"), 2, ["b:1"])
-    server.hear(View(replace(info("b"), id=info("a").id), "", 2), "b:1")
+    server = Discovery(info("a"), 2, ["b:1"])
+    server.receive_view(DiscoveryView(replace(info("b"), id=info("a").id), "", 2), "b:1")
     assert server.waits_for == "found 1 of 2 servers; b:1 has a copy of this server's node-id file"
 
 
 def test_a_duplicate_address_is_reported_until_it_is_corrected() -> None:
-    server = Assembly(info("a"), 2, ["b:1"], process="1")
+    server = Discovery(info("a"), 2, ["b:1"], process="1")
     same = replace(info("b"), address="a:1")
-    server.hear(replace(server.view, met=()), "localhost:1")  # this server itself, by another name
-    server.hear(View(same, "", 2), "b:1")  # an earlier release does not send its process
+    server.receive_view(replace(server.view, met=()), "localhost:1")  # this server itself, by another name
+    server.receive_view(DiscoveryView(same, "", 2), "b:1")  # an earlier release does not send its process
     assert server.waits_for == "found 1 of 2 servers"
-    server.hear(View(same, "", 2, process="2"), "b:1")
+    server.receive_view(DiscoveryView(same, "", 2, process="2"), "b:1")
     other = "b.global at b:1 has the same address as this server (a:1), so check advertise.rpc"
     assert server.waits_for == f"found 1 of 2 servers; {other}"
-    assert server.obstacle_at("b.global")
-    server.hear(View(info("b"), "", 2, ("b:1",), process="3"), "b:1")
+    assert server.ineligible_reason_for("b.global")
+    server.receive_view(DiscoveryView(info("b"), "", 2, ("b:1",), process="3"), "b:1")
     assert server.waits_for == "found 2 of 2 servers"
 
 
 def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> None:
     here = RegionServer("here", "a:1", "http://a:1")
-    server = Assembly(replace(info("a"), name="a.here"), 0, ["b:1"], (here,))
-    server.hear(View(replace(info("b"), name="b.there"), "x"), "b:1")
+    server = Discovery(replace(info("a"), name="a.here"), 0, ["b:1"], (here,))
+    server.receive_view(DiscoveryView(replace(info("b"), name="b.there"), "x"), "b:1")
     assert server.decision is None
     assert server.waits_for.endswith("; b is in region there, but this server is in here")
-    server.hear(View(replace(info("c"), name="c.here"), "x"), "c:1")
+    server.receive_view(DiscoveryView(replace(info("c"), name="c.here"), "x"), "c:1")
     assert server.decision is not None
 
 
 def test_the_cluster_of_another_region_is_not_joined() -> None:
     here, there = RegionServer("a", "a:1", "http://a"), RegionServer("b", "b:1", "http://b")
-    server = Assembly(info("a"), 0, ["b:1", "c:1"], (here,))
-    server.hear(View(info("b"), "x", regional=(there,)), "b:1")
+    server = Discovery(info("a"), 0, ["b:1", "c:1"], (here,))
+    server.receive_view(DiscoveryView(info("b"), "x", regional=(there,)), "b:1")
     assert (server.decision, server.missing, server.others) == (None, ["c:1"], [])
-    server.hear(View(replace(info("c"), name="c.a"), "y"), "c:1")
+    server.receive_view(DiscoveryView(replace(info("c"), name="c.a"), "y"), "c:1")
     assert server.decision == Decision("y", None)

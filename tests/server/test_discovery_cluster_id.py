@@ -10,8 +10,8 @@ import pytest
 
 from raftsim.raft.config import Config, Server, initial
 from raftsim.server.cluster_id import cluster_conflict, legacy_cluster_id
-from raftsim.server.discovery import Assembly, Decision, View
-from raftsim.server.planned_assembly import PlannedAssembly
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView
+from raftsim.server.planned_discovery import PlannedDiscovery
 from tests.server.test_discovery import Crowd, info
 
 PROCESS_NUMBERS = count()
@@ -30,11 +30,11 @@ class Bootstrap(Crowd):
         self.planned = planned
         super().__init__("abc", 3, {})
 
-    def start(self, name: str) -> Assembly:
+    def start(self, name: str) -> Discovery:
         process = f"process-{next(PROCESS_NUMBERS)}"
         if name in self.planned:
-            return PlannedAssembly(info(name), plan_of("abc"), process=process)
-        return Assembly(info(name), self.expect, self.lists[name], process=process)
+            return PlannedDiscovery(info(name), plan_of("abc"), process=process)
+        return Discovery(info(name), self.expect, self.lists[name], process=process)
 
     def finish(self) -> str:
         """Run without faults, and return the ID that all servers agree on."""
@@ -65,10 +65,10 @@ def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned
 
 
 def test_the_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -> None:
-    coordinator = Assembly(info("b"), 3, ["a:1", "c:1"], process="random")
-    ready = View(info("a"), "", 3, ("a:1", "b:1", "c:1"), complete=True)
-    coordinator.hear(ready, "a:1")
-    coordinator.hear(replace(ready, info=info("c"), coordinated=True), "c:1")
+    coordinator = Discovery(info("b"), 3, ["a:1", "c:1"], process="random")
+    ready = DiscoveryView(info("a"), "", 3, ("a:1", "b:1", "c:1"), complete=True)
+    coordinator.receive_view(ready, "a:1")
+    coordinator.receive_view(replace(ready, info=info("c"), coordinated=True), "c:1")
     assert coordinator.decision == Decision(legacy_cluster_id(plan_of("abc").servers), plan_of("abc"))
 
 
@@ -76,49 +76,49 @@ def test_the_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -
 @pytest.mark.parametrize(
     ("view", "running"),
     [
-        (View(info("b"), "x", first=FIRST, coordinated=True), False),
-        (View(info("b"), "x", first=FIRST, coordinated=True, has_term=True), True),
-        (View(info("d"), "x", first=FIRST), True),  # an added server of an earlier release
+        (DiscoveryView(info("b"), "x", first=FIRST, coordinated=True), False),
+        (DiscoveryView(info("b"), "x", first=FIRST, coordinated=True, has_term=True), True),
+        (DiscoveryView(info("d"), "x", first=FIRST), True),  # an added server of an earlier release
     ],
 )
 def test_an_initial_server_learns_whether_the_cluster_is_already_running(
-    planned: str, view: View, running: bool
+    planned: str, view: DiscoveryView, running: bool
 ) -> None:
     server = Bootstrap(planned).servers["a"]
-    server.hear(view)
+    server.receive_view(view)
     assert server.decision == Decision("x", plan_of("abc"), running)
 
 
 def test_a_wiped_sole_initial_server_waits_to_be_added() -> None:
-    server = Assembly(info("a"), 3, ["b:1"])
-    server.hear(View(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
+    server = Discovery(info("a"), 3, ["b:1"])
+    server.receive_view(DiscoveryView(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
     assert server.decision == Decision("x", None, running=True)
 
 
 @pytest.mark.parametrize("planned", ["", "b"])
 def test_an_initial_server_ignores_a_joining_server_that_has_no_log_yet(planned: str) -> None:
     server = Bootstrap(planned).servers["b"]
-    server.hear(View(info("d"), "x", coordinated=True))
+    server.receive_view(DiscoveryView(info("d"), "x", coordinated=True))
     assert server.decision is None
 
 
 def test_servers_with_different_lists_say_so() -> None:
-    server = PlannedAssembly(info("a"), plan_of("ab"))
-    server.hear(PlannedAssembly(info("b"), plan_of("abc")).view, "b:1")
+    server = PlannedDiscovery(info("a"), plan_of("ab"))
+    server.receive_view(PlannedDiscovery(info("b"), plan_of("abc")).view, "b:1")
     assert server.decision is None
     assert server.waits_for.endswith("b.global has different initial servers: a:1, b:1, c:1")
 
 
 def test_a_planned_server_reports_why_a_query_was_rejected() -> None:
-    server = PlannedAssembly(info("a"), plan_of("ab"))
+    server = PlannedDiscovery(info("a"), plan_of("ab"))
     server.rejections["b:1"] = "different keys"
     assert server.waits_for == "found 1 of 2 servers; b:1 is missing; b:1: different keys"
 
 
 def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
-    server = PlannedAssembly(info("a"), plan_of("ab"))
-    server.hear_of("d:1")
-    server.hear(PlannedAssembly(info("b"), plan_of("ab")).view, "b:1")
+    server = PlannedDiscovery(info("a"), plan_of("ab"))
+    server.dialed_by_member("d:1")
+    server.receive_view(PlannedDiscovery(info("b"), plan_of("ab")).view, "b:1")
     assert server.decision is None
     assert "d:1" in server.others
     assert server.waits_for.startswith("found 2 of 2 servers; waiting for a response from d:1, ")
@@ -126,8 +126,8 @@ def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
 
 
 def test_a_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
-    server = PlannedAssembly(info("b"), plan_of("ab"))
-    server.hear(PlannedAssembly(info("a"), plan_of("ab")).view, "a:1")
+    server = PlannedDiscovery(info("b"), plan_of("ab"))
+    server.receive_view(PlannedDiscovery(info("a"), plan_of("ab")).view, "a:1")
     assert "waiting for a:1 to generate the cluster ID" in server.waits_for
 
 
@@ -136,29 +136,29 @@ def test_a_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
 def test_a_server_that_expects_a_bootstrap_notices_a_running_cluster(
     first: tuple[tuple[str, str], ...], expect: int
 ) -> None:
-    server = Assembly(replace(info("a"), id="new"), expect, ["b:1"])
-    server.hear(View(info("b"), "x", first=first, coordinated=True, has_term=True), "b:1")
+    server = Discovery(replace(info("a"), id="new"), expect, ["b:1"])
+    server.receive_view(DiscoveryView(info("b"), "x", first=first, coordinated=True, has_term=True), "b:1")
     assert server.decision == Decision("x", None, running=expect == 3)
 
 
 def test_a_planned_server_drops_a_plan_that_a_running_cluster_cannot_confirm() -> None:
-    server = PlannedAssembly(info("d"), plan_of("abcd"))
-    server.hear(View(info("a"), "x", coordinated=True, has_term=True), "a:1")
+    server = PlannedDiscovery(info("d"), plan_of("abcd"))
+    server.receive_view(DiscoveryView(info("a"), "x", coordinated=True, has_term=True), "a:1")
     assert server.decision == Decision("x", None, running=True)
 
 
 def test_an_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its_plan() -> None:
-    server = PlannedAssembly(info("b"), plan_of("abc"))
-    server.hear(View(info("d"), "x"))
+    server = PlannedDiscovery(info("b"), plan_of("abc"))
+    server.receive_view(DiscoveryView(info("d"), "x"))
     assert "d.global runs a release before 0.3.0" in server.waits_for
-    server.hear(View(info("a"), "x", first=FIRST, coordinated=True), "a:1")
+    server.receive_view(DiscoveryView(info("a"), "x", first=FIRST, coordinated=True), "a:1")
     assert server.decision == Decision("x", plan_of("abc"))
 
 
 def test_a_legacy_cluster_id_confirms_the_plan() -> None:
-    server = PlannedAssembly(info("b"), plan_of("abc"))
+    server = PlannedDiscovery(info("b"), plan_of("abc"))
     cluster_id = legacy_cluster_id(plan_of("abc").servers)
-    server.hear(View(info("a"), cluster_id), "a:1")
+    server.receive_view(DiscoveryView(info("a"), cluster_id), "a:1")
     assert server.decision == Decision(cluster_id, plan_of("abc"), running=True)
 
 

@@ -6,7 +6,7 @@ from raftsim.bughunt.mutants.trap_functions.membership import stall_during_a_rem
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import members
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.server.requests import NOT_FOUND, OK, REFUSED, UNKNOWN, RemovePeer
 from raftsim.sim.world import World
 
@@ -45,7 +45,7 @@ def test_an_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lo
     removal = world.submit(leader, RemovePeer(id=world.ids[healthy]))
     world.run(2)
     assert removal.outcome.kind == UNKNOWN
-    assert failure(removal.outcome).body.decode() == (
+    assert failure_response(removal.outcome).body.decode() == (
         "leadership lost while committing log. The membership change was rolled back because the new configuration had"
         f" no quorum without {world.ids[wiped]}, but the rollback isn't committed."
         " Check the configuration once there is a leader"
@@ -66,7 +66,7 @@ def test_the_response_to_a_rolled_back_removal_names_the_missing_voter(forwarded
     world, leader, dead, healthy = cluster_of_three()
     world.crash(dead)
     outcome = world.ask(healthy if forwarded else leader, RemovePeer(id=world.ids[healthy]))
-    response = failure(outcome)
+    response = failure_response(outcome)
     assert (response.status, response.headers["X-Raft-Outcome"]) == (500, UNKNOWN)
     assert response.body.decode().removeprefix("rpc error: " if forwarded else "") == (
         f"membership change rolled back: the new configuration had no quorum without {world.ids[dead]}."

@@ -11,10 +11,10 @@ def server(region: str, number: int = 1) -> RegionServer:
 
 def test_a_server_of_another_region_is_known_until_it_is_silent() -> None:
     regions = Regions(server("a"))
-    assert regions.hear([server("a", 2)], 0)
-    assert not regions.hear([server("b")], 0)
-    assert regions.told(SILENCE_S) == (server("a"), server("b"))
-    assert regions.told(SILENCE_S + 1) == (server("a"),)
+    assert regions.merge([server("a", 2)], 0)
+    assert not regions.merge([server("b")], 0)
+    assert regions.advertised(SILENCE_S) == (server("a"), server("b"))
+    assert regions.advertised(SILENCE_S + 1) == (server("a"),)
     assert regions.addresses(FORGET_S) == ["b:1"]
     assert regions.addresses(FORGET_S + 1) == []
 
@@ -22,18 +22,18 @@ def test_a_server_of_another_region_is_known_until_it_is_silent() -> None:
 def test_the_word_of_others_does_not_keep_a_server_alive() -> None:
     regions = Regions(server("a"))
     for now in (0, 10, 20):
-        assert regions.hear([server("a", 2), server("b"), server("a", 3)], now)
+        assert regions.merge([server("a", 2), server("b"), server("a", 3)], now)
     assert regions.alive(10) == [server("b")]
     assert regions.alive(20) == []
-    regions.hear([server("b")], 20)
+    regions.merge([server("b")], 20)
     assert regions.alive(20) == [server("b")]
 
 
 def test_older_versions_know_no_regions_and_the_memory_is_limited() -> None:
     regions = Regions(server("a"))
-    assert regions.hear([], 0)
+    assert regions.merge([], 0)
     for number in range(2 * MAX_SERVERS):
-        regions.hear([server("b", number)], 0)
+        regions.merge([server("b", number)], 0)
     assert len(regions.alive(0)) == MAX_SERVERS
 
 
@@ -41,5 +41,5 @@ def test_a_server_that_changed_its_region_does_not_meet_itself() -> None:
     """Others still know it by its address and the old region."""
     before, now = server("b"), RegionServer("c", "b:1", "http://b:1")
     regions = Regions(now)
-    assert not regions.hear([server("a"), before], 0)
-    assert regions.told(0) == (now, server("a"))
+    assert not regions.merge([server("a"), before], 0)
+    assert regions.advertised(0) == (now, server("a"))

@@ -6,7 +6,7 @@ from random import Random
 
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.output import Chunk, ChunkWanted, Write
+from raftsim.raft.output import Chunk, ChunkRequest, Write
 from raftsim.sim.disk import DiskModel, SimDisk
 from raftsim.sim.virtual_time import Timeline
 
@@ -43,7 +43,7 @@ class DiskRecorder:
     def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
         self.kept.append((meta, digest))
 
-    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None:
+    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None:
         del request
         self.chunks.append((data, last))
 

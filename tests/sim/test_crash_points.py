@@ -18,7 +18,7 @@ from raftsim.raft.output import Chunk
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.server.storage.segment import Image
-from raftsim.server.storage.snapshot_file import place_of
+from raftsim.server.storage.snapshot_file import parse_name
 from raftsim.server.storage.snapshots import Snapshots
 from raftsim.sim.byte_store import ByteStore, Fate
 from raftsim.sim.disk import BYTES, DiskModel
@@ -242,7 +242,7 @@ def test_the_run_has_every_kind_of_write(role: str) -> None:
     assert bool(received) == (role == FOLLOWER)
     assert ("remove", "0000000001.wal") in done  # compaction
     assert ("write", "0000000003.wal") in done
-    assert all(place_of(name.split(".")[0] + ".snap") for name in saved + received)
+    assert all(parse_name(name.split(".")[0] + ".snap") for name in saved + received)
 
 
 def test_a_run_with_a_power_cut_is_the_same_up_to_the_cut() -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from raftsim.raft.log import NOOP, Entry, HardState, Restored
-from raftsim.raft.output import Chunk, ChunkWanted, Write
+from raftsim.raft.output import Chunk, ChunkRequest, Write
 from raftsim.sim.disk import FORMS, DiskModel, Form
 from tests.sim.parts import SLOW_SYNCS, DiskRecorder, chunks, log_of, meta, terms
 
@@ -109,7 +109,7 @@ def test_the_two_newest_snapshots_are_kept_and_can_be_read_in_chunks() -> None:
         server.save(meta(index, 1), f"state {index}".encode())
     for index in (1, 2, 4, 3):
         for offset in (0, 4):
-            server.disk.read_chunk(ChunkWanted("n2", index, offset), 4)
+            server.disk.read_chunk(ChunkRequest("n2", index, offset), 4)
     server.play()
     gone, two, four = [(None, False)] * 2, [(b"stat", False), (b"e 2", True)], [(b"stat", False), (b"e 4", True)]
     assert server.chunks == gone + two + four + gone

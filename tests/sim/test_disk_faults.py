@@ -196,7 +196,7 @@ def test_a_snapshot_is_abandoned_when_the_disk_is_full() -> None:
         world.disk(name).fill()
     bench.put(3)
     world.run(0.5)
-    assert all(world.disk(name).felt("fill") for name in world.names)
+    assert all(world.disk(name).effect_count("fill") for name in world.names)
     assert world.alive == world.names
     for name in world.names:
         world.disk(name).mend()

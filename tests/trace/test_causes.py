@@ -11,7 +11,7 @@ import pytest
 from raftsim.raft.messages import Append, AppendReply, Vote
 from raftsim.raft.output import RoleChanged, Write
 from raftsim.trace import causes
-from raftsim.trace.cause_chain import Chain, pick
+from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.events import (
     APPLY,
     COMMIT,
@@ -121,7 +121,7 @@ def test_a_cause_chain_is_read_from_the_file(eventful_path: Path, eventful: list
     assert len(chain) == len(eventful)
     back = chain.back_from(eventful[-1].seq)
     assert len(back) > 1
-    found = pick(str(eventful_path), set(back))
+    found = read_records(str(eventful_path), set(back))
     assert [found[seq] for seq in back] == [eventful[seq - 1] for seq in back]
     assert found[back[-1]].cause is None
 

@@ -15,7 +15,7 @@ from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.variable_commands import decode_command, put_command
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST, ROLE, SEND, START, SYNCED, WRITE
 from raftsim.trace.export import etcd_tla, jepsen_history, perfetto_json, porcupine_history, shiviz_log
-from raftsim.trace.export.histories import NoRegister, operations
+from raftsim.trace.export.histories import UnsupportedHistory, operations
 from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
 from tests.trace import runs
@@ -146,7 +146,7 @@ def test_what_is_no_register_is_refused() -> None:
         (b"x", "command that can't be exported"),
     ):
         record = Record(0.0, 1, "n1", REQUEST, None, [1, {"type": "Command", "data": command.hex()}])
-        with pytest.raises(NoRegister, match=f"event 1 is a {why}"):
+        with pytest.raises(UnsupportedHistory, match=f"event 1 is a {why}"):
             operations([record], decode_command)
 
 

@@ -14,7 +14,7 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.trace import file
 from raftsim.trace.digest import Digest
-from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, Event
+from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS, Event
 from raftsim.trace.file import BadTrace, Record, TraceReader
 from tests.trace import runs
 
@@ -54,7 +54,7 @@ def test_a_run_round_trips_with_the_same_digest(tmp_path: Path) -> None:
             kinds.add(record.kind)
             again(Event(record.time, record.node, record.kind, record.fields))
         assert trace.ending.digest == again.hexdigest() == digest
-    assert set(TOLD_BY_NODE + TOLD_BY_WORLD) - kinds == {"error"}  # only a server with a bug has errors
+    assert set(SERVER_EVENTS + RUNTIME_EVENTS) - kinds == {"error"}  # only a server with a bug has errors
 
 
 @pytest.mark.slow

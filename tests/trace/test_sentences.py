@@ -22,7 +22,7 @@ from raftsim.server.peer_messages import Packet, PeerMessage
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import recorded_name
 from raftsim.trace.event_schema import FIELDS, MESSAGES, OBJECTS, fits
-from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD
+from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS
 from raftsim.trace.file import Record
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import WORDS, sentence
@@ -79,7 +79,7 @@ def test_invalid_hexadecimal() -> None:
 
 
 def test_every_event_kind_and_message_is_covered() -> None:
-    kinds = set(TOLD_BY_NODE + TOLD_BY_WORLD)
+    kinds = set(SERVER_EVENTS + RUNTIME_EVENTS)
     assert set(FIELDS) == set(WORDS["event"]) - {"drop by sender"} == kinds
     sent = {recorded_name(message) for message in get_args(PeerMessage | Packet | CustomMessage)}
     assert set(MESSAGES) == set(WORDS["message"]) == sent

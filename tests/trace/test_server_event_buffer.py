@@ -14,7 +14,7 @@ from raftsim.raft.output import Committed, RoleChanged
 from raftsim.server.requests import Command, Relay
 from raftsim.trace import server_event_buffer
 from raftsim.trace.events import COMMIT, DELIVER, REQUEST, ROLE, SEND, SYNCED
-from raftsim.trace.server_event_buffer import Missed, ServerEventBuffer
+from raftsim.trace.server_event_buffer import EventsMissed, ServerEventBuffer
 
 
 class Clock:
@@ -50,7 +50,7 @@ def test_nothing_is_stored_without_clients(told: ServerEventBuffer) -> None:
     commit(told, 1)
     assert told.last == 0
     told.follow(nobody)
-    with pytest.raises(Missed):
+    with pytest.raises(EventsMissed):
         told.since(0)
     assert told.since(told.last) == []
 
@@ -69,7 +69,7 @@ def test_a_client_that_reconnects_in_time_misses_nothing(told: ServerEventBuffer
     clock.now_s += server_event_buffer.LINGER_S + 1
     commit(told, 4)
     told.follow(nobody)
-    with pytest.raises(Missed):
+    with pytest.raises(EventsMissed):
         told.since(seen)
 
 
@@ -83,7 +83,7 @@ def test_a_slow_client_is_notified_of_missed_events(told: ServerEventBuffer, mon
         commit(told, index)
     assert woken == [begin + 1, begin + 2, begin + 3, begin + 4, begin + 5]
     assert indexes(told, begin + 2) == [2, 3, 4]
-    with pytest.raises(Missed):
+    with pytest.raises(EventsMissed):
         told.since(begin + 1)
 
 

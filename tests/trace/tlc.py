@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.base.data_files import shipped
+from raftsim.base.data_files import bundled_directory
 from raftsim.trace.export import etcd_tla
 from raftsim.trace.file import TraceReader
 from raftsim.trace.server_names import Names
@@ -25,7 +25,7 @@ _VERDICT = re.compile(r'"The run (conforms|differs in event (\d+))\."')
 
 def lay_out(folder: Path) -> None:
     """Put the files that TLC needs into `folder`."""
-    tools, own = Path(TOOLS).resolve(), shipped("docs") / "tla"
+    tools, own = Path(TOOLS).resolve(), bundled_directory("docs") / "tla"
     for file in (*tools.rglob("*.jar"), *tools.rglob("*etcdraft.tla"), *own.iterdir()):
         if not (folder / file.name).exists():
             (folder / file.name).symlink_to(file)

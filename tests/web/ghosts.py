@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftsim.check.all_checkers import Judges
+from raftsim.check.all_checkers import Checkers
 from raftsim.check.expected_state import ExpectedServer
 from raftsim.trace.events import CRASH, START, WIPE, Event
 
@@ -16,7 +16,7 @@ class Ghosts:
 
     def __init__(self) -> None:
         self.states: dict[int, dict[str, dict[str, Any]]] = {}
-        self._judges = Judges()
+        self._judges = Checkers()
         self._seen = 0
         self._up: dict[str, bool] = {}
 

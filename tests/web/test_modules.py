@@ -167,7 +167,7 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
         standing.note(record.time, record.fields)
     later = tmp_path / "later.jsonl"
     with TraceWriter(str(later), runs.header()) as trace:
-        for words in standing.told(faults[-1].time):
+        for words in standing.as_events(faults[-1].time):
             trace(Event(faults[-1].time, "", FAULT, words))
         trace.end("pass", "")
     assert page_output("faults", later, "1000") == looks[-1:]

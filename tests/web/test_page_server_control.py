@@ -17,7 +17,7 @@ import pytest
 
 from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.pace import Pace
-from raftsim.trace.kept_events import AT_ONCE
+from raftsim.trace.recent_events import BATCH_EVENTS
 from raftsim.web.page_server import MAX_STEP_BYTES, MAX_VIEWERS, PageServer
 from tests.web.asking import TIMEOUT_S, Answer, ask
 
@@ -233,10 +233,10 @@ def test_closing_a_tab_frees_a_viewer_slot() -> None:
 
 def test_history_is_marked_as_past() -> None:
     """The marker lets the UI skip drawing intermediate states while it catches up."""
-    feed = [["old"] * AT_ONCE, [], ["new"]]
+    feed = [["old"] * BATCH_EVENTS, [], ["new"]]
     with PageServer(0, feed=lambda: (lines for lines in feed)) as server:
         sent = follow(server).read().split(b"\n\n")
-    assert sent == [b"event: past\n" + b"\n".join([b"data: old"] * AT_ONCE), b"data:", b"data: new", b""]
+    assert sent == [b"event: past\n" + b"\n".join([b"data: old"] * BATCH_EVENTS), b"data:", b"data: new", b""]
 
 
 class Endless(Notes):

@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.trace.event_json import compact
 from raftsim.trace.file import Ending
-from raftsim.trace.state_so_far import StateSoFar
+from raftsim.trace.state_checkpoint import StateCheckpoint
 from tests.web.node import page_output
 
 STORED = Path(__file__).parents[1] / "compatibility" / "0.1.0"
@@ -26,7 +26,7 @@ def test_late_and_early_pages_agree(tmp_path: Path, name: str) -> None:
     events = [json.loads(line) for line in lines[:-1]]
     places = [*range(1, len(events), len(events) // 12), len(events)]
     early = page_output("states", STORED / name, *map(str, places))
-    so_far = StateSoFar()
+    so_far = StateCheckpoint()
     for number, event in enumerate(events, 1):
         so_far.note(event["time"], event["node"], event["kind"], event["fields"])
         if number in places:
@@ -42,11 +42,11 @@ def assert_same_end(log: dict[str, Any], other: dict[str, Any]) -> None:
     assert log["terms"] == other["terms"][log["base"] - other["base"] :]
 
 
-def late(folder: Path, header: str, so_far: StateSoFar, time: float) -> Any:
+def late(folder: Path, header: str, so_far: StateCheckpoint, time: float) -> Any:
     """The state that the page shows after the events of `so_far`."""
     told = [
         {"time": time, "seq": seq, "node": node, "kind": kind, "cause": None, "fields": fields}
-        for seq, (node, kind, fields) in enumerate(so_far.told(time), 1)
+        for seq, (node, kind, fields) in enumerate(so_far.as_events(time), 1)
     ]
     trace = folder / "late.jsonl"
     ending = Ending(len(told), "", "stopped", "", {}).line()

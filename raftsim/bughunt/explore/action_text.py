@@ -17,7 +17,7 @@ _LOCAL_ACTIONS: Final = {
 }
 
 
-def sentence(worlds: Worlds, before: World, action: Action) -> str:
+def describe_action(worlds: Worlds, before: World, action: Action) -> str:
     """Describe an action and how it changed the server."""
     name, step = worlds.names[action.position], action.step
     if action.kind == DROP:

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from textwrap import fill
 
-from raftsim.bughunt.explore.action_text import sentence
+from raftsim.bughunt.explore.action_text import describe_action
 from raftsim.bughunt.explore.cluster_states import DELIVER, DROP, DUPLICATE, Action, World, Worlds
 from raftsim.bughunt.explore.invariants import Violation
 from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT
@@ -44,7 +44,7 @@ ENDING = """\
 SHORT_RUN = "  - run: 100ms"
 
 
-class CannotBeTold(Exception):
+class InexpressiblePath(Exception):
     """The scenario language can't express this path. The exception's message is a single sentence."""
 
 
@@ -63,7 +63,7 @@ def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation:
     the path can't be expressed as a scenario.
     """
     if worlds.bounds.nodes == 1:
-        raise CannotBeTold(
+        raise InexpressiblePath(
             "a single-server cluster elects its leader immediately, so a scenario can't control its timers"
         )
     writer = _ScenarioWriter(worlds, path)
@@ -115,7 +115,7 @@ class _ScenarioWriter:
         for number, ((before, action), sent, handled) in enumerate(
             zip(self._path, self._sent, self._handled, strict=True), 1
         ):
-            text = f"{number}. {sentence(self._worlds, before, action)}"
+            text = f"{number}. {describe_action(self._worlds, before, action)}"
             yield "\n" + fill(text, WIDTH, initial_indent="  # ", subsequent_indent="  # ")
             yield from self._step(before, action, handled)
             yield SHORT_RUN
@@ -144,7 +144,9 @@ class _ScenarioWriter:
         (lost,) = self._worlds.table.crash(before.servers[action.position])
         if action.step is None or action.step.state != lost.state:
             name = self._worlds.names[action.position]
-            raise CannotBeTold(f"{name} crashes between two writes in the same step, which a scenario can't express")
+            raise InexpressiblePath(
+                f"{name} crashes between two writes in the same step, which a scenario can't express"
+            )
 
     def _release(self, action: Action, handled: _Sent) -> Iterator[str]:
         """Deliver or drop a held message.
@@ -166,7 +168,7 @@ class _ScenarioWriter:
             yield from _drop(hold_name, len(newer), which)
             del held[index + 1 :]
         else:
-            raise CannotBeTold(
+            raise InexpressiblePath(
                 f"the next message from {src} to {dst} is neither the oldest nor the newest on that link, so a "
                 "scenario can't select it"
             )

@@ -52,7 +52,7 @@ GOALS: Final = (
 )
 
 
-class Mapper(Explorer):
+class DeadEndExplorer(Explorer):
     """An explorer that records every transition and looks for dead ends after the search."""
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:

@@ -21,7 +21,7 @@ from raftsim.bughunt.mutants import (
 )
 from raftsim.bughunt.mutants.mutant import Mutant
 
-PARTS: Final = (
+MUTANT_MODULES: Final = (
     elections,
     liveness,
     transfer,
@@ -37,5 +37,5 @@ PARTS: Final = (
 )
 
 CATALOGUE: Final[Mapping[str, Mutant]] = {
-    value.id: value for module in PARTS for value in vars(module).values() if isinstance(value, Mutant)
+    value.id: value for module in MUTANT_MODULES for value in vars(module).values() if isinstance(value, Mutant)
 }

@@ -25,18 +25,18 @@ class Mutant:
 
     `number` is its bug number, such as "B24". `story` describes the bug and its consequences. `source` cites the
     requirement that it violates and the implementations that had it. `needs` lists the faults that are required to
-    trigger it. `judge` is the checker that reports it in its reproducer. `plant` injects it. `trap` is the reproducer
+    trigger it. `judge` is the checker that reports it in its reproducer. `inject` injects it. `trap` is the reproducer
     function, or None if the reproducer is the scenario file traps/<id>.yaml.
     """
 
     id: str
     number: str
     title: str
-    story: str
+    description: str
     source: str
     needs: tuple[str, ...]
     judge: str
-    plant: Callable[[], None]
+    inject: Callable[[], None]
     trap: Trap | None = None
 
 
@@ -60,11 +60,11 @@ def mutant(
             id=plant.__name__.replace("_", "-"),
             number=number,
             title=title,
-            story=story,
+            description=story,
             source=source or cited,
             needs=needs,
             judge=judge,
-            plant=plant,
+            inject=plant,
         )
 
     return decorate

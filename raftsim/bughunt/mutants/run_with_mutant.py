@@ -89,7 +89,7 @@ def _renamed(code: CodeType, root: str) -> CodeType:
     return code.replace(co_names=tuple(names), co_consts=tuple(constants))
 
 
-class Planted:
+class MutatedPackage:
     """A copy of the package with the given mutant injected, or the real package if `id` is empty.
 
     Loading a copy takes longer than most runs do, so `close` just removes the mutant and keeps the copy for reuse.
@@ -101,7 +101,7 @@ class Planted:
         self._copy = None
         if id:
             self._copy = self._clean_copies.pop() if self._clean_copies else Copy()
-            self.module("bughunt.mutants.catalogue").CATALOGUE[id].plant()
+            self.module("bughunt.mutants.catalogue").CATALOGUE[id].inject()
 
     def module(self, name: str) -> Any:
         """Return a module by name, such as "raft.raft"."""
@@ -114,12 +114,12 @@ class Planted:
 
 
 @lru_cache(maxsize=4)
-def package(mutant: str) -> Planted:
+def package(mutant: str) -> MutatedPackage:
     """Return the package with `mutant` injected, or the real package if `mutant` is empty.
 
     The most recently used packages are cached.
     """
-    return Planted(mutant)
+    return MutatedPackage(mutant)
 
 
 @lru_cache(maxsize=4)
@@ -128,7 +128,7 @@ def player(mutant: str) -> Play:
     return player_in(package(mutant)) if mutant else play_simulated
 
 
-def player_in(copy: Planted) -> Play:
+def player_in(copy: MutatedPackage) -> Play:
     """Return a function that runs scenarios in `copy`.
 
     The function accepts and returns objects from the real package.
@@ -182,12 +182,12 @@ def run_trap(id: str, seed: int) -> tuple[str, str]:
 
 def run_trap_with_mutant(id: str, seeds: Iterable[int]) -> list[tuple[str, str]]:
     """Run a mutant's reproducer once per seed, in a copy of the package that has the mutant injected."""
-    with closing(Planted(id)) as copy:
+    with closing(MutatedPackage(id)) as copy:
         run_in_copy = copy.module("bughunt.mutants.run_with_mutant").run_trap
         return [run_in_copy(id, seed) for seed in seeds]
 
 
-def trap_fault(id: str, seeds: Sequence[int]) -> str:
+def check_trap(id: str, seeds: Sequence[int]) -> str:
     """Check that the expected checker fails with the mutant, and that nothing fails without it.
 
     Returns a description of the problem, or "" if there is none.

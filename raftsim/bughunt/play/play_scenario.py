@@ -13,7 +13,7 @@ from typing import Any
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.bughunt.play.run_story import RunSummarizer
 from raftsim.bughunt.play.scenario_report import build_report
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import play_traced
 from raftsim.scenario.run_options import RunOptions
@@ -63,7 +63,7 @@ def _play_observed(
     look: Look | None,
     summarizer: RunSummarizer,
 ) -> Report:
-    def observe_state(now_s: float, line: int, view: View) -> None:
+    def observe_state(now_s: float, line: int, view: ObservedState) -> None:
         summarizer.look(now_s, line, view)
         if look is not None:
             look(now_s, line, view)

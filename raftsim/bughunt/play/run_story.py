@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.report.client_results import calls_of
-from raftsim.report.client_waits import standstill
+from raftsim.report.client_results import calls_by_client
+from raftsim.report.client_waits import longest_write_stall
 from raftsim.report.read_faults import Faults
 from raftsim.report.read_roles import LEADER, Roles
 from raftsim.report.report_model import Election, Span, Trace, Traffic
 from raftsim.report.story import summary
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.status_types import ServerStatus
 from raftsim.trace import events
@@ -62,7 +62,7 @@ class RunSummarizer:
             self._roles.note(record)
             self._faults.note(record)
 
-    def look(self, now_s: float, _line: int, view: View) -> None:
+    def look(self, now_s: float, _line: int, view: ObservedState) -> None:
         """Record which live servers are leaders."""
         self._now = now_s
         leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]
@@ -91,5 +91,5 @@ class RunSummarizer:
             elections=elections,
             traffic=Traffic({}, {}, 0, 0, 0),
         )
-        text = summary(trace, standstill(calls_of(report.histories), self._now))
+        text = summary(trace, longest_write_stall(calls_by_client(report.histories), self._now))
         return text.replace("\N{NO-BREAK SPACE}", " ")

@@ -8,7 +8,7 @@ from dataclasses import replace
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.client_results import clients
 from raftsim.report.read_trace import read_trace
-from raftsim.report.report_model import Facts, Run, Told
+from raftsim.report.report_model import Facts, OutputLine, Run
 from raftsim.report.scenario_steps import scenario_steps
 from raftsim.scenario import titles, verdicts
 from raftsim.scenario.model.scenario_model import Scenario
@@ -33,9 +33,9 @@ def build_report(scenario: Scenario, report: Report, options: RunOptions, lines:
 
 
 def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Facts:
-    output = [(line.step, Told(line.time_s, line.text, verb=line.verb, role=line.role)) for line in lines]
+    output = [(line.step, OutputLine(line.time_s, line.text, verb=line.verb, role=line.role)) for line in lines]
     if report.reason:
-        output.append((report.line, Told(lines[-1].time_s if lines else 0.0, report.reason, wrong=True)))
+        output.append((report.line, OutputLine(lines[-1].time_s if lines else 0.0, report.reason, wrong=True)))
     return Facts(
         name=scenario.name,
         file=scenario.file,
@@ -43,7 +43,7 @@ def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Seque
         paper=scenario.paper,
         scenario=scenario.text,
         verdict=report.verdict,
-        word=verdicts.WORDS[report.verdict],
+        word=verdicts.LABELS[report.verdict],
         exit_code=verdicts.exit_code([report]),
         reason=report.reason,
         judge=report.judge,

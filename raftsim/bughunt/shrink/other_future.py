@@ -9,7 +9,7 @@ from math import inf
 from typing import Final
 
 from raftsim.scenario import runner
-from raftsim.scenario.language.load import drawn, parse
+from raftsim.scenario.language.load import parse, resolve_vary
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.simulated.sim_target import SimTarget
@@ -71,8 +71,8 @@ def play(text: str, seed: int, branch: Branch | None) -> RunOutcome:
     def diverge() -> None:
         assert branch is not None
         new_seed = f"{seed}/{branch.attempt}"
-        target.redraw(new_seed)
-        context.redraw(new_seed)
+        target.reseed(new_seed)
+        context.reseed(new_seed)
         if branch.skip_steps:
             raise _SkipSteps
 
@@ -107,7 +107,7 @@ def play(text: str, seed: int, branch: Branch | None) -> RunOutcome:
 
 @lru_cache(maxsize=1)
 def _scenario(text: str, seed: int) -> Scenario:
-    return drawn(parse(text, ""), seed)
+    return resolve_vary(parse(text, ""), seed)
 
 
 class _Target(SimTarget):

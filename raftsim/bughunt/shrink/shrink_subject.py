@@ -10,13 +10,18 @@ from math import ceil
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.shrink_swarm import first_that_replays, restart_scenario
 from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
-from raftsim.bughunt.sweep.subjects import Story, Swarm
-from raftsim.scenario.language.overrides import text_from_here
+from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
+from raftsim.scenario.language.overrides import with_resolved_machine_path
 from raftsim.sim.reference_machine import EQUAL_ANSWERS
 
 
 def shrink_subject(
-    subject: Swarm | Story, seed: int, budget: Budget, *, show: Callable[[str], None], hint: Callable[[str], None]
+    subject: Swarm | ScenarioSubject,
+    seed: int,
+    budget: Budget,
+    *,
+    show: Callable[[str], None],
+    hint: Callable[[str], None],
 ) -> tuple[Shrinker, bool]:
     """Search for the smallest scenario. Return the shrinker, which has the result, and whether Ctrl-C stopped it.
 
@@ -42,7 +47,7 @@ def shrink_subject(
         interrupted = _is_interrupted(swarm_shrinker.run)
         text, seed = swarm_shrinker.scenario()
     else:
-        text = text_from_here(subject.text, subject.file)
+        text = with_resolved_machine_path(subject.text, subject.file)
     shrinker = Shrinker(text, seed, runner, budget, show)
     return shrinker, interrupted or _is_interrupted(shrinker.run)
 

@@ -10,7 +10,7 @@ from typing import Final, TypeVar
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.play_candidate import Played
-from raftsim.bughunt.shrink.shrinker import TRIES, Budget, DoesNotFail, OnProgress, Spent
+from raftsim.bughunt.shrink.shrinker import TRIES, Budget, BudgetExhausted, DoesNotFail, OnProgress
 from raftsim.bughunt.shrink.swarm_recording import LEAD, Act, Recording
 from raftsim.bughunt.shrink.swarm_replay import FINAL_CHECKS, Replayed
 from raftsim.bughunt.swarm.final_repair import SERVICE
@@ -89,7 +89,7 @@ class SwarmShrinker:
 
     def run(self) -> None:
         """Remove actions until no more can be removed or the budget runs out."""
-        with suppress(Spent):
+        with suppress(BudgetExhausted):
             for tries in (0, TRIES):
                 for verb in sorted({act.verb for act in self.best.acts}):
                     self._accept([act for act in self.best.acts if act.verb != verb], tries)
@@ -104,8 +104,8 @@ class SwarmShrinker:
 
     def _replay(self, acts: Sequence[Act], seed: int) -> Replayed | None:
         """Replay the actions, and return the result if it's the same failure."""
-        if self._budget.spent:
-            raise Spent
+        if self._budget.exhausted:
+            raise BudgetExhausted
         self._budget.done += 1
         self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(acts)}")
         return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))

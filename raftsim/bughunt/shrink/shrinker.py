@@ -23,7 +23,7 @@ class DoesNotFail(Exception):
     """The run doesn't fail, so there's nothing to shrink. The message is a single sentence."""
 
 
-class Spent(Exception):
+class BudgetExhausted(Exception):
     """The run budget is exhausted."""
 
 
@@ -35,7 +35,7 @@ class Budget:
     done: int = 0
 
     @property
-    def spent(self) -> bool:
+    def exhausted(self) -> bool:
         return self.done >= self.runs
 
 
@@ -84,11 +84,11 @@ class Shrinker:
             for tries in (0, TRIES):
                 while self._simplify(tries):
                     pass
-        except Spent:
+        except BudgetExhausted:
             return False
         return True
 
-    def seeds(self, count: int) -> int:
+    def count_failing_seeds(self, count: int) -> int:
         """Return how many of the first `count` seeds fail the same way. These runs don't count against the budget."""
         text, best = self.best.text, self.best.played
         results = [played for seed in range(count) if (played := self._runner.play(text, seed)) is not None]
@@ -150,8 +150,8 @@ class Shrinker:
         return self._runner.is_to_blame(played.judge, lambda runner: runner.play(text, played.seed))
 
     def _run(self, text: str, seed: int) -> Played | None:
-        if self._budget.spent:
-            raise Spent
+        if self._budget.exhausted:
+            raise BudgetExhausted
         self._tried.add((text, seed))
         played = self._runner.play(text, seed)
         if played is not None:

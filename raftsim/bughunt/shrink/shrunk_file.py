@@ -9,9 +9,9 @@ from typing import Any, Final
 from raftsim.agent.import_state_machine import relative_to
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.shrink.shrinker import Shrinker
-from raftsim.scenario.language.read_scenario import folder_of
+from raftsim.scenario.language.read_scenario import scenario_directory
 from raftsim.scenario.language.yaml_output import write
-from raftsim.scenario.library import shell_word
+from raftsim.scenario.library import shell_quote
 
 SEEDS: Final = 20  # how many seeds the result is tested with
 OUTPUT_LINES: Final = 24  # the maximum number of output lines in the header comment
@@ -67,7 +67,7 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
         comment.append(f"{failing} of {SEEDS} seeds fail the same way (tested seeds 0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
     if "machine" in document:  # until this point, the path was relative to the working directory
-        document = {**document, "machine": relative_to(folder_of(file), document["machine"])}
+        document = {**document, "machine": relative_to(scenario_directory(file), document["machine"])}
     text = write(document, comment)
     return Result(
         file=file,
@@ -82,4 +82,4 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
 
 
 def _replay(file: str, seed: int, mutant: str) -> str:
-    return f"raftsim run {shell_word(file)} -seed={seed}{flag(mutant)}"
+    return f"raftsim run {shell_quote(file)} -seed={seed}{flag(mutant)}"

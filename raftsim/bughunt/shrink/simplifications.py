@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import ORDER, Document, Step, duration, verb_of, with_steps
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 CONFIG_KEYS: Final = tuple(
     key for key in ORDER if key not in ("name", "about", "violates", "machine", "steps", "expect")
@@ -40,8 +40,8 @@ def places(document: Document) -> Iterator[Document]:
 
 def fewer_servers(document: Document) -> Iterator[Document]:
     """Yield variants with one or two fewer servers. The rest are renumbered unless the scenario names its servers."""
-    nodes = document.get("cluster", {}).get("nodes", Cluster().nodes)
-    names = list(Cluster.numbered(nodes)) if isinstance(nodes, int) else [server["id"] for server in nodes]
+    nodes = document.get("cluster", {}).get("nodes", ScenarioCluster().nodes)
+    names = list(ScenarioCluster.numbered(nodes)) if isinstance(nodes, int) else [server["id"] for server in nodes]
     for count in (1, 2):
         for removed in combinations(reversed(names), count):
             if len(removed) < len(names):
@@ -50,7 +50,9 @@ def fewer_servers(document: Document) -> Iterator[Document]:
 
 def _without_servers(document: Document, nodes: Any, names: list[str], removed: set[str]) -> Document:
     remaining = [name for name in names if name not in removed]
-    renamed = dict(zip(remaining, Cluster.numbered(len(remaining)), strict=True)) if isinstance(nodes, int) else {}
+    renamed = (
+        dict(zip(remaining, ScenarioCluster.numbered(len(remaining)), strict=True)) if isinstance(nodes, int) else {}
+    )
     steps = [_without(step, removed) for step in document["steps"]]
     smaller = with_steps(document, [step for step in steps if step is not _REMOVED])
     expect = _without(smaller.pop("expect", []), removed)

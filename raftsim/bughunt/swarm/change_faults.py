@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.bughunt.swarm.change_history import expected_state
 from raftsim.bughunt.swarm.client_requests import read, write
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged, leading, raft_of, settled
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, clear_faults, demand
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, clear_faults, require
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.violation import Violation
 from raftsim.raft.change_ops import LEARNER, REMOVE
@@ -106,7 +106,7 @@ class ChangeFaults:
         # A voter may first need to receive a snapshot in tiny chunks.
         recovered = world.run_until(lambda: settled(world), STUCK_S)
         problem = f"losing the data on {', '.join(lost)} during a membership change blocked the cluster"
-        demand(world, recovered or not is_secure, CONVERGENCE, problem)
+        require(world, recovered or not is_secure, CONVERGENCE, problem)
 
     def _choose_disks(self, followers: Sequence[str]) -> list[str]:
         """Return random followers whose disks can all be lost right now, or an empty list if none were found."""
@@ -226,7 +226,7 @@ class ChangeFaults:
                 replies.deliver(len(replies.held))
         replies.drop()
         problem = f"the leader kept resending: {others[0]} rejected {replies.caught} Appends within {ROUNDS} heartbeats"
-        demand(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, problem)
+        require(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, problem)
 
     def lose_majority(self) -> None:
         """Wipe all the other voters, as the last fault of a run.

@@ -257,7 +257,7 @@ class Storm:
     def _lose_disks(self) -> None:
         """Wipe some disks, or corrupt their logs at a point where recovery must detect it and refuse to start."""
         for name in self.losses.choose_disks():
-            corruptible_bytes = self.world.disk(name).rottable() if name in self.world.alive else 0
+            corruptible_bytes = self.world.disk(name).corruptible_bytes() if name in self.world.alive else 0
             if corruptible_bytes and self._loss_rng.random() < 0.5:
                 self.losses.corrupt_log(name, self._loss_rng.randrange(corruptible_bytes))
                 self.seen[CORRUPT_LOG] += int(name in self.losses.corrupt)

@@ -57,7 +57,7 @@ def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:
     similar protections, a server that's unaware of its removal disrupts the others indefinitely.
     """
     if retire:
-        demand(world, _agree(world, dead), CONVERGENCE, "the servers never agreed on the membership")
+        require(world, _agree(world, dead), CONVERGENCE, "the servers never agreed on the membership")
         _keep_only(world, members(world), dead)
         world.run(1)  # the stopped servers' last messages are still in flight
     converge(world, dead)
@@ -106,7 +106,7 @@ def converge(world: World, broken: Collection[str] = ()) -> None:
     """Wait until there's a single leader and every member that isn't in `broken` has applied the whole log."""
     start = world.now
     reached = _wait_for_convergence(world, broken)
-    demand(world, reached, CONVERGENCE, f"the cluster didn't converge after {world.now - start:.0f} s without faults")
+    require(world, reached, CONVERGENCE, f"the cluster didn't converge after {world.now - start:.0f} s without faults")
 
 
 def _wait_for_convergence(world: World, broken: Collection[str]) -> bool:
@@ -137,15 +137,15 @@ def serve(world: World, broken: Collection[str] = ()) -> None:
     write_outcome = _require_success(world, name, write(world, "fresh", str(world.now)), broken)
     read_outcome = _require_success(world, name, read(world, "fresh"), broken)
     is_fresh = world.samples is not None or index_of(read_outcome) == index_of(write_outcome)
-    demand(world, is_fresh, SERVICE, f"{name} served a read that didn't reflect its last write")
-    demand(world, _wait_for_convergence(world, broken), SERVICE, "a new write didn't reach every member")
+    require(world, is_fresh, SERVICE, f"{name} served a read that didn't reflect its last write")
+    require(world, _wait_for_convergence(world, broken), SERVICE, "a new write didn't reach every member")
     assert world.judges is not None
     for name in members(world):
         lost = [] if name in broken else world.judges.durability.lost(name)
-        demand(world, not lost, DURABILITY, f"{name} lost acknowledged writes (count: {len(lost)}, first: {lost[:1]})")
+        require(world, not lost, DURABILITY, f"{name} lost acknowledged writes (count: {len(lost)}, first: {lost[:1]})")
 
 
-def demand(world: World, holds: bool, judge: str, message: str) -> None:
+def require(world: World, holds: bool, judge: str, message: str) -> None:
     """Raise InvariantViolated unless `holds` is true."""
     if not holds:
         raise InvariantViolated(Violation(judge, world.now, "", message))
@@ -153,7 +153,7 @@ def demand(world: World, holds: bool, judge: str, message: str) -> None:
 
 def elected(world: World) -> str:
     """Wait for a leader to be elected, and return its name."""
-    demand(world, world.run_until(lambda: world.leader() is not None, ELECT_S), CONVERGENCE, "no leader was elected")
+    require(world, world.run_until(lambda: world.leader() is not None, ELECT_S), CONVERGENCE, "no leader was elected")
     leader = world.leader()
     assert leader is not None
     return leader
@@ -171,7 +171,7 @@ def _require_success(world: World, name: str, request: Command | Query, broken: 
         _wait_for_convergence(world, broken)
         outcome = world.ask(name, request)
     operation = "write" if isinstance(request, Command) else "read"
-    demand(
+    require(
         world, outcome.kind == OK, SERVICE, f"a {operation} through {name} failed ({outcome.kind}: {outcome.reason})"
     )
     return outcome

@@ -7,7 +7,7 @@ from random import Random
 from typing import Final
 
 from raftsim.bughunt.swarm.cluster_queries import leading, members
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, require
 from raftsim.bughunt.swarm.losses import has_quorum
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
@@ -45,7 +45,7 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
     limit_s = (FAST_FAILOVER_TIMEOUTS if is_fast else PLAIN_TIMEOUTS) * settings.election_timeout_max_s
     recovered = world.run_until(lambda: _has_ready_leader(world, broken), limit_s)
     problem = f"no leader {limit_s:g} s after {old_leader} crashed, with a one-way delay of {delay_s * 1000:.0f} ms"
-    demand(world, recovered, CONVERGENCE, problem)
+    require(world, recovered, CONVERGENCE, problem)
 
     world.network.model = NetworkModel()
     if stays_down:

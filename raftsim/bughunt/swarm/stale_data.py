@@ -8,7 +8,7 @@ from typing import Final
 
 from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.client_requests import read, write
-from raftsim.bughunt.swarm.final_repair import demand
+from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.sim.simulation import PendingOutcome
@@ -47,7 +47,7 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
             world.submit(rng.choice(others), TransferLeadership(id=world.ids[name]))
         world.run(rng.choice([0.01, 0.1, 0.5]))
     served = any(request.outcome is not None and request.outcome.kind == OK for request in sent_to_stale)
-    demand(world, not served, final_repair.SERVICE, f"{name} served a request with data from an earlier cluster")
+    require(world, not served, final_repair.SERVICE, f"{name} served a request with data from an earlier cluster")
 
     # Do what the rejection message tells the operator to do.
     world.wipe(name)
@@ -57,5 +57,7 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
     has_vote_again = world.run_until(
         lambda: cluster_queries.all_voters_have_their_disks(world, dead), final_repair.STUCK_S
     )
-    demand(world, has_vote_again, final_repair.CONVERGENCE, f"{name} didn't regain its vote after its data was removed")
+    require(
+        world, has_vote_again, final_repair.CONVERGENCE, f"{name} didn't regain its vote after its data was removed"
+    )
     final_repair.serve(world, dead)

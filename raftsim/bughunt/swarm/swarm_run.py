@@ -21,7 +21,7 @@ from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_FAILOVER
 from raftsim.bughunt.swarm.fault_schedule import Steadiness, Storm
-from raftsim.bughunt.swarm.final_repair import demand
+from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import maybe_restart_with_stale_data
 from raftsim.check import UNKNOWN, Map, linearizable
@@ -200,7 +200,7 @@ class Run:
         else:
             block = self._recover_with_all_survivors()
         idle = world.run_until(lambda: self.clients.idle, IDLE_S)
-        demand(world, idle, final_repair.SERVICE, "a client operation never completed, not even with an error")
+        require(world, idle, final_repair.SERVICE, "a client operation never completed, not even with an error")
 
         if world.reference is None:  # a reference machine would already have checked every response
             undecided = self._check_clients(self._final_values() if block is None else None)
@@ -232,14 +232,14 @@ class Run:
         final_repair.repair(world, losses.dead, losses.corrupt)
         block = find_block(world, losses)
         if block is not None:
-            demand(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
-            demand(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
+            require(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
+            require(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
             return block
         # A wiped server hasn't heard from a leader yet, so a removed server can use it to disrupt the others.
         disruptable_via_wiped = weather.wipe > 0 and not weather.settings.pre_vote
         final_repair.recover(world, retire=not weather.protected or disruptable_via_wiped, dead=losses.dead)
         votes_restored = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), REGAIN_VOTE_S)
-        demand(world, votes_restored, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
+        require(world, votes_restored, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
         return None
 
     def _recover_with_a_majority(self) -> None:
@@ -297,7 +297,7 @@ class Run:
         final = {}
         for key in self.load.mix.names():
             outcome = self.world.ask(final_repair.elected(self.world), client_requests.get(key))
-            demand(
+            require(
                 self.world,
                 outcome.kind == OK,
                 final_repair.SERVICE,
@@ -321,7 +321,7 @@ class Run:
         if violations:
             raise InvariantViolated(violations[0])
         result = linearizable(history, model)
-        demand(world, result.verdict != "violated", LINEARIZABILITY, str(result))
+        require(world, result.verdict != "violated", LINEARIZABILITY, str(result))
         return str(result) if result.verdict == UNKNOWN else ""
 
     def _choose_broken(self, rng: Random) -> frozenset[str]:

@@ -14,7 +14,9 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import Report
 
 
-def play_at_once(scenarios: Sequence[Scenario], options: RunOptions) -> Iterator[tuple[Scenario, Report, list[Line]]]:
+def play_in_parallel(
+    scenarios: Sequence[Scenario], options: RunOptions
+) -> Iterator[tuple[Scenario, Report, list[Line]]]:
     """Run simulated scenarios with one process per core, and yield the results in the order of `scenarios`."""
     with processes(min(os.cpu_count() or 1, len(scenarios))) as pool:
         texts = [(scenario.text, scenario.file) for scenario in scenarios]

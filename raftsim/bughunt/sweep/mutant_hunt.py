@@ -15,7 +15,7 @@ from math import exp, inf, lgamma, log, log1p
 from time import process_time
 from typing import Any, Final
 
-from raftsim.bughunt.mutants.run_with_mutant import Planted
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage
 
 TAIL: Final = 0.025  # the probability on each side of a 95% interval
 _HALVINGS: Final = 60  # bisection steps, enough to exceed the precision of a float
@@ -65,7 +65,7 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     Each storm lasts `storm_s` seconds. If `mutant` is empty, no bug is injected, so every detection is a false
     positive.
     """
-    package = Planted(mutant)
+    package = MutatedPackage(mutant)
     play = package.module("bughunt.swarm.swarm_run").play
     judges: Counter[str] = Counter()
     seeds_run = 0

@@ -20,7 +20,7 @@ class BadState(Exception):
     """There's no usable state to resume from. The message gives the reason in one line."""
 
 
-class Folder:
+class SweepDirectory:
     """The directory that holds the files for a sweep of `subject` over `seeds`. Its methods can raise OSError."""
 
     def __init__(self, path: Path, subject: Subject, seeds: range) -> None:

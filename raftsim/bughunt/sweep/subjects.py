@@ -11,13 +11,13 @@ from time import perf_counter
 from typing import Any, ClassVar, Final, Protocol
 
 from raftsim.bughunt.mutants.mutant import flag
-from raftsim.bughunt.mutants.run_with_mutant import Planted, package, player
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, package, player
 from raftsim.bughunt.swarm.coverage import FACTS, Coverage
 from raftsim.bughunt.swarm.swarm_run import STORM_S
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Result
 from raftsim.machine.base import Machine
 from raftsim.scenario.language.load import PROGRAM, parse
-from raftsim.scenario.library import shell_word
+from raftsim.scenario.library import shell_quote
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.steps import run_report as reports
 
@@ -90,7 +90,7 @@ class Swarm:
         return storm + flag(self.mutant) + machine_flag(self.machine)
 
 
-def load_machine(target_package: Planted, name: str) -> Callable[[], Machine] | None:
+def load_machine(target_package: MutatedPackage, name: str) -> Callable[[], Machine] | None:
     """Load the custom state machine `name` using the classes in `target_package`. Return None if `name` is empty."""
     if not name:
         return None
@@ -104,7 +104,7 @@ def machine_flag(name: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Story:
+class ScenarioSubject:
     """A scenario to sweep. It includes the file's text, because the file may not exist on the machine that runs it."""
 
     file: str
@@ -139,12 +139,12 @@ class Story:
         )
 
     def replay(self, seed: int) -> str:
-        return f"raftsim run {shell_word(self.file)} -seed={seed}{flag(self.mutant)}"
+        return f"raftsim run {shell_quote(self.file)} -seed={seed}{flag(self.mutant)}"
 
     def shrink(self, seed: int) -> str:
         if self.file.endswith(PROGRAM):
             return ""
-        return f"raftsim shrink {shell_word(self.file)} -seed={seed}{flag(self.mutant)}"
+        return f"raftsim shrink {shell_quote(self.file)} -seed={seed}{flag(self.mutant)}"
 
 
 def run_seeds(subject: Subject, seeds: Sequence[int]) -> list[Result]:

@@ -11,7 +11,7 @@ from typing import Final
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
-from raftsim.bughunt.sweep.saved_state import BadState, Folder
+from raftsim.bughunt.sweep.saved_state import BadState, SweepDirectory
 from raftsim.bughunt.sweep.seed_result import PASS, Result
 from raftsim.bughunt.sweep.subjects import Subject, Swarm
 from raftsim.bughunt.sweep.tally import Tally
@@ -26,12 +26,12 @@ class SweepJob:
     replay with `raftsim sweep` must repeat.
     """
 
-    def __init__(self, subject: Subject, seeds: range, folder: Folder, *, keep: str, flags: str) -> None:
+    def __init__(self, subject: Subject, seeds: range, folder: SweepDirectory, *, keep: str, flags: str) -> None:
         self.subject = subject
         self.seeds = seeds
         self.folder = folder
         self.tally = Tally()
-        self.alone: Result | None = None  # the result, if the sweep has only one seed
+        self.single_result: Result | None = None  # the result, if the sweep has only one seed
         self._keep = keep
         self._flags = flags
         self._started_at = time.monotonic()
@@ -74,7 +74,7 @@ class SweepJob:
         return line + self._flags if isinstance(self.subject, Swarm) else line
 
     @property
-    def rest(self) -> int:
+    def remaining_seeds(self) -> int:
         """The number of seeds that haven't run yet."""
         return len(self.seeds) - len(self.tally.done)
 
@@ -88,7 +88,7 @@ class SweepJob:
 
     def _add(self, result: Result) -> None:
         self.tally.add(result)
-        self.alone = result if len(self.seeds) == 1 else None
+        self.single_result = result if len(self.seeds) == 1 else None
         if self._keep == "all" or (self._keep == "failures" and result.verdict != PASS):
             self.folder.keep(result)
 

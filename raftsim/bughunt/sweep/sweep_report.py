@@ -14,7 +14,7 @@ from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.play.play_scenario import play
 from raftsim.bughunt.sweep.process_pool import processes
-from raftsim.bughunt.sweep.subjects import EXCEPTION, Story, Swarm, load_machine
+from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm, load_machine
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
@@ -32,7 +32,7 @@ REPORT_LIMIT: Final = 20  # matches the number of failures that the terminal sho
 ABOUT: Final = "The servers, settings, network, disks, clients, and faults were all generated from the seed."
 
 
-def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, Any]) -> None:
+def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: Mapping[str, Any]) -> None:
     """Write the reports. `result` is the sweep's result in the format that `-json` prints. Raises Failure."""
     path = Path(file)
     seeds = [failure["first_seed"] for failure in result["failures"][:REPORT_LIMIT] if failure["judge"] != EXCEPTION]
@@ -44,12 +44,12 @@ def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, A
     save_report(file, index(result, names), result)
 
 
-def _play_seed(subject: Swarm | Story, seed: int) -> Run:
+def _play_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:
     """Rerun this seed in a worker process."""
-    return _scenario_report(subject, seed) if isinstance(subject, Story) else _swarm_report(subject, seed)
+    return _scenario_report(subject, seed) if isinstance(subject, ScenarioSubject) else _swarm_report(subject, seed)
 
 
-def _scenario_report(subject: Story, seed: int) -> Run:
+def _scenario_report(subject: ScenarioSubject, seed: int) -> Run:
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
     run: Run | None = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
     assert run is not None
@@ -75,7 +75,7 @@ def _swarm_facts(subject: Swarm, seed: int, ending: Ending) -> Facts:
         about=ABOUT,
         scenario=json.dumps(ending.drawn, indent=2),
         verdict=verdict,
-        word=verdicts.WORDS[verdict],
+        word=verdicts.LABELS[verdict],
         exit_code=verdicts.EXIT_CODES[verdict],
         reason=f"{ending.judge}, {ending.text}" if ending.judge else "",
         judge=ending.judge,

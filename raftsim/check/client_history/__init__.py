@@ -4,7 +4,7 @@
 - `linearizable.py` is the linearizability checker. It first tries `claimed_order.py`. It then splits the history
   (`independent_histories.py`), simplifies each part (`simplify.py`), and tries `zones.py`, `state_sweep.py`, and
   `depth_first_search.py`, in that order.
-- `evidence.py` and `fewest_operations.py` explain a violation.
+- `evidence.py` and `minimal_violation.py` explain a violation.
 - `client_guarantees.py` checks weaker guarantees that don't require a search.
 - `jepsen_reader.py` and `porcupine_reader.py` read history files, using `edn_parser.py` and `history_files.py`.
 

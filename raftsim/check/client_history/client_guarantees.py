@@ -31,7 +31,9 @@ HISTORY_RULES: Final[Mapping[str, str]] = {
 Seen = tuple[Fact, Operation]  # a value and the operation that wrote or read it
 
 
-def broken_guarantees(history: list[Operation], final: Mapping[str, Value], at: float, model: Model) -> list[Violation]:
+def violated_guarantees(
+    history: list[Operation], final: Mapping[str, Value], at: float, model: Model
+) -> list[Violation]:
     """Return the violations of every guarantee in this module.
 
     `final` holds the value of each key at time `at`, after all operations have finished.

@@ -73,7 +73,7 @@ def write_new(path: str | Path, text: str, code: int = BAD_INPUT) -> None:
         raise Failure(f"can't write {path}: {error.strerror}", code=BAD_INPUT) from None
 
 
-def refuse_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | None]) -> None:
+def reject_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | None]) -> None:
     """Raise Failure if an output file would overwrite one of the `inputs`.
 
     `outputs` maps each option's name to its file.

@@ -24,11 +24,11 @@ def _read_head(path: str) -> bytes:
 
     Returns nothing for a pipe, because a pipe can only be read once.
     """
-    from raftsim.trace.file import unpacked
+    from raftsim.trace.file import open_decompressed
 
     try:
         if os.path.isfile(path):
-            with unpacked(path) as file:
+            with open_decompressed(path) as file:
                 return file.read(_HEAD_BYTES)
     except (OSError, EOFError, zlib.error):
         pass  # The trace reader reports the cause.
@@ -50,7 +50,7 @@ def are_logs(paths: Sequence[str]) -> bool:
     return not head.startswith(b"{") or first_time(head) is not None
 
 
-def refuse_log(path: str) -> None:
+def reject_log(path: str) -> None:
     """Raise a Failure that suggests the right command if `path` is a server log."""
     if not os.path.isfile(path) or path.endswith((".yaml", ".yml")):
         return

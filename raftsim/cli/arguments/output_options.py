@@ -8,23 +8,23 @@ import click
 
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import F, option
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 
 TEMPLATE_HELP = "Format the output with a Go template (text/template)."
 
 
-def form_of(template: str | None, *, as_json: bool) -> Form | None:
+def form_of(template: str | None, *, as_json: bool) -> OutputFormat | None:
     """Return the format selected by `-t` or `-json`, or None if neither is set.
 
     Raises Failure if both are set or the template is empty.
     """
     if template is None:
-        return Form() if as_json else None
+        return OutputFormat() if as_json else None
     if as_json:
         raise Failure("Error formatting the data: -json and -t can't be used together")
     if not template:
         raise Failure("Error formatting the data: the -t template is empty")
-    return Form(template)
+    return OutputFormat(template)
 
 
 def document_options(json_help: str) -> Callable[[F], F]:
@@ -33,7 +33,7 @@ def document_options(json_help: str) -> Callable[[F], F]:
     The command receives a single `form` parameter, which is None if neither option is set.
     """
 
-    def select_format(ctx: click.Context, _: click.Parameter, template: str | None) -> Form | None:
+    def select_format(ctx: click.Context, _: click.Parameter, template: str | None) -> OutputFormat | None:
         return form_of(template, as_json=ctx.params.pop("as_json"))
 
     def decorate(function: F) -> F:

@@ -11,7 +11,7 @@ from typing import Any, Final
 import click
 
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable
-from raftsim.cli.arguments.scenario_arguments import check_machine, check_mutant, seconds_of
+from raftsim.cli.arguments.scenario_arguments import check_machine, check_mutant, duration_option
 from raftsim.scenario.run_options import RunOptions
 
 MAX_SPEED: Final = 1000.0
@@ -47,7 +47,7 @@ def run_options(flags: Mapping[str, Any], *, many: bool) -> RunOptions:
         seed=flags["seed"],
         live=flags["live"],
         slack=flags["slack"] or 1.0,
-        until_s=inf if flags["until"] is None else seconds_of("until", flags["until"]),
+        until_s=inf if flags["until"] is None else duration_option("until", flags["until"]),
         mutant=flags["mutant"],
         trace=flags["trace"],
         report=flags["report"],
@@ -73,7 +73,7 @@ def _replay_flags(flags: Mapping[str, Any]) -> str:
     return "".join(f" {flag}" for flag in arguments)
 
 
-def speed_of(flags: Mapping[str, Any]) -> float:
+def parse_speed(flags: Mapping[str, Any]) -> float:
     """Return the value of -speed in virtual seconds per real second, or inf if there's no limit."""
     text = flags["speed"]
     if text is None:

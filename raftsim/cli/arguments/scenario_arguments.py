@@ -59,7 +59,7 @@ def check_machine(name: str) -> None:
         click.get_current_context().fail(f"-machine: expected file.py:Class or package.module:factory, got {name!r}")
 
 
-def own_machine(name: str) -> dict[str, str]:
+def custom_machine_settings(name: str) -> dict[str, str]:
     """Return the settings that make every server in a local cluster run this state machine.
 
     The state machine is imported here so that any error is raised immediately, as a Failure. Its path is made absolute
@@ -77,14 +77,14 @@ def own_machine(name: str) -> dict[str, str]:
     return {MACHINE: absolute(name)}
 
 
-def check_clients_of(machine: str) -> None:
+def check_machine_for_clients(machine: str) -> None:
     """Import the custom state machine, if there is one, and raise Failure if clients can't use it."""
     from raftsim.agent import ConfigError
     from raftsim.agent.import_state_machine import NamedMachine
 
     if machine:
         with failing(ConfigError, code=BAD_INPUT):
-            NamedMachine(machine).for_clients()
+            NamedMachine(machine).check_for_clients()
 
 
 def check_mutant(id: str) -> None:
@@ -99,7 +99,7 @@ def check_mutant(id: str) -> None:
         click.get_current_context().fail(f"-mutant: unknown mutant {id!r}{hint}")
 
 
-def seconds_of(option: str, text: str, max_s: float = inf) -> float:
+def duration_option(option: str, text: str, max_s: float = inf) -> float:
     """Parse a duration option into seconds, or fail with a usage error."""
     from raftsim.agent.config_values import parse_duration
 

@@ -18,7 +18,7 @@ ALL: Final = "all"
 SWARM: Final = "swarm"
 
 
-def typed(environ: Mapping[str, str]) -> str:
+def line_before_cursor(environ: Mapping[str, str]) -> str:
     """Return the command line up to the cursor."""
     line = environ["COMP_LINE"]
     point = environ.get("COMP_POINT", "")
@@ -134,7 +134,7 @@ def mutants(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]
 
 def clusters(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
     """Complete the names of local clusters."""
-    from raftsim.local_cluster.state_folder import cluster_names
+    from raftsim.local_cluster.state_dir import cluster_names
 
     return starting_with(incomplete, cluster_names())
 
@@ -147,7 +147,7 @@ def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
     from raftsim.local_cluster.cluster import SELECTORS
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.state_folder import existing_cluster
+    from raftsim.local_cluster.state_dir import existing_cluster
 
     try:
         plan = load_plan(existing_cluster(ctx.params.get("name")))

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from raftsim.cli.arguments import scenario_arguments
-from raftsim.cli.arguments.scenario_arguments import seconds_of
+from raftsim.cli.arguments.scenario_arguments import duration_option
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
 
 if TYPE_CHECKING:
-    from raftsim.bughunt.sweep.subjects import Story, Swarm
+    from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
 
 MAX_SEEDS: Final = 1_000_000  # per sweep
 MAX_STORM_S: Final = 3600.0
@@ -22,21 +22,21 @@ MAX_STORM_S: Final = 3600.0
 SWARM: Final = "swarm"
 
 
-def subject_of(name: str, storm: str | None, mutant: str, machine: str) -> Swarm | Story:
+def load_subject(name: str, storm: str | None, mutant: str, machine: str) -> Swarm | ScenarioSubject:
     """Return the swarm or scenario that the arguments specify."""
     from raftsim.bughunt.swarm.swarm_run import STORM_S
-    from raftsim.bughunt.sweep.subjects import Story, Swarm
+    from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
 
     if name == SWARM:
-        scenario_arguments.check_clients_of(machine)
-        return Swarm(STORM_S if storm is None else seconds_of("storm", storm, MAX_STORM_S), mutant, machine)
+        scenario_arguments.check_machine_for_clients(machine)
+        return Swarm(STORM_S if storm is None else duration_option("storm", storm, MAX_STORM_S), mutant, machine)
     if storm is not None:
         click.get_current_context().fail("-storm only applies to the swarm: a scenario sets its own duration")
     (scenario,) = load_all([name], live=False, machine=machine)
-    return Story(scenario.file, scenario.text, mutant)
+    return ScenarioSubject(scenario.file, scenario.text, mutant)
 
 
-def seeds_of(text: str) -> range:
+def parse_seeds(text: str) -> range:
     """Parse the value of -seeds."""
     match = re.fullmatch(r"(\d{1,19})(?:\.\.(\d{1,19}))?", text)
     fail = click.get_current_context().fail

@@ -12,7 +12,7 @@ from raftsim.api_client.client import Client
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import F, option
 from raftsim.cli.arguments.output_options import TEMPLATE_HELP, form_of
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import is_terminal
 from raftsim.cli.printing.variable_output import JSON
 from raftsim.http.go_values import quote
@@ -72,7 +72,7 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
     """
     choices = (on_terminal, *others, JSON, _TEMPLATE)
 
-    def select_output(ctx: click.Context, _: click.Parameter, out: str | None) -> str | Form:
+    def select_output(ctx: click.Context, _: click.Parameter, out: str | None) -> str | OutputFormat:
         template = ctx.params.pop("go_template")
         form = form_of(ctx.params.pop("template"), as_json=ctx.params.pop("as_json"))
         if out == _TEMPLATE and not template:
@@ -80,7 +80,7 @@ def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
         if out != _TEMPLATE and template:
             raise Failure("-template can only be used with -out=go-template")
         if form is not None or template:
-            return form or Form(template)
+            return form or OutputFormat(template)
         return out or (on_terminal if is_terminal(sys.stdout) else JSON)
 
     def decorate(function: F) -> F:

@@ -12,7 +12,7 @@ from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.commands.acl_policy import policy
 from raftsim.cli.commands.acl_role import role
 from raftsim.cli.commands.acl_token import MAX_SECRET_BYTES, show_token, token
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 
 acl = GoGroup(
     "acl",
@@ -41,7 +41,7 @@ acl.add_command(token)
 @click.argument("path", metavar="<path>", default="")
 @document_options("Output the token as JSON.")
 @with_client("Error bootstrapping", writes=True)
-def bootstrap(client: Client, *, path: str, form: Form | None) -> None:
+def bootstrap(client: Client, *, path: str, form: OutputFormat | None) -> None:
     """Create the cluster's initial management token.
 
     You can only bootstrap a cluster once. To replace a lost token, see 'raftsim guide a-lost-management-token'.

@@ -13,7 +13,7 @@ from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form, show_answer, show_list
+from raftsim.cli.printing.output_format import OutputFormat, show_list, show_response
 from raftsim.cli.printing.tables import escaped, fields, format_kv
 from raftsim.http.go_values import quote
 from raftsim.http.nomad_errors import INVALID_POLICY_RULES
@@ -73,7 +73,7 @@ def apply(
 @policy.command("list", ("List the policies", "raftsim acl policy list"))
 @document_options("Output the policies as JSON.")
 @with_client("Error listing ACL policies")
-def list_policies(client: Client, *, form: Form | None) -> None:
+def list_policies(client: Client, *, form: OutputFormat | None) -> None:
     """List ACL policies.
 
     A client token can only see its own policies.
@@ -84,7 +84,7 @@ def list_policies(client: Client, *, form: Form | None) -> None:
 @policy.command("self", ("Show the policies of the token in NOMAD_TOKEN", "raftsim acl policy self"))
 @document_options("Output the policies as JSON.")
 @with_client("Error fetching policies")
-def show_self(client: Client, *, form: Form | None) -> None:
+def show_self(client: Client, *, form: OutputFormat | None) -> None:
     """List the current token's policies.
 
     A management token has no policies attached, so -json and -t list every policy instead.
@@ -102,11 +102,11 @@ def show_self(client: Client, *, form: Form | None) -> None:
 @click.argument("name", metavar="<name>")
 @document_options("Output the policy as JSON.")
 @with_client("Error fetching policy")
-def info(client: Client, *, name: str, form: Form | None) -> None:
+def info(client: Client, *, name: str, form: OutputFormat | None) -> None:
     """Show a policy and its rules."""
     policy = record(client.read(_POLICY + name))
     summary = format_kv(fields(policy, "Name", "Description", "CreateIndex", "ModifyIndex"))
-    show_answer(policy, form, f"{summary}\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
+    show_response(policy, form, f"{summary}\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
 
 
 @policy.command("delete", ("Delete a policy", "raftsim acl policy delete readers"))

@@ -11,7 +11,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form, show_answer, show_list
+from raftsim.cli.printing.output_format import OutputFormat, show_list, show_response
 from raftsim.cli.printing.tables import fields, format_kv
 
 _ROLE = "/v1/acl/role"
@@ -35,7 +35,9 @@ role = GoGroup(
 )
 @document_options("Output the role as JSON.")
 @with_client("Error creating ACL role", writes=True)
-def create(client: Client, *, name: str, description: str, policies: tuple[str, ...], form: Form | None) -> None:
+def create(
+    client: Client, *, name: str, description: str, policies: tuple[str, ...], form: OutputFormat | None
+) -> None:
     """Create a role.
 
     A role needs a name and at least one policy.
@@ -47,7 +49,7 @@ def create(client: Client, *, name: str, description: str, policies: tuple[str, 
 @role.command("list", ("List the roles", "raftsim acl role list"))
 @document_options("Output the roles as JSON.")
 @with_client("Error listing ACL roles")
-def list_roles(client: Client, *, form: Form | None) -> None:
+def list_roles(client: Client, *, form: OutputFormat | None) -> None:
     """List ACL roles.
 
     A client token can only see its own roles.
@@ -62,7 +64,7 @@ def list_roles(client: Client, *, form: Form | None) -> None:
 @option("by-name", help="Look up the role by name instead of by ID.")
 @document_options("Output the role as JSON.")
 @with_client("Error reading ACL role")
-def role_info(client: Client, *, id: str, by_name: bool, form: Form | None) -> None:
+def role_info(client: Client, *, id: str, by_name: bool, form: OutputFormat | None) -> None:
     """Show a role."""
     _show(record(client.read(f"{_ROLE}/name/{id}" if by_name else f"{_ROLE}/{id}")), form)
 
@@ -83,7 +85,7 @@ def update(
     description: str,
     policies: tuple[str, ...],
     no_merge: bool,
-    form: Form | None,
+    form: OutputFormat | None,
 ) -> None:
     """Update a role.
 
@@ -127,9 +129,9 @@ def _document(name: str, description: str, policies: tuple[str, ...]) -> dict[st
     return {"Name": name, "Description": description, "Policies": links}
 
 
-def _show(role: dict[str, Any], form: Form | None) -> None:
+def _show(role: dict[str, Any], form: OutputFormat | None) -> None:
     rows = [*fields(role, "ID", "Name", "Description"), ("Policies", _policies(role))]
-    show_answer(role, form, format_kv([*rows, *fields(role, "Create Index", "Modify Index")]))
+    show_response(role, form, format_kv([*rows, *fields(role, "Create Index", "Modify Index")]))
 
 
 def _policy_names(role: dict[str, Any]) -> list[str]:

@@ -14,7 +14,7 @@ from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form, show_list
+from raftsim.cli.printing.output_format import OutputFormat, show_list
 from raftsim.cli.printing.tables import fields, format_kv, format_list, go_text
 
 _TOKEN = "/v1/acl/token"
@@ -104,7 +104,7 @@ def create(
     role_names: tuple[str, ...],
     ttl: str,
     accessor: str,
-    form: Form | None,
+    form: OutputFormat | None,
 ) -> None:
     """Create a token.
 
@@ -129,7 +129,7 @@ def create(
 @token.command("list", ("List the tokens", "raftsim acl token list"))
 @document_options("Output the tokens as JSON.")
 @with_client("Error listing ACL tokens")
-def list_tokens(client: Client, *, form: Form | None) -> None:
+def list_tokens(client: Client, *, form: OutputFormat | None) -> None:
     """List all tokens, without their secrets."""
     show_list(records(client.read("/v1/acl/tokens")), form, "No tokens found", (*_COLUMNS, "Expired"), _row)
 
@@ -138,7 +138,7 @@ def list_tokens(client: Client, *, form: Form | None) -> None:
 @click.argument("accessor", metavar="<accessor id>")
 @document_options("Output the token as JSON.")
 @with_client("Error fetching token")
-def info(client: Client, *, accessor: str, form: Form | None) -> None:
+def info(client: Client, *, accessor: str, form: OutputFormat | None) -> None:
     """Show a token, including its secret."""
     show_token(record(client.read(f"{_TOKEN}/{accessor}")), form)
 
@@ -146,7 +146,7 @@ def info(client: Client, *, accessor: str, form: Form | None) -> None:
 @token.command("self", ("Show the token you're using", "raftsim acl token self"))
 @document_options("Output the token as JSON.")
 @with_client("Error fetching self token")
-def show_self(client: Client, *, form: Form | None) -> None:
+def show_self(client: Client, *, form: OutputFormat | None) -> None:
     """Show the current token."""
     show_token(record(client.read(f"{_TOKEN}/self")), form)
 
@@ -172,7 +172,7 @@ def update(
     policies: tuple[str, ...],
     role_ids: tuple[str, ...],
     role_names: tuple[str, ...],
-    form: Form | None,
+    form: OutputFormat | None,
 ) -> None:
     """Update a token.
 
@@ -207,7 +207,7 @@ def delete(client: Client, *, accessor: str) -> None:
     print(f"Token {accessor} successfully deleted")
 
 
-def show_token(token: dict[str, Any], form: Form | None) -> None:
+def show_token(token: dict[str, Any], form: OutputFormat | None) -> None:
     """Print a token as text, or in the format that `form` selects."""
     if form:
         form.show(token)

@@ -15,7 +15,7 @@ from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.measure.advice_inputs import (
     Measured,
     NoAdvice,
-    Wanted,
+    Requirements,
     parse_latency,
     parse_pause,
     parse_span,
@@ -96,13 +96,13 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
 
 def _requirements(
     source: Measured | None, latency: str, *, write: str, servers: int | None, failed: int, pause: str
-) -> Wanted:
+) -> Requirements:
     one_way = source.latency if source is not None and source.latency is not None else parse_latency(latency)
     default_write_s = (0.0, 0.0) if source is None else source.write_s
     pause_s = parse_pause(pause or PAUSE)
     if servers is None:
         servers = 3 if source is None else source.voters
-    return Wanted(
+    return Requirements(
         servers=servers,
         failed=failed,
         latency=one_way,

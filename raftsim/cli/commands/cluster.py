@@ -14,13 +14,13 @@ from raftsim.agent.process import DEAD
 from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.arguments.scenario_arguments import own_machine
+from raftsim.cli.arguments.scenario_arguments import custom_machine_settings
 from raftsim.cli.printing.cluster_output import export_line
 from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.state_folder import DEFAULT_NAME, cluster_dir, cluster_names, existing_cluster, only_cluster
+from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names, existing_cluster, only_cluster
 from raftsim.products.programs import adapter_of
 
 _LEADER_WAIT_S = 30.0
@@ -88,7 +88,7 @@ def start(*, name: str | None, **settings: Any) -> None:
         settings["data_dir"] = str(Path(settings["data_dir"]).absolute())
     settings = {key: value for key, value in settings.items() if value is not None}
     if "machine" in settings:
-        settings["config"] = own_machine(settings.pop("machine"))
+        settings["config"] = custom_machine_settings(settings.pop("machine"))
     if not name and not settings:
         name = _drill_cluster() or only_cluster()
     name = name or DEFAULT_NAME

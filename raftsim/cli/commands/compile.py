@@ -11,7 +11,7 @@ from raftsim.bughunt.compare_builds import check_same_digests
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.compiled_form import builds_folder
 from raftsim.cli.printing.progress import Progress
-from raftsim.local_cluster.state_folder import unwritable
+from raftsim.local_cluster.state_dir import unwritable
 
 
 @command(

@@ -53,7 +53,7 @@ def validate(*, paths: tuple[str, ...]) -> int:
         problems += [
             f"Error loading configuration from {path}: {problem}" for layer in path_layers for problem in layer.problems
         ]
-        if not any(layer.said or layer.problems for layer in path_layers):
+        if not any(layer.values or layer.problems for layer in path_layers):
             print(f"No configuration loaded from {path}", file=sys.stderr)
         layers += path_layers
     if problems:
@@ -64,13 +64,15 @@ def validate(*, paths: tuple[str, ...]) -> int:
     try:
         built = build(resolved, dev=False)
         host_warnings = [
-            f"{setting.not_here} (may be valid on another host)"
-            for setting in resolved.said.values()
-            if setting.not_here
+            f"{setting.address_error} (may be valid on another host)"
+            for setting in resolved.values.values()
+            if setting.address_error
         ]
         warnings = (*built.warnings, *host_warnings)
-        by_host = "name" not in resolved.said and any(server.name for server in built.servers)
-        listed_self(built, anywhere=by_host or any("{{" in str(setting.written) for setting in resolved.said.values()))
+        by_host = "name" not in resolved.values and any(server.name for server in built.servers)
+        listed_self(
+            built, anywhere=by_host or any("{{" in str(setting.written) for setting in resolved.values.values())
+        )
     except ConfigError as error:
         raise Failure("\n".join([*_format_warnings(warnings), str(error), "Configuration is invalid"])) from None
     for warning in _format_warnings(warnings):
@@ -99,7 +101,7 @@ def show(*, config: tuple[str, ...], dev: bool, origin: bool, as_json: bool, **v
     with failing(ConfigError, "Error loading configuration"):
         resolved = resolve(read_all(paths, flags))
         build(resolved, dev=dev)
-    values_by_key = {key: resolved.said[key] for key in KEYS if key in resolved.said}
+    values_by_key = {key: resolved.values[key] for key in KEYS if key in resolved.values}
     print(_as_json(values_by_key, origin=origin) if as_json else _as_text(values_by_key, origin=origin))
     return 0
 

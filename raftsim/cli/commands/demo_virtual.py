@@ -31,23 +31,27 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None) -> N
     from raftsim.local_cluster.cluster_spec import make_plan
     from raftsim.scenario.interactive.http_ports import HttpPorts
     from raftsim.scenario.interactive.time_travel import RewindableCluster
-    from raftsim.scenario.language.load import drawn
+    from raftsim.scenario.language.load import resolve_vary
     from raftsim.scenario.language.read_cluster import MAX_NODES
-    from raftsim.scenario.language.read_scenario import headed
-    from raftsim.scenario.library import shell_word
-    from raftsim.scenario.model.scenario_model import Cluster
+    from raftsim.scenario.language.read_scenario import scenario_from_head
+    from raftsim.scenario.library import shell_quote
+    from raftsim.scenario.model.scenario_model import ScenarioCluster
 
     seed = randbelow(1 << 32) if seed is None else seed
     if file:
-        scenario = drawn(load_all([file], live=False, machine=spec.machine)[0], seed)
+        scenario = resolve_vary(load_all([file], live=False, machine=spec.machine)[0], seed)
         plan = make_plan(replace(spec, nodes=scenario.cluster.nodes), Path())
     elif spec.nodes > MAX_NODES:
         raise Failure(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {spec.nodes}")
     else:
         plan = make_plan(spec, Path())
         machine_setting = {"machine": spec.machine} if spec.machine else {}
-        cluster = Cluster(tuple(node.name for node in plan.nodes), raft_protocol=spec.raft_protocol, acl=spec.acl)
-        scenario = replace(headed({"name": "demo", "disks": {"form": "bytes"}, **machine_setting}, ""), cluster=cluster)
+        cluster = ScenarioCluster(
+            tuple(node.name for node in plan.nodes), raft_protocol=spec.raft_protocol, acl=spec.acl
+        )
+        scenario = replace(
+            scenario_from_head({"name": "demo", "disks": {"form": "bytes"}, **machine_setting}, ""), cluster=cluster
+        )
     http_ports = {name: node.http_port for name, node in zip(scenario.cluster.names, plan.nodes, strict=False)}
 
     def print_line(line: Line) -> None:
@@ -55,7 +59,7 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None) -> N
 
     def print_verdict(report: Report) -> None:
         if file or report.reason:
-            replay_command = f"raftsim run {shell_word(report.file)} -seed={seed}"
+            replay_command = f"raftsim run {shell_quote(report.file)} -seed={seed}"
             print("\n".join(run_output.verdict_lines(report, replay_command)), flush=True)
 
     try:

@@ -7,7 +7,7 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.trace.cause_chain import Chain, pick
+from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.comparison import first_difference
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.sentences import event_line
@@ -67,5 +67,5 @@ def _with_causes(path: str, record: Record, common: Chain) -> list[Record]:
     The causes precede the first difference, so they can be read from either file.
     """
     causes = common.back_from(record.cause)[:MAX_CAUSES] if record.cause is not None else []
-    records = pick(path, set(causes))
+    records = read_records(path, set(causes))
     return [record, *(records[seq] for seq in causes)]

@@ -14,7 +14,7 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.cli.arguments.scenario_arguments import on_option, seconds_of
+from raftsim.cli.arguments.scenario_arguments import duration_option, on_option
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.signals import unwind_on_signals
 from raftsim.scenario import titles
@@ -22,7 +22,7 @@ from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
 
 if TYPE_CHECKING:
-    from raftsim.ops.drill.session import Course, Drill
+    from raftsim.ops.drill.session import Drill, DrillRecord
     from raftsim.scenario.model.scenario_model import Scenario
 
 RECOVERED: Final = 0
@@ -65,11 +65,11 @@ def drill(
     and 130 after Ctrl-C, which also deletes the cluster.
     """
     from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.state_folder import cluster_dir
+    from raftsim.local_cluster.state_dir import cluster_dir
     from raftsim.ops.drill import session as drills
     from raftsim.scenario.live.on_product import on_product
 
-    limit_s = seconds_of("limit", limit, MAX_LIMIT_S)
+    limit_s = duration_option("limit", limit, MAX_LIMIT_S)
     seed = randbelow(1 << 32) if seed is None else seed
     loaded = on_product(_load_drill(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
     if scenario is None:
@@ -82,7 +82,7 @@ def drill(
         directory = cluster_dir(f"drill-{http_port or os.getpid()}")
         with drills.drill(loaded, seed, directory, http_port, rpc_port) as running:
             _show_instructions(running, limit)
-            course = running.wreck()
+            course = running.inject_faults()
             running.wait(course, limit_s)
             return _show_debrief(running, loaded, course, seed, as_json=as_json)
     except drills.NoDrill as error:
@@ -102,20 +102,20 @@ def _load_drill(scenario: str, on: str) -> Scenario:
     try:
         find(scenario)
     except BadScenario as error:
-        raise _invalid_drill(f"{scenario}: {error.told()}", on) from None
+        raise _invalid_drill(f"{scenario}: {error.summary()}", on) from None
     (loaded,) = load_all([scenario], live=False)
     return loaded
 
 
 def _invalid_drill(reason: str, on: str) -> Failure:
-    from raftsim.ops.drill.session import suited
+    from raftsim.ops.drill.session import available_drills
 
-    return Failure(f"{reason}\nAvailable drills: {', '.join(suited(on))}", code=BAD_INPUT)
+    return Failure(f"{reason}\nAvailable drills: {', '.join(available_drills(on))}", code=BAD_INPUT)
 
 
 def _show_instructions(running: Drill, limit: str) -> None:
     from raftsim.cli.printing.cluster_output import export_line
-    from raftsim.local_cluster.state_folder import cluster_names
+    from raftsim.local_cluster.state_dir import cluster_names
     from raftsim.ops.drill.session import first_address
     from raftsim.scenario.live.on_product import product_of
 
@@ -134,16 +134,16 @@ def _show_instructions(running: Drill, limit: str) -> None:
     print("\n".join(lines), file=sys.stderr, flush=True)
 
 
-def _show_debrief(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_json: bool) -> int:
+def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed: int, *, as_json: bool) -> int:
     from raftsim.base.manual import guide_to
-    from raftsim.local_cluster.history import moments
+    from raftsim.local_cluster.history import read_history
     from raftsim.ops.drill.debrief import debrief, summary_lines
     from raftsim.ops.drill.session import MARK
 
     cluster = running.cluster
     result = debrief(
         course,
-        moments(cluster.directory, cluster.plan),
+        read_history(cluster.directory, cluster.plan),
         time.time(),
         MARK,
         unseen=scenario.cluster.product.title if scenario.on else "",
@@ -155,4 +155,4 @@ def _show_debrief(running: Drill, scenario: Scenario, course: Course, seed: int,
         print("\n".join(summary_lines(result)))
         if topic := guide_to(scenario.name):
             print(f"\nRead more: raftsim guide {topic}")
-    return NOT_RECOVERED if course.mended is None else RECOVERED
+    return NOT_RECOVERED if course.repaired_at is None else RECOVERED

@@ -11,11 +11,11 @@ from raftsim.cli.arguments.file_arguments import bad_traces, check_writable, wri
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.log_files import are_logs, explain_logs
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form
-from raftsim.trace.cause_chain import Chain, pick
+from raftsim.cli.printing.output_format import OutputFormat
+from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
-from raftsim.trace.sentences import event_line, printable, root
+from raftsim.trace.sentences import event_line, printable, root_cause_text
 from raftsim.trace.server_names import Names
 
 
@@ -33,7 +33,7 @@ from raftsim.trace.server_names import Names
 @option("report", value="FILE", help="Save the incidents as an HTML report, with the same view as 'raftsim ui'.")
 @document_options("Output the incidents as JSON.")
 def explain(
-    *, files: tuple[str, ...], anonymize: bool, scenario: str | None, report: str | None, form: Form | None
+    *, files: tuple[str, ...], anonymize: bool, scenario: str | None, report: str | None, form: OutputFormat | None
 ) -> None:
     """Analyze server logs or a trace.
 
@@ -65,7 +65,7 @@ def explain(
 
 
 def _explain_logs(
-    files: Sequence[str], *, anonymize: bool, scenario: str | None, report: str | None, form: Form | None
+    files: Sequence[str], *, anonymize: bool, scenario: str | None, report: str | None, form: OutputFormat | None
 ) -> None:
     from raftsim.ops.logs import answers, timeline_page
 
@@ -111,7 +111,7 @@ def _causes(file: str, event: int) -> Iterator[str]:
     if event > len(chain):
         raise Failure(f"event {event} not found: {file} has only {len(chain)} events", code=BAD_INPUT)
     event_numbers = chain.back_from(event)
-    records = pick(file, set(event_numbers))
+    records = read_records(file, set(event_numbers))
     for number in event_numbers:
         yield event_line(records[number], names)
-    yield f"{'':17} {root(records[event_numbers[-1]])}"
+    yield f"{'':17} {root_cause_text(records[event_numbers[-1]])}"

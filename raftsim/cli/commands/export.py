@@ -14,10 +14,10 @@ from typing import IO, Final
 import click
 
 from raftsim.base.errors import BAD_INPUT, failing
-from raftsim.cli.arguments.file_arguments import bad_traces, refuse_input_as_output
+from raftsim.cli.arguments.file_arguments import bad_traces, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.machine.variable_commands import decode_command
-from raftsim.trace.export.histories import NoRegister
+from raftsim.trace.export.histories import UnsupportedHistory
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.server_names import Names
 
@@ -66,9 +66,9 @@ def export(*, form: str, file: str, key: str, out: str | None) -> None:
         click.get_current_context().fail(f'Unknown format "{form}". Supported formats: {", ".join(_FORMATS)}')
     if key and form != "edn":
         click.get_current_context().fail("-key only works with the edn format")
-    refuse_input_as_output([file], {"out": out})
+    reject_input_as_output([file], {"out": out})
     with bad_traces(), TemporaryFile("w+", encoding="utf-8", errors="backslashreplace", newline="") as text:
-        with failing(NoRegister, file):
+        with failing(UnsupportedHistory, file):
             if not _convert(form, file, key, text, None):
                 _convert(form, file, key, text, Names.of(file))
         text.seek(0)

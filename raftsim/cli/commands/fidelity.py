@@ -21,7 +21,7 @@ from raftsim.scenario.load_by_name import load_all
 
 if TYPE_CHECKING:
     from raftsim.measure.fidelity import Comparison
-    from raftsim.measure.product_fidelity import Course
+    from raftsim.measure.product_fidelity import RunSummary
 
 MAX_RATIO: Final = 1.5  # the largest ratio of medians that still counts as a match
 INCONCLUSIVE: Final = 3
@@ -119,7 +119,7 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
             product = scenario.cluster.product.name
             unsupported = impossible(scenario)
             comparison = compare_with_product(scenario, () if unsupported else seeds, slack, progress.show)
-            runs_by_mode = comparison.courses
+            runs_by_mode = comparison.runs
             for mode, seed, outcome in comparison.failures:
                 has_failed = True
                 notes.append(f"{name}, {mode} {product}, seed {seed}: {outcome.reason}")
@@ -140,12 +140,12 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > MAX_RATIO)
 
 
-def _pause_s(runs: Sequence[Course]) -> float:
+def _pause_s(runs: Sequence[RunSummary]) -> float:
     """Return the median write downtime of the passing runs, or 0 if none passed."""
     return median([run.pause_s for run in runs if not run.reason] or [0.0])
 
 
-def _cells(runs: Sequence[Course]) -> tuple[str, ...]:
+def _cells(runs: Sequence[RunSummary]) -> tuple[str, ...]:
     passed = [run for run in runs if not run.reason]
     pause_s = _pause_s(runs)
     if any(run.lost for run in runs):

@@ -56,7 +56,7 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     from raftsim.bughunt.shrink.inevitable import Search
     from raftsim.bughunt.shrink.shrinker import DoesNotFail
     from raftsim.scenario.language.load import PROGRAM
-    from raftsim.scenario.language.overrides import text_from_here
+    from raftsim.scenario.language.overrides import with_resolved_machine_path
 
     check_mutant(mutant)
     (loaded,) = load_all([scenario], live=False)
@@ -66,7 +66,7 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
         )
     with failing(DoesNotFail, scenario, code=NO_FAILURE), Progress() as progress:
         play = package(mutant).module("bughunt.shrink.other_future").play
-        search = Search(text_from_here(loaded.text, loaded.file), seed, play, progress.show)
+        search = Search(with_resolved_machine_path(loaded.text, loaded.file), seed, play, progress.show)
         moments = search.run()
     if as_json:
         print(json.dumps(_to_json(search, moments)))
@@ -96,7 +96,7 @@ def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: 
     from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
     from raftsim.scenario.record_replay import play_traced
-    from raftsim.trace.cause_chain import pick
+    from raftsim.trace.cause_chain import read_records
     from raftsim.trace.sentences import event_line
     from raftsim.trace.server_names import Names
 
@@ -104,7 +104,7 @@ def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: 
         trace = str(Path(directory) / "run.jsonl")
         play_traced(scenario, seed, lambda _: None, trace, player(mutant), mutant)
         names = Names.of(trace)
-        records = pick(trace, range(last.events, doomed.events + 1))
+        records = read_records(trace, range(last.events, doomed.events + 1))
     before, *after = (event_line(record, names) for record in records.values())
     condition = (
         "if the remaining steps are skipped"

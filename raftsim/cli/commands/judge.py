@@ -8,7 +8,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.grader.judge_file import Rules, judge_file
+from raftsim.grader.check_file import Rules, check_file
 from raftsim.report.linearizability_section import plain_verdict
 from raftsim.trace.sentences import printable
 
@@ -46,7 +46,7 @@ def judge(*, file: str, as_json: bool) -> int:
     The exit code is 0 if the history is linearizable and all invariants hold, 1 if either check fails, 2 if the file is
     incomplete or corrupt, and 3 if the history is too complex to decide or an invariant couldn't be fully checked.
     """
-    clients, invariants = judge_file(file)
+    clients, invariants = check_file(file)
     result = plain_verdict(clients)
     if as_json:
         print(json.dumps(result | ({} if invariants is None else {"rules": invariants})))

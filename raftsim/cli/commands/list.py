@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 from itertools import chain
 
-from raftsim.base.data_files import shipped
+from raftsim.base.data_files import bundled_directory
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.tables import columnize, show_json
-from raftsim.scenario.titles import TITLES, checksum, described
+from raftsim.scenario.titles import TITLES, checksum, summarize
 
 
 @command(
@@ -25,12 +25,17 @@ def list_(*, as_json: bool) -> None:
     Scenarios in ./scenarios come first, followed by the bundled scenarios and their groups. To run any other file, pass
     its path to 'raftsim run'.
     """
-    from raftsim.scenario.library import FOLDER, groups, is_own, names
+    from raftsim.scenario.library import DIRECTORY, groups, is_user_scenario, names
 
-    stored = json.loads((shipped(FOLDER) / TITLES).read_bytes())
+    stored = json.loads((bundled_directory(DIRECTORY) / TITLES).read_bytes())
     grouped = groups()
     scenarios = [
-        {"name": name, "file": str(path), "own": is_own(path), **(stored.get(checksum(path)) or described(name))}
+        {
+            "name": name,
+            "file": str(path),
+            "own": is_user_scenario(path),
+            **(stored.get(checksum(path)) or summarize(name)),
+        }
         for name, path in chain(names().items(), *(group.items() for group in grouped.values()))
     ]
     if as_json:

@@ -11,8 +11,8 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
-from raftsim.cli.arguments.scenario_arguments import check_mutant, seconds_of
-from raftsim.cli.arguments.sweep_arguments import MAX_STORM_S, seeds_of
+from raftsim.cli.arguments.scenario_arguments import check_mutant, duration_option
+from raftsim.cli.arguments.sweep_arguments import MAX_STORM_S, parse_seeds
 from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing import help_text
 from raftsim.cli.printing.progress import Progress
@@ -86,10 +86,15 @@ def mutants(
         rows = [_entry(mutant) for mutant in selected]
     elif search:
         rows = _search(
-            selected, seeds_of(seeds or "0..4999"), repetitions, seconds_of("storm", storm, MAX_STORM_S), correct, j
+            selected,
+            parse_seeds(seeds or "0..4999"),
+            repetitions,
+            duration_option("storm", storm, MAX_STORM_S),
+            correct,
+            j,
         )
     else:
-        rows = _run_reproducers(selected, seeds_of(seeds or "0..2"), j)
+        rows = _run_reproducers(selected, parse_seeds(seeds or "0..2"), j)
     if as_json:
         show_json(rows)
     elif markdown:
@@ -122,9 +127,9 @@ def _entry(mutant: Mutant) -> Row:
 
 def _run_reproducers(selected: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     """Run each mutant's reproducer with these seeds."""
-    from raftsim.bughunt.mutants.run_with_mutant import trap_fault
+    from raftsim.bughunt.mutants.run_with_mutant import check_trap
 
-    problems = _run_parallel(jobs, {mutant.id: (trap_fault, mutant.id, seeds) for mutant in selected})
+    problems = _run_parallel(jobs, {mutant.id: (check_trap, mutant.id, seeds) for mutant in selected})
     return [
         {
             "Mutant": mutant.id,
@@ -216,4 +221,4 @@ def _cell(value: object) -> str:
 
 def _describe(mutant: Mutant) -> str:
     title = f"{mutant.id} ({mutant.number}): {mutant.title}"
-    return f"{title}\n\n{help_text.prose(mutant.story)}\n\n  Source: {mutant.source}\n"
+    return f"{title}\n\n{help_text.prose(mutant.description)}\n\n  Source: {mutant.source}\n"

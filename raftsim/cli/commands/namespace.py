@@ -11,7 +11,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form, show_list
+from raftsim.cli.printing.output_format import OutputFormat, show_list
 from raftsim.cli.printing.tables import fields, format_kv, show_json
 
 _PATH = "/v1/namespace"
@@ -33,7 +33,7 @@ namespace = GoGroup(
 @namespace.command("list", ("List the namespaces", "raftsim namespace list"))
 @document_options("Output the namespaces as JSON.")
 @with_client("Error retrieving namespaces")
-def list_namespaces(client: Client, *, form: Form | None) -> None:
+def list_namespaces(client: Client, *, form: OutputFormat | None) -> None:
     """List namespaces that have a description or variables."""
     show_list(records(client.read("/v1/namespaces")), form, "No namespaces found", ("Name", "Description"))
 

@@ -60,12 +60,12 @@ def new(*, name: str) -> None:
     directory exists, and otherwise to the current directory.
     """
     from raftsim.scenario.language.read_scenario import NAME
-    from raftsim.scenario.library import FOLDER
+    from raftsim.scenario.library import DIRECTORY
 
     name = name.removesuffix(".yaml")
     if not NAME.fullmatch(name):
         raise Failure(f"a scenario name can only contain a-z, 0-9, and '-', got {name!r}", code=BAD_INPUT)
-    path = Path(FOLDER if Path(FOLDER).is_dir() else "", f"{name}.yaml")
+    path = Path(DIRECTORY if Path(DIRECTORY).is_dir() else "", f"{name}.yaml")
     write_new(path, _TEMPLATE.format(name=name))
     print(f"Wrote {path}")
     print(f"Run it: raftsim run {path}")

@@ -8,7 +8,7 @@ from raftsim.api_client.client import UNEXPECTED_RESPONSE, ApiError, Client, rec
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form, show_answer
+from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import format_list, go_text
 
 _CONFIGURATION = "/v1/operator/autopilot/configuration"
@@ -58,10 +58,10 @@ autopilot = GoGroup(
 @option("stale", help="Allow any server to respond from its local state, which may be stale.")
 @document_options("Output the configuration as JSON.")
 @with_client("Error querying Autopilot configuration")
-def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
+def get_config(client: Client, *, stale: bool, form: OutputFormat | None) -> None:
     """Show the autopilot configuration."""
     config = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
-    show_answer(config, form, "\n".join(f"{key} = {go_text(config.get(key, ''))}" for key in _KEYS))
+    show_response(config, form, "\n".join(f"{key} = {go_text(config.get(key, ''))}" for key in _KEYS))
 
 
 @autopilot.command(
@@ -129,7 +129,7 @@ def set_config(client: Client, **settings: Any) -> int:
 )
 @document_options("Output the health report as JSON.")
 @with_client("Error querying Autopilot configuration")
-def health(client: Client, *, form: Form | None) -> None:
+def health(client: Client, *, form: OutputFormat | None) -> None:
     """Show server health as seen by the leader.
 
     If any server is unhealthy, the command fails and includes the response in the error message. Run 'raftsim why
@@ -143,7 +143,7 @@ def health(client: Client, *, form: Form | None) -> None:
         "Servers: ",
         format_list([_COLUMNS, *(tuple(_cell(server, key) for key in _COLUMNS) for server in servers)]),
     ]
-    show_answer(cluster_health, form, "\n".join(lines))
+    show_response(cluster_health, form, "\n".join(lines))
 
 
 def _cell(server: dict[str, Any], key: str) -> str:

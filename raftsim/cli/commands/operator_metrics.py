@@ -8,7 +8,7 @@ from raftsim.api_client.client import Client
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 
 _METRICS = "/v1/metrics"
 
@@ -27,7 +27,7 @@ _METRICS = "/v1/metrics"
 )
 @document_options("Output the metrics as JSON, indented by four spaces.")
 @with_client("Error getting metrics")
-def metrics(client: Client, *, pretty: bool, format: str | None, form: Form | None) -> None:
+def metrics(client: Client, *, pretty: bool, format: str | None, form: OutputFormat | None) -> None:
     """Print a server's metrics exactly as it returns them."""
     if form:
         form.show(client.read(_METRICS))

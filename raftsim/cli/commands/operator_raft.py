@@ -13,7 +13,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, Lazy, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form, show_answer
+from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
 
@@ -85,14 +85,14 @@ def _peer_selector(id: str, address: str, error: str, peer: str) -> tuple[str, s
 )
 @document_options("Output the configuration as JSON.")
 @with_client("Failed to retrieve raft configuration")
-def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
+def list_peers(client: Client, *, stale: bool, form: OutputFormat | None) -> None:
     """Show the current Raft peer configuration.
 
     A dead server stays in the configuration, and counts toward the quorum size, until it's removed.
     """
     reply = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
     servers = records(reply.get("Servers"))
-    show_answer(reply, form, peers_table(servers))
+    show_response(reply, form, peers_table(servers))
 
 
 @raft.command(
@@ -103,7 +103,7 @@ def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
 @_peer_options("Remove")
 @document_options("Output the removed server as JSON.")
 @with_client("Error removing peer", writes=True)
-def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
+def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: OutputFormat | None) -> None:
     """Remove a server from the Raft configuration.
 
     A server that is permanently lost without leaving the cluster is still a member. Removing it shrinks the quorum, so
@@ -115,7 +115,7 @@ def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: Form |
         client.write("DELETE", _PEER, id=peer_id)
     else:
         _remove_by_address(client, peer_address)
-    show_answer({"Removed": {"ID" if peer_id else "Address": value}}, form, f"Removed peer with {key} {quote(value)}")
+    show_response({"Removed": {"ID" if peer_id else "Address": value}}, form, f"Removed peer with {key} {quote(value)}")
 
 
 def _remove_by_address(client: Client, address: str) -> None:
@@ -246,7 +246,7 @@ def _id_of(servers: list[dict[str, Any]], name: str) -> str:
 @_peer_options("Transfer leadership to")
 @document_options("Output the old and new leaders as JSON.")
 @with_client("Error transferring leadership to peer", writes=True)
-def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
+def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form: OutputFormat | None) -> None:
     """Transfer leadership to another voter.
 
     The leader briefly rejects new writes, sends the target any entries it's missing, and tells it to start an election.
@@ -255,7 +255,7 @@ def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form
     """
     key, value = _peer_selector(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
     reply = client.write("PUT", "/v1/operator/raft/transfer-leadership", **{key: value})
-    show_answer(reply, form, f"Transferred leadership to peer with {key} {quote(value)}")
+    show_response(reply, form, f"Transferred leadership to peer with {key} {quote(value)}")
 
 
 @raft.command(
@@ -274,7 +274,7 @@ def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form
 @option("trailing-bytes", value="<n>", default="", help="Limit the trailing entries to this many bytes.")
 @document_options("Output the policy as JSON.")
 @with_client(writes=True)
-def compaction(client: Client, *, form: Form | None, **values: str) -> None:
+def compaction(client: Client, *, form: OutputFormat | None, **values: str) -> None:
     """Show or change a server's log compaction policy.
 
     The policy controls when the server takes snapshots and how much of its log it keeps. A change applies to a single
@@ -284,7 +284,7 @@ def compaction(client: Client, *, form: Form | None, **values: str) -> None:
     changes = {_KEYS[name]: _number(name, value) for name, value in values.items() if value}
     with reported("Error changing the policy" if changes else "Error reading the policy"):
         policy = record(client.write("PUT", _COMPACTION, changes) if changes else client.read(_COMPACTION))
-    show_answer(
+    show_response(
         policy, form, columnize([("Policy", "Value"), *((name, str(policy.get(name, ""))) for name in _KEYS.values())])
     )
 
@@ -312,9 +312,9 @@ def peers_json(client: Client, *, data_dir: str) -> None:
     You can query a running server even if there's no leader.
     """
     from raftsim.cli.commands.operator_raft_data_dir import warn
-    from raftsim.ops.data_directory import inspected, stored_members
+    from raftsim.ops.data_directory import inspect_data_directory, stored_members
 
-    members = stored_members(inspected(Path(data_dir))) if data_dir else _live_members(client)
+    members = stored_members(inspect_data_directory(Path(data_dir))) if data_dir else _live_members(client)
     omitted = []
     if all(member.id == member.address for member in members):  # Raft protocol 2
         lines = [json.dumps(member.id) for member in members if member.voter]

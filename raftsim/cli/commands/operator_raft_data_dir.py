@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.ops.data_directory import entry_contents, inspected, state_at
+from raftsim.ops.data_directory import entry_contents, inspect_data_directory, state_at
 
 _LOG_TYPES: Final = ("LogNoop", "LogCommand", "LogConfiguration", "LogRestoreStep")  # indexed by entry kind
 
@@ -23,7 +23,7 @@ def info(*, path: Path) -> None:
     The path can be the data directory itself, or its server or server/raft subdirectory. This command is read-only, and
     works whether the server is running or stopped.
     """
-    inspection = inspected(path)
+    inspection = inspect_data_directory(path)
     print(f"path:        {inspection.path}")
     print(f"length:      {len(inspection.restored.entries)}")
     print(f"first index: {inspection.first_index}")
@@ -44,7 +44,7 @@ def logs(*, path: Path, pretty: bool) -> None:
     The output includes uncommitted entries. Entries covered by a snapshot may be missing. This command is read-only,
     and works whether the server is running or stopped.
     """
-    inspection = inspected(path)
+    inspection = inspect_data_directory(path)
     warnings = list(inspection.notes)
     for index, entry in enumerate(inspection.restored.entries, inspection.restored.base_index + 1):
         document: dict[str, Any] = {"LogType": _LOG_TYPES[entry.kind], "Term": entry.term, "Index": index}
@@ -71,7 +71,7 @@ def state(*, path: Path, last_index: int) -> None:
     The state is the latest snapshot plus all later log entries, including uncommitted ones. This command is read-only,
     and works whether the server is running or stopped.
     """
-    inspection = inspected(path)
+    inspection = inspect_data_directory(path)
     _print_json(state_at(inspection, min(last_index or inspection.last_index, inspection.last_index)), pretty=True)
     warn(inspection.notes)
 

@@ -12,7 +12,7 @@ from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.arguments.variable_options import check_index_option
-from raftsim.cli.printing.output_format import Form, show_answer
+from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import fields, format_kv
 from raftsim.machine.scheduler_config import ALGORITHMS
 
@@ -46,7 +46,7 @@ scheduler = GoGroup(
 )
 @document_options("Output the response as JSON.")
 @with_client("Error querying scheduler configuration")
-def get_config(client: Client, *, form: Form | None) -> None:
+def get_config(client: Client, *, form: OutputFormat | None) -> None:
     """Show the stored scheduler configuration."""
     reply = record(client.read(_CONFIGURATION))
     config = record(reply.get("SchedulerConfig"))
@@ -55,7 +55,9 @@ def get_config(client: Client, *, form: Form | None) -> None:
     for switches, values in (_SWITCHES, config), (_PREEMPTION, preemption):
         rows += [(title, str(bool(values.get(key))).lower()) for title, key in switches.values()]
     rows += fields(config, "Modify Index")
-    show_answer({**reply, "LastIndex": 0, "RequestTime": 0}, form, format_kv(rows))  # Nomad's CLI adds these two keys.
+    show_response(
+        {**reply, "LastIndex": 0, "RequestTime": 0}, form, format_kv(rows)
+    )  # Nomad's CLI adds these two keys.
 
 
 def _switch_options(function: F) -> F:

@@ -17,7 +17,7 @@ from raftsim.base.private_files import owner_only
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import columnize, format_kv
 from raftsim.http.go_values import quote
 from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file
@@ -111,7 +111,7 @@ def restore(client: Client, *, file: str) -> None:
 )
 @document_options("Output the summary as JSON.")
 @click.argument("file", metavar="<filename>")
-def inspect(*, file: str, form: Form | None) -> None:
+def inspect(*, file: str, form: OutputFormat | None) -> None:
     """Verify a snapshot and summarize its contents.
 
     This checks the entire file, then shows its index, its term, and the count and size of each type of object.

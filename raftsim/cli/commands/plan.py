@@ -12,7 +12,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
+from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.arguments.scenario_arguments import do_option
 from raftsim.cli.printing.progress import Progress
@@ -96,10 +96,10 @@ def plan(
 
     if report is not None:
         check_report_file(report)
-        refuse_input_as_output([scenario], {"report": str(Path(report).with_suffix(".json"))})
+        reject_input_as_output([scenario], {"report": str(Path(report).with_suffix(".json"))})
     if out:
         check_writable("out", out)
-    refuse_input_as_output([scenario], {"out": out, "report": report})
+    reject_input_as_output([scenario], {"out": out, "report": report})
     loaded = read_plan(scenario, do)
     with Progress() as progress:
         assess_plan = partial(
@@ -135,9 +135,9 @@ def _write(example: Example, out: str) -> str:
 
     Returns the path, or an empty string if the file can't be written.
     """
-    from raftsim.local_cluster.state_folder import state_folder
+    from raftsim.local_cluster.state_dir import state_dir
 
-    path = Path(out) if out else state_folder() / "plans" / f"{example.name}.yaml"
+    path = Path(out) if out else state_dir() / "plans" / f"{example.name}.yaml"
     try:
         if not out:
             path.parent.mkdir(parents=True, exist_ok=True)

@@ -50,8 +50,8 @@ def record(*, name: str | None, file: str) -> None:
     """
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.history import moments
-    from raftsim.local_cluster.state_folder import existing_cluster
+    from raftsim.local_cluster.history import read_history
+    from raftsim.local_cluster.state_dir import existing_cluster
     from raftsim.ops.record_cluster import ScenarioFromLog
 
     with failing(ClusterError, code=UNREACHABLE):
@@ -59,8 +59,8 @@ def record(*, name: str | None, file: str) -> None:
         plan = load_plan(directory)
     if plan.spec.program:
         raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)
-    recording = ScenarioFromLog(plan, moments(directory, plan))
-    if not recording.deeds:
+    recording = ScenarioFromLog(plan, read_history(directory, plan))
+    if not recording.action_count:
         raise Failure(
             f"nothing to record: no actions have been taken on cluster {directory.name}",
             "try 'raftsim cluster node kill leader' first",
@@ -71,8 +71,8 @@ def record(*, name: str | None, file: str) -> None:
         print(text, end="")
         return
     write_new(file, text)
-    noun = "actions" if recording.deeds > 1 else "action"
-    print(f"Wrote {file} ({recording.deeds} {noun}). Run it: raftsim run {shlex.quote(file)}")
+    noun = "actions" if recording.action_count > 1 else "action"
+    print(f"Wrote {file} ({recording.action_count} {noun}). Run it: raftsim run {shlex.quote(file)}")
 
 
 def _text(recording: ScenarioFromLog, plan: Plan, name: str) -> str:

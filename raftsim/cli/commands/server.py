@@ -11,7 +11,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
 
@@ -35,7 +35,7 @@ server = GoGroup(
 @option("detailed", help="Alias for -verbose.")
 @document_options("Output the members as JSON.")
 @with_client("Error querying servers")
-def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None) -> None:
+def members(client: Client, *, verbose: bool, detailed: bool, form: OutputFormat | None) -> None:
     """List the servers and their status, as seen by one server.
 
     A server is alive if it has sent a message in the last few seconds, and failed otherwise. A server that's no longer

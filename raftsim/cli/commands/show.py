@@ -34,7 +34,7 @@ def show(*, scenario: str, seed: int) -> int:
     raftsim runs the scenario in virtual time to produce the timeline. The exit code is the same as for 'raftsim run'.
     """
     from raftsim.base.manual import guide_to
-    from raftsim.scenario.library import shell_word
+    from raftsim.scenario.library import shell_quote
     from raftsim.scenario.runner import play_simulated
 
     (loaded,) = load_all([scenario], live=False)
@@ -47,7 +47,7 @@ def show(*, scenario: str, seed: int) -> int:
     if loaded.paper:
         print(fill(loaded.paper, columns))
     print("\n" + "\n".join(timeline.lines(columns)) + f"\n\n{text_timeline.LEGEND}\n")
-    print("\n".join(run_output.verdict_lines(report, f"raftsim run {shell_word(loaded.file)} -seed={seed}")))
+    print("\n".join(run_output.verdict_lines(report, f"raftsim run {shell_quote(loaded.file)} -seed={seed}")))
     if topic := guide_to(Path(loaded.file).stem):
         print(f"Read more: raftsim guide {topic}")
     return verdicts.EXIT_CODES[report.verdict]

@@ -11,10 +11,10 @@ import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments import scenario_arguments, shell_completion
-from raftsim.cli.arguments.file_arguments import refuse_input_as_output
+from raftsim.cli.arguments.file_arguments import reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import machine_option, mutant_option
-from raftsim.cli.arguments.sweep_arguments import subject_of
+from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
@@ -79,14 +79,14 @@ def shrink(
     use_compiled_form([subject], mutant)
     from raftsim.bughunt.shrink.shrink_subject import shrink_subject
     from raftsim.bughunt.shrink.shrink_swarm import NoScenario
-    from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Spent
+    from raftsim.bughunt.shrink.shrinker import Budget, BudgetExhausted, DoesNotFail
     from raftsim.bughunt.shrink.shrunk_file import SEEDS, result_of
     from raftsim.scenario.language.load import PROGRAM
 
     scenario_arguments.check_mutant(mutant)
     scenario_arguments.check_machine(machine)
-    refuse_input_as_output([subject], {"o": file})
-    target = subject_of(subject, storm, mutant, machine)
+    reject_input_as_output([subject], {"o": file})
+    target = load_subject(subject, storm, mutant, machine)
     runs = Budget(budget)
     if getattr(target, "file", "").endswith(PROGRAM):
         raise Failure(
@@ -97,11 +97,11 @@ def shrink(
             shrinker, interrupted = shrink_subject(target, seed, runs, show=progress.show, hint=progress.hint)
     except (DoesNotFail, NoScenario) as error:
         raise Failure(f"{subject}: {error}", code=NO_RESULT) from None
-    except Spent:
+    except BudgetExhausted:
         raise Failure(f"{subject}: -budget={budget} is too small to reproduce the failure", code=NO_RESULT) from None
-    failing_seeds = None if interrupted else shrinker.seeds(SEEDS)
+    failing_seeds = None if interrupted else shrinker.count_failing_seeds(SEEDS)
     result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing_seeds)
-    complete = not (interrupted or runs.spent)
+    complete = not (interrupted or runs.exhausted)
     document = {**result.plain(), "runs": runs.done, "complete": complete} if as_json else None
     _show(result, _summary(result, len(shrinker.start["steps"]), runs, interrupted=interrupted), document, file)
     return INTERRUPTED if interrupted else SHRUNK
@@ -110,7 +110,7 @@ def shrink(
 def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> str:
     if interrupted:
         status = "STOPPED"
-    elif runs.spent:
+    elif runs.exhausted:
         status = "SPENT"
     else:
         status = "SHRUNK"

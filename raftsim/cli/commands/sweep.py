@@ -11,10 +11,10 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import scenario_arguments, shell_completion
-from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
+from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, option
 from raftsim.cli.arguments.scenario_arguments import machine_option, mutant_option
-from raftsim.cli.arguments.sweep_arguments import seeds_of, subject_of
+from raftsim.cli.arguments.sweep_arguments import load_subject, parse_seeds
 from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
@@ -123,18 +123,20 @@ def sweep(
     from raftsim.bughunt.sweep import saved_state, sweep_output
     from raftsim.bughunt.sweep.sweep_job import SweepJob
     from raftsim.cli.printing.sweep_summary import summary_lines
-    from raftsim.local_cluster.state_folder import state_folder
+    from raftsim.local_cluster.state_dir import state_dir
 
     scenario_arguments.check_mutant(mutant)
     scenario_arguments.check_machine(machine)
-    refuse_input_as_output([subject], {"junit": junit, "report": page})
+    reject_input_as_output([subject], {"junit": junit, "report": page})
     if page:
         check_report_file(page)
     if junit:
         check_writable("junit", junit)
-    target = subject_of(subject, storm, mutant, machine)
-    seed_range = seeds_of(seeds)
-    files = saved_state.Folder(Path(folder) if folder else state_folder() / "sweeps" / target.name, target, seed_range)
+    target = load_subject(subject, storm, mutant, machine)
+    seed_range = parse_seeds(seeds)
+    files = saved_state.SweepDirectory(
+        Path(folder) if folder else state_dir() / "sweeps" / target.name, target, seed_range
+    )
     job = SweepJob(target, seed_range, files, keep=keep, flags=f" -executor={executor}" if executor else "")
     start = time.perf_counter()
     job.prepare(resume=resume)

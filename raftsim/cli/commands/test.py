@@ -13,7 +13,7 @@ import click
 
 from raftsim.base import system
 from raftsim.base.errors import BAD_INPUT, Failure, failing
-from raftsim.cli.arguments.file_arguments import check_writable, refuse_input_as_output, write_new
+from raftsim.cli.arguments.file_arguments import check_writable, reject_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
@@ -109,8 +109,8 @@ def test(
     """
     from raftsim.cli.printing import grader_output
     from raftsim.grader import failure_page
+    from raftsim.grader.grading import grade
     from raftsim.grader.implementation import BadImplementation
-    from raftsim.grader.judgement import judge
     from raftsim.grader.lab import build
     from raftsim.grader.run import MIXED, Options
     from raftsim.grader.sweep_subject import UserRaft
@@ -121,7 +121,7 @@ def test(
     source = file or program or lab or ""
     if new:
         return _write_template(source)
-    refuse_input_as_output([source], {"trace": trace, "junit": junit})
+    reject_input_as_output([source], {"trace": trace, "junit": junit})
     for name, output_path in (("trace", trace), ("junit", junit)):
         if output_path:
             check_writable(name, output_path)
@@ -140,7 +140,7 @@ def test(
             lab_command = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
         subject = UserRaft(source, options, is_program=file is None, lab=lab_command)
         on_passed = partial(_show_passed, progress) if is_endless else None
-        result = judge(subject, seed_range, progress.show, j or os.cpu_count() or 1, on_passed)
+        result = grade(subject, seed_range, progress.show, j or os.cpu_count() or 1, on_passed)
     recorded = None
     if result.failure is not None or trace or seed is not None:
         output = sys.stdout if seed is not None and not as_json else None
@@ -171,7 +171,7 @@ def _pin_hash_seed() -> None:
     arguments = sys.argv[1:]
     is_cli_process = arguments[:1] == ["test"] and sys.orig_argv[-len(arguments) :] == arguments
     if is_cli_process and "PYTHONHASHSEED" not in os.environ:
-        system.run_instead([sys.executable, *sys.orig_argv[1:]], {**os.environ, "PYTHONHASHSEED": "0"})
+        system.exec_program([sys.executable, *sys.orig_argv[1:]], {**os.environ, "PYTHONHASHSEED": "0"})
 
 
 def _write_template(file: str) -> int:

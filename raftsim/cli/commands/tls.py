@@ -12,7 +12,7 @@ from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import columnize
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.pem_files import ca_files, certificate_files, issuing, read_pem, write_pem
+from raftsim.network.tls.pem_files import ca_files, certificate_files, import_certificates, read_pem, write_pem
 
 _DOMAIN: Final = "nomad"
 _ANY_DOMAIN: Final = "#DOMAIN#"
@@ -95,7 +95,9 @@ def create_ca(
     _reject_existing(("CA certificate", certificate_path), ("CA key", key_path))
     permitted = [domain, "localhost", _DOMAIN, *additional_domain] if name_constraint else []
     with failing(TlsError):
-        issued = issuing().create_ca(common_name=common_name, days=days, permitted=permitted, subject=subject)
+        issued = import_certificates().create_ca(
+            common_name=common_name, days=days, permitted=permitted, subject=subject
+        )
         write_pem(issued, certificate_path, key_path)
     print(f"==> CA certificate saved to: {certificate_path}")
     print(f"==> CA certificate key saved to: {key_path}")
@@ -180,7 +182,7 @@ def create_cert(
     with failing(TlsError, "Error reading CA key"):
         key_pem = read_pem(Path(key))
     with failing(TlsError):
-        issue = issuing()
+        issue = import_certificates()
         names = issue.names_of(role, region, domain, dns=additional_dnsname, ips=additional_ipaddress)
         issued = issue.create_certificate(ca_pem, key_pem, names, days=days)
         if server:
@@ -208,7 +210,7 @@ def cert_info(*, path: Path) -> None:
 def _show(label: str, path: Path, describe: str) -> None:
     with failing(TlsError, f"Error reading {label} file"):
         pem = read_pem(path)
-        issuing()
+        import_certificates()
         from raftsim.network.tls import certificates as describing
 
         rows = getattr(describing, describe)(pem)

@@ -20,7 +20,7 @@ from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
 from raftsim.cli.arguments.variable_spec import Spec, is_spec, read_spec
 from raftsim.cli.printing import variable_conflict, variable_output
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import format_list, show_json
 from raftsim.cli.printing.variable_output import HCL, JSON, NONE
 from raftsim.http.go_values import quote
@@ -72,7 +72,7 @@ var = GoGroup(
 @option("item", value="<key>", default="", help="Print only this key's value, with no trailing newline.")
 @variable_options.output_options("table", HCL, NONE)
 @with_client("Error retrieving variable", namespace=True)
-def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
+def get(client: Client, *, path: str, item: str, out: str | OutputFormat) -> None:
     """Read a variable."""
     variable_options.require_one_namespace(client)
     try:
@@ -107,7 +107,7 @@ def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
 @variable_options.output_options("table", TERSE)
 @with_client("Error retrieving vars", namespace=True)
 def list_variables(
-    client: Client, *, prefix: str, filter: str, per_page: int, page_token: str, out: str | Form
+    client: Client, *, prefix: str, filter: str, per_page: int, page_token: str, out: str | OutputFormat
 ) -> None:
     """List variables.
 
@@ -120,9 +120,9 @@ def list_variables(
     response, next_token = client.page("/v1/vars", prefix=prefix, filter=filter, per_page=size, next_token=page_token)
     variables = records(response)
     if out == JSON:
-        Form().show({"Data": variables, "QueryMeta": {"NextToken": next_token}} if per_page else variables)
+        OutputFormat().show({"Data": variables, "QueryMeta": {"NextToken": next_token}} if per_page else variables)
         return
-    if isinstance(out, Form):
+    if isinstance(out, OutputFormat):
         out.show(variables)
     elif out == TERSE:
         _print_names(variables, every_namespace=client.namespace == "*")
@@ -261,7 +261,7 @@ def put(
     force: bool,
     form: str | None,
     verbose: bool,
-    out: str | Form,
+    out: str | OutputFormat,
 ) -> None:
     """Create a variable, or replace all of its items.
 

@@ -11,9 +11,9 @@ from raftsim.api_client.client import Client
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.cli.arguments.log_files import refuse_log
+from raftsim.cli.arguments.log_files import reject_log
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import is_terminal, show_hint
 from raftsim.ops.why.diagnose import diagnose
 
@@ -30,7 +30,7 @@ from raftsim.ops.why.diagnose import diagnose
 @click.argument("subject", metavar="[leader|commit|change|autopilot|NODE]", default="")
 @document_options("Output the server, subject, and messages as JSON.")
 @with_client("Error reading the status", several=True)
-def why(clients: Sequence[Client], *, subject: str, form: Form | None) -> None:
+def why(clients: Sequence[Client], *, subject: str, form: OutputFormat | None) -> None:
     """Diagnose a cluster and suggest a fix.
 
     The first line says what's wrong and which command to run. The details follow.
@@ -49,7 +49,7 @@ def why(clients: Sequence[Client], *, subject: str, form: Form | None) -> None:
 
     See 'raftsim guide something-is-wrong' for how to fix each problem.
     """
-    refuse_log(subject)
+    reject_log(subject)
     servers = chosen_cluster(clients)
     explanation = diagnose(servers, subject, given_options())
     if form:

@@ -9,7 +9,7 @@ from types import ModuleType
 from typing import Any
 
 from raftsim import grader
-from raftsim.bughunt.mutants.catalogue import PARTS
+from raftsim.bughunt.mutants.catalogue import MUTANT_MODULES
 from raftsim.bughunt.mutants.mutant import Mutant
 from raftsim.check.all_checkers import INVARIANTS, KINDS, MESSAGES
 from raftsim.scenario.language.load import load
@@ -74,7 +74,8 @@ export const TEMPLATE = [
 def modules() -> dict[str, str]:
     """Return the source of each script, keyed by its path under `static/`."""
     invariants = [
-        {"name": invariant.name, "says": invariant.says, "watches": _watches(invariant)} for invariant in INVARIANTS
+        {"name": invariant.name, "says": invariant.description, "watches": _watches(invariant)}
+        for invariant in INVARIANTS
     ]
     lectures = [
         {"name": name.partition("/")[2], "title": title(load(str(path))), "run": name}
@@ -85,7 +86,7 @@ def modules() -> dict[str, str]:
         "trace/event_schema.js": _shapes(),
         "trace/event_words.js": WORDS_HEADER + json.dumps(WORDS, indent=2) + ";\n",
         "trace/invariants.js": INVARIANTS_HEADER + _rows(invariants) + "];\n",
-        "compare/mutants.js": MUTANTS_HEADER + _rows(map(_subject, PARTS)) + "];\n",
+        "compare/mutants.js": MUTANTS_HEADER + _rows(map(_subject, MUTANT_MODULES)) + "];\n",
         "guided_tour/lectures.js": LECTURES_HEADER + _rows(lectures) + "];\n",
         "own_raft/template.js": TEMPLATE_HEADER + _rows(template.split("\n")) + '].join("\\n");\n',
     }
@@ -129,7 +130,7 @@ def _watches(invariant: type[Any]) -> list[str]:
 
 def _subject(module: ModuleType) -> dict[str, Any]:
     mutants = [bug for bug in vars(module).values() if isinstance(bug, Mutant)]
-    bugs = [{"id": bug.id, "title": bug.title, "story": bug.story} for bug in mutants]
+    bugs = [{"id": bug.id, "title": bug.title, "story": bug.description} for bug in mutants]
     name = module.__name__.rpartition(".")[2]
     return {"subject": HEADINGS.get(name, name.capitalize()), "bugs": bugs}
 

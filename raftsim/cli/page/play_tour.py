@@ -22,9 +22,9 @@ def play(name: str) -> bytes | None:
 
     Raises OSError if the trace can't be written.
     """
-    from raftsim.base.data_files import shipped
+    from raftsim.base.data_files import bundled_directory
     from raftsim.scenario.language.load import load
-    from raftsim.scenario.library import FOLDER
+    from raftsim.scenario.library import DIRECTORY
     from raftsim.scenario.record_replay import play_traced
     from raftsim.scenario.run_options import LECTURE_SEED
     from raftsim.scenario.runner import play_simulated
@@ -33,7 +33,7 @@ def play(name: str) -> bytes | None:
         return None
     scenario, mutant = scenario_and_mutant(name)
     file = f"{scenario}.yaml"
-    path = TOUR / file if (TOUR / file).exists() else shipped(FOLDER) / file
+    path = TOUR / file if (TOUR / file).exists() else bundled_directory(DIRECTORY) / file
     loaded = replace(load(str(path)), file=file)  # Don't leak local paths into a published site.
     player = _mutant_runner(mutant) if mutant else play_simulated
     with TemporaryDirectory(prefix="raftsim-tour-") as directory:
@@ -47,9 +47,9 @@ def _mutant_runner(mutant: str) -> Play:
 
     The returned report still contains the violation.
     """
-    from raftsim.bughunt.mutants.run_with_mutant import Planted, player_in
+    from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, player_in
 
-    copy = Planted(mutant)  # Never closed, so that no other run reuses this copy.
+    copy = MutatedPackage(mutant)  # Never closed, so that no other run reuses this copy.
 
     def run_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:
         report = player_in(copy)(scenario, seed, lambda _: None)

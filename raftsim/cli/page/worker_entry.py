@@ -31,9 +31,9 @@ class OwnRaft:
     """
 
     def __init__(self, on_progress: Send) -> None:
-        from raftsim.grader.browser_editor import judge_text
+        from raftsim.grader.browser_editor import grade_source
 
-        self._check = judge_text
+        self._check = grade_source
         self._on_progress = on_progress
 
     def ask(self, _path: str, body: str, send: Send) -> None:

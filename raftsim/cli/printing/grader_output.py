@@ -7,13 +7,13 @@ import json
 from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
 from raftsim.cli.printing.counts import counted
-from raftsim.grader.failure_page import Shown
-from raftsim.grader.judgement import Judgement
+from raftsim.grader.failure_page import ReportedRun
+from raftsim.grader.grading import GraderResult
 from raftsim.grader.rules import SAYS
 from raftsim.trace.sentences import printable
 
 
-def show(judgement: Judgement, shown: Shown | None, *, as_json: bool) -> None:
+def show(judgement: GraderResult, shown: ReportedRun | None, *, as_json: bool) -> None:
     """Print the result, as either text or JSON."""
     if as_json:
         print(json.dumps(judgement.document(*shown or (None,))))
@@ -21,7 +21,7 @@ def show(judgement: Judgement, shown: Shown | None, *, as_json: bool) -> None:
         print("\n".join(map(printable, _lines(judgement, shown))))
 
 
-def junit(judgement: Judgement) -> str:
+def junit(judgement: GraderResult) -> str:
     """Return a JUnit report with one test case per seed."""
     name = judgement.subject.name
     results = judgement.results
@@ -30,22 +30,22 @@ def junit(judgement: Judgement) -> str:
     return document(f"raftsim test {name}", cases, sum(result.wall_s for result in results))
 
 
-def _lines(judgement: Judgement, shown: Shown | None) -> list[str]:
+def _lines(judgement: GraderResult, shown: ReportedRun | None) -> list[str]:
     if shown is None or shown.run.ending.violation is None:
         return [_pass_line(judgement), *_unchecked(judgement, failed=False)]
     return [*_failure_lines(judgement, shown), *_unchecked(judgement, failed=True)]
 
 
-def _pass_line(judgement: Judgement) -> str:
+def _pass_line(judgement: GraderResult) -> str:
     name = judgement.subject.name
     count = counted(len(judgement.results), "seed")
     if undecided := judgement.undecided:
         details = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
         return f"UNKNOWN  {name}: no violations found, but {details}"
-    return f"PASS  {name}: {count}, {counted(len(judgement.judged), 'invariant')} checked"
+    return f"PASS  {name}: {count}, {counted(len(judgement.checked), 'invariant')} checked"
 
 
-def _failure_lines(judgement: Judgement, shown: Shown) -> list[str]:
+def _failure_lines(judgement: GraderResult, shown: ReportedRun) -> list[str]:
     subject = judgement.subject
     run = shown.run
     violation = run.ending.violation
@@ -71,7 +71,7 @@ def _failure_lines(judgement: Judgement, shown: Shown) -> list[str]:
     return [*lines, f"Replay: {subject.replay(judgement.seed)}", f"View:   {shown.page}"]
 
 
-def _unchecked(judgement: Judgement, *, failed: bool) -> list[str]:
+def _unchecked(judgement: GraderResult, *, failed: bool) -> list[str]:
     """List the unchecked invariants, each with what it requires in addition to the requirements listed above it.
 
     A run that `failed` ended early, so this omits invariants that simply hadn't been exercised yet.

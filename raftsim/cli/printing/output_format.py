@@ -11,7 +11,7 @@ from raftsim.cli.printing.tables import format_list, show_json
 
 
 @dataclass(frozen=True, slots=True)
-class Form:
+class OutputFormat:
     """An output format for scripts: a Go template, or JSON if `template` is empty."""
 
     template: str = ""
@@ -28,7 +28,7 @@ class Form:
             print(render(self.template, with_structs(document)))
 
 
-def show_answer(document: Any, form: Form | None, text: str) -> None:
+def show_response(document: Any, form: OutputFormat | None, text: str) -> None:
     """Print `document` in the format `form`, or print the human-readable `text` if `form` is None."""
     if form:
         form.show(document)
@@ -38,7 +38,7 @@ def show_answer(document: Any, form: Form | None, text: str) -> None:
 
 def show_list(
     entries: list[dict[str, Any]],
-    form: Form | None,
+    form: OutputFormat | None,
     empty_text: str,
     titles: Sequence[str],
     cells: Callable[[dict[str, Any]], Iterable[object]] | None = None,
@@ -52,4 +52,4 @@ def show_list(
     for entry in entries:
         values = cells(entry) if cells else [entry.get(title, "") for title in titles]
         rows.append([str(value) for value in values])
-    show_answer(entries, form, format_list([titles, *rows]) if rows else empty_text)
+    show_response(entries, form, format_list([titles, *rows]) if rows else empty_text)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from raftsim.scenario.titles import title
-from raftsim.scenario.verdicts import WORDS, WORST_FIRST, statistics
+from raftsim.scenario.verdicts import LABELS, WORST_FIRST, statistics
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
@@ -30,7 +30,7 @@ def line_text(line: Line) -> str:
 
 def verdict_lines(report: Report, replay: str) -> list[str]:
     """Return the verdict and its reason, the statistics, and the command that reproduces the run."""
-    label = WORDS[report.verdict]
+    label = LABELS[report.verdict]
     first, *rest = _details(report)
     return [f"{label}  {first}", *(f"{' ' * len(label)}  {line}" for line in rest), f"Replay: {replay}"]
 
@@ -57,7 +57,7 @@ def brief_verdict_lines(report: Report, replay: str) -> list[str]:
     command.
     """
     first, *rest = _details(report)
-    lines = [f"{WORDS[report.verdict]:7}  {report.name}: {first.strip()}"]
+    lines = [f"{LABELS[report.verdict]:7}  {report.name}: {first.strip()}"]
     if report.verdict != "pass":
         lines += [f"{'':9}{line.strip()}" for line in (*rest, f"Replay: {replay}")]
     return lines
@@ -65,11 +65,11 @@ def brief_verdict_lines(report: Report, replay: str) -> list[str]:
 
 def summary(reports: Sequence[Report]) -> list[str]:
     """Return one line per run, with its verdict and file."""
-    return [f"{WORDS[report.verdict]:8}{report.file}" for report in reports]
+    return [f"{LABELS[report.verdict]:8}{report.file}" for report in reports]
 
 
 def totals(reports: Sequence[Report], wall_s: float) -> str:
     """Return a line that counts the runs with each verdict."""
     counts = {verdict: sum(report.verdict == verdict for report in reports) for verdict in WORST_FIRST}
-    parts = [f"{number} {WORDS[verdict]}" for verdict, number in counts.items() if number]
+    parts = [f"{number} {LABELS[verdict]}" for verdict, number in counts.items() if number]
     return f"{len(reports)} scenarios in {wall_s:.1f} s: {', '.join(parts)}"

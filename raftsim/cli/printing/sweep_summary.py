@@ -19,8 +19,8 @@ MAX_FAILURES_SHOWN: Final = 20  # maximum distinct failures to print (the JSON o
 def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
     """Return the lines that summarize a finished or interrupted sweep."""
     lines = [*_failure_lines(job), *_blocked_lines(job)]
-    if job.alone is not None and job.alone.drawn:
-        lines += [f"Random choices: {json.dumps(job.alone.drawn)}", f"Digest: {job.alone.digest}", ""]
+    if job.single_result is not None and job.single_result.drawn:
+        lines += [f"Random choices: {json.dumps(job.single_result.drawn)}", f"Digest: {job.single_result.digest}", ""]
     return [*lines, *_coverage_lines(job), *_total_lines(job, wall_s)]
 
 
@@ -61,7 +61,7 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
         label = "FAIL"
     elif vacuous:
         label = "VACUOUS"
-    elif job.rest:
+    elif job.remaining_seeds:
         label = "STOPPED"
     elif not tally.passed:
         label = "BLOCKED"
@@ -72,8 +72,10 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
         counts += f", {blocked:,} unavoidably blocked"
     lines = [f"{label}  {job.subject.name}: {counts}"]
     lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
-    if job.rest:
-        lines.append(f"      {counted(job.rest, 'seed')} remaining. To continue, rerun the command with -resume.")
+    if job.remaining_seeds:
+        lines.append(
+            f"      {counted(job.remaining_seeds, 'seed')} remaining. To continue, rerun the command with -resume."
+        )
     return lines
 
 

@@ -7,7 +7,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from raftsim.scenario.model.observed_state import View
+    from raftsim.scenario.model.observed_state import ObservedState
     from raftsim.scenario.model.scenario_model import Scenario
 
 LEADER: Final = "="
@@ -32,7 +32,7 @@ class TextTimeline:
         self._started_at: dict[int, float] = {}  # step's line number -> time it was first seen running
         self._end_s = 0.0
 
-    def look(self, now_s: float, line: int, view: View) -> None:
+    def look(self, now_s: float, line: int, view: ObservedState) -> None:
         self._end_s = now_s
         self._started_at.setdefault(line, now_s)
         for name, row in self._rows.items():
@@ -75,7 +75,7 @@ def steps(scenario: Scenario) -> list[tuple[int, str]]:
     return [(step.line, lines[step.line - 1].partition(" #")[0].strip(" -")) for step in scenario.steps]
 
 
-def _symbol(name: str, view: View) -> str:
+def _symbol(name: str, view: ObservedState) -> str:
     groups = view.server_groups
     status = view.statuses[name]
     if status is None or name in groups.crashed:

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import format_kv, show_json
 
 JSON = "json"
@@ -43,11 +43,11 @@ def _key(text: str) -> str:
     return text if _PLAIN_KEY.fullmatch(text) else _text(text)
 
 
-def show_variable(variable: dict[str, Any], out: str | Form) -> None:
+def show_variable(variable: dict[str, Any], out: str | OutputFormat) -> None:
     """Print a variable and its items."""
-    if isinstance(out, Form) and out.template:
+    if isinstance(out, OutputFormat) and out.template:
         out.show(variable)
-    elif isinstance(out, Form) or out == JSON:
+    elif isinstance(out, OutputFormat) or out == JSON:
         show_json(_in_nomad_order(variable), indent=2)
     elif out == HCL:
         print(as_hcl(variable))

@@ -14,7 +14,7 @@ from raftsim.cli.printing.tables import columnize, is_terminal
 from raftsim.cli.printing.text_timeline import steps
 
 if TYPE_CHECKING:
-    from raftsim.scenario.model.observed_state import View
+    from raftsim.scenario.model.observed_state import ObservedState
     from raftsim.scenario.model.scenario_model import Scenario
     from raftsim.scenario.steps.run_context import Line
 
@@ -47,7 +47,7 @@ class WatchView(AbstractContextManager["WatchView"]):
         print(line_text(line), flush=not drawn)
         self._draw(drawn)
 
-    def look(self, now_s: float, line: int, view: View) -> None:
+    def look(self, now_s: float, line: int, view: ObservedState) -> None:
         """Wait for real time to catch up with `now_s`, then redraw the status display. Called by the runner."""
         if self._speed < inf:
             start = time.monotonic() - now_s / self._speed
@@ -80,7 +80,7 @@ class WatchView(AbstractContextManager["WatchView"]):
             self._drawn = []
 
 
-def _servers(view: View) -> list[str]:
+def _servers(view: ObservedState) -> list[str]:
     rows = []
     for name, status in view.statuses.items():
         cells = ["-", "", ""]
@@ -90,7 +90,7 @@ def _servers(view: View) -> list[str]:
     return [line.rstrip() for line in columnize(rows).split("\n")]
 
 
-def _faults(name: str, view: View) -> str:
+def _faults(name: str, view: ObservedState) -> str:
     """Describe the faults that the scenario has injected into a server."""
     groups = view.server_groups
     faults = {

@@ -10,7 +10,7 @@ from raftsim.http.errors import HttpError, multierror
 from raftsim.http.node_requests import WithFallback
 from raftsim.http.params import check_region
 from raftsim.http.request_response import HttpRequest, HttpResponse
-from raftsim.http.server_interface import AclFacts, ServerInfo
+from raftsim.http.server_interface import AclInfo, ServerInfo
 from raftsim.machine import acl_machine
 from raftsim.machine.acl_commands import add_command, create_command
 from raftsim.machine.acl_records import Token
@@ -20,7 +20,7 @@ from raftsim.server.requests import Command, Outcome, Query, Request
 STORED_OBJECTS: Final = Query(("acl-policies",))
 
 
-def require_acl(request: HttpRequest, info: ServerInfo) -> AclFacts:
+def require_acl(request: HttpRequest, info: ServerInfo) -> AclInfo:
     """Return the server's ACL settings, or raise HttpError 400 if ACLs are disabled.
 
     Call this after all other validation of the request.

@@ -12,9 +12,9 @@ from raftsim.http.errors import HttpError
 from raftsim.http.go_json import check_fields, check_strings, decode_body, duration_ns, kind
 from raftsim.http.go_values import duration
 from raftsim.http.request_response import HttpRequest
-from raftsim.http.server_interface import AclFacts, ServerInfo
+from raftsim.http.server_interface import AclInfo, ServerInfo
 from raftsim.machine import acl_commands, acl_roles
-from raftsim.machine.acl_commands import MAX_POLICIES_OF_TOKEN, is_uuid
+from raftsim.machine.acl_commands import MAX_POLICIES_PER_TOKEN, is_uuid
 from raftsim.machine.acl_records import CLIENT, MANAGEMENT, Token
 from raftsim.machine.acl_roles import Role
 
@@ -59,7 +59,7 @@ def with_role_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role])
     return {**body, "policies": policies}
 
 
-def new_token(acl: AclFacts, info: ServerInfo, body: Mapping[str, Any]) -> Token:
+def new_token(acl: AclInfo, info: ServerInfo, body: Mapping[str, Any]) -> Token:
     """Build the token that `body` describes.
 
     The accessor ID and secret are generated unless `body` supplies them, which is allowed only for client tokens.
@@ -88,7 +88,7 @@ def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
         raise invalid("token", "cannot update expiration time")
 
 
-def _token(acl: AclFacts, now_ns: int, body: Mapping[str, Any], accessor: str, secret: str) -> Token:
+def _token(acl: AclInfo, now_ns: int, body: Mapping[str, Any], accessor: str, secret: str) -> Token:
     name, type, policies, is_global = token_attributes(body)
     ttl_ns = _ttl(body)
     expires_ns = _time(body)
@@ -124,8 +124,8 @@ def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...]
         raise invalid("token", "management token cannot be associated with policies or roles")
     if type not in (CLIENT, MANAGEMENT):
         raise invalid("token", "token type must be client or management")
-    if len(policies) > MAX_POLICIES_OF_TOKEN:
-        raise invalid("token", f"a token can have at most {MAX_POLICIES_OF_TOKEN} policies")
+    if len(policies) > MAX_POLICIES_PER_TOKEN:
+        raise invalid("token", f"a token can have at most {MAX_POLICIES_PER_TOKEN} policies")
     return name, type, policies, bool(body.get("global"))
 
 

@@ -8,7 +8,7 @@ from typing import Final
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.node_requests import Attempt, Steps, node_handler
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import INVALID, OK, SetCompaction
@@ -26,7 +26,7 @@ def compaction(request: HttpRequest, info: ServerInfo) -> Steps:
         return json_response(request, outcome.value)
     if outcome.reason == INVALID:
         raise HttpError(400, outcome.detail)
-    return failure(outcome)
+    return failure_response(outcome)
 
 
 def _policy(request: HttpRequest) -> SetCompaction:

@@ -23,7 +23,7 @@ from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import LIST
 from raftsim.machine.base import Change
 from raftsim.machine.variables import TOPIC as VARIABLES
-from raftsim.server.change_events import ANY, AT_ONCE, Batch, Gap, Wanted
+from raftsim.server.change_events import ANY, BATCHES_PER_READ, Batch, EventFilter, Gap
 
 HEARTBEAT_S: Final = 30.0
 HEARTBEAT: Final = b"{}\n"
@@ -36,7 +36,7 @@ def event_stream(request: HttpRequest, info: ServerInfo) -> Streamed:
     client must then reconnect.
     """
     index = _index(request.query.first("index") or "0")
-    subscription = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
+    subscription = EventFilter(_topics(request.query.get("topic", [])), namespace(request.query))
     check_region(request.query, info)
     headers = {"Content-Type": JSON, "Cache-Control": "no-cache"}
     return Streamed(_event_lines(request, info, subscription, index), headers=headers, endless=True)
@@ -64,7 +64,7 @@ def _topics(specs: list[str]) -> dict[str, frozenset[str]]:
 
 
 async def _event_lines(
-    request: HttpRequest, info: ServerInfo, subscription: Wanted, index: int
+    request: HttpRequest, info: ServerInfo, subscription: EventFilter, index: int
 ) -> AsyncGenerator[bytes, None]:
     access = request.access  # already set, because the stream starts after authorization
     wakeup = asyncio.Event()
@@ -108,7 +108,7 @@ def _visible(batch: Batch, access: Access) -> Batch | None:
     return Batch(batch.index, changes) if changes else None
 
 
-@lru_cache(maxsize=2 * AT_ONCE)  # all subscribers are at roughly the same position
+@lru_cache(maxsize=2 * BATCHES_PER_READ)  # all subscribers are at roughly the same position
 def _line(batch: Batch, *, locks: bool) -> bytes:
     """Encode a batch as a JSON line.
 

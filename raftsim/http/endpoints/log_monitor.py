@@ -14,7 +14,7 @@ from raftsim.http.endpoints.stream_common import PermissionWatcher
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import encode
 from raftsim.http.go_values import parse_bool, quote
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.query import Query
 from raftsim.http.request_response import JSON, HttpRequest, HttpResponse, ResponseHead, Streamed
 from raftsim.http.server_interface import ServerInfo
@@ -123,7 +123,7 @@ async def _relay(
         try:
             await anext(windows)
         except OSError:
-            yield failure(Outcome(REFUSED, reason=UNREACHABLE, detail=address))
+            yield failure_response(Outcome(REFUSED, reason=UNREACHABLE, detail=address))
             return
         except ProtocolViolation as error:
             raise HttpError(500, f"rpc error: {error}") from None

@@ -10,7 +10,7 @@ from typing import Any, Final
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.node_requests import Attempt, Steps, node_handler
-from raftsim.http.outcome_errors import failure, not_found
+from raftsim.http.outcome_errors import failure_response, not_found
 from raftsim.http.params import check_region, regional_params
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
@@ -40,7 +40,7 @@ def members(request: HttpRequest, info: ServerInfo) -> Steps:
         raise HttpError(400, f"nothing was changed: {outcome.detail}")
     if outcome.reason == requests.NOT_FOUND:
         raise HttpError(400, not_found(**outcome.detail))
-    return failure(outcome)
+    return failure_response(outcome)
 
 
 def _changes(request: HttpRequest, info: ServerInfo) -> tuple[tuple[str, str, str], ...]:

@@ -21,14 +21,14 @@ from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.go_values import MAX_INT64
 from raftsim.http.node_requests import Steps, node_handler
 from raftsim.http.params import check_region, consistency_headers, regional_params, require_method
-from raftsim.http.request_response import Answer, HttpRequest, HttpResponse
+from raftsim.http.request_response import HandlerResult, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import ReadMembership
 
 _NO_FIELDS: Final = Fields(texts=(), numbers=())
 
 
-def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], Answer]]]:
+def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], HandlerResult]]]:
     """Yield a path and handler for each stub. A path with a trailing slash matches its whole subtree."""
     yield "/v1/search", search
     yield "/v1/search/fuzzy", search

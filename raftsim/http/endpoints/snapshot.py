@@ -12,7 +12,7 @@ from typing import BinaryIO, Final
 
 from raftsim.http.background_work import BackgroundWork
 from raftsim.http.errors import HttpError
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.params import check_region, regional_params
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
@@ -63,7 +63,7 @@ async def _write_archive(
     """Write the archive to `file`, and return the response headers or an error response."""
     outcome = await work.ask(request)
     if outcome.kind != OK:
-        return failure(outcome)
+        return failure_response(outcome)
     state: StateSnapshot = outcome.value
     digest = await work.in_slices(snapshot_archive.write_archive(file, state.meta, state.parts, wall_ns()))
     await work.off_loop(file.seek, 0)
@@ -96,12 +96,12 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
         outcome = await _propose_state(work, file)
     except ArchiveError as error:
         leader = await work.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
-        return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure(leader)
+        return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure_response(leader)
     if outcome.kind == OK:
         return HttpResponse()
     if outcome.reason == INVALID:
         return text_response(500, f"{_FAILED}{CANNOT_RESTORE}{outcome.detail}")
-    return failure(outcome)
+    return failure_response(outcome)
 
 
 async def _propose_state(work: BackgroundWork, file: BinaryIO) -> Outcome:

@@ -10,7 +10,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.acl_machine import POLICIES, ROLES, TOKENS
 from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_roles import role_ids
-from raftsim.server.change_events import ANY, Wanted
+from raftsim.server.change_events import ANY, EventFilter
 
 
 class Heartbeat:
@@ -45,7 +45,7 @@ class PermissionWatcher:
     def __init__(self, info: ServerInfo, access: Access, wake: Callable[[], None]) -> None:
         policies = frozenset([*access.policies, *access.missing])
         topics = {TOKENS: frozenset([access.accessor]), POLICIES: policies, ROLES: frozenset(role_ids(policies))}
-        subscription = Wanted(topics, ANY)
+        subscription = EventFilter(topics, ANY)
         self._follower = info.events.follow(subscription, access.as_of + 1, wake)
         self._access = access
         self._wall_ns = info.wall_ns

@@ -20,7 +20,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.server.change_events import Gap
 from raftsim.trace.event_json import compact
 from raftsim.trace.file import Header
-from raftsim.trace.server_event_buffer import Missed
+from raftsim.trace.server_event_buffer import EventsMissed
 
 TRACE_HEARTBEAT_S: Final = 15.0
 TRACE_HEARTBEAT: Final = b":\n\n"
@@ -49,7 +49,7 @@ async def _events(request: HttpRequest, info: ServerInfo, last_seq: int) -> Asyn
             wakeup.clear()
             try:
                 records = buffer.since(last_seq)[:BATCH_RECORDS]
-            except Missed:
+            except EventsMissed:
                 last_seq = buffer.last
                 yield f"event: begin\nid: {last_seq}\ndata: {_begin(info)}\n\n".encode()
                 continue

@@ -25,7 +25,7 @@ def certificate_files(role: str, region: str, domain: str) -> tuple[str, str]:
     return f"{region}-{role}-{domain}.pem", f"{region}-{role}-{domain}-key.pem"
 
 
-def issuing() -> ModuleType:
+def import_certificates() -> ModuleType:
     """Import and return the `certificates` module. Raises TlsError if `cryptography` isn't installed."""
     try:
         from raftsim.network.tls import certificates

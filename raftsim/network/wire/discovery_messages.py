@@ -16,7 +16,7 @@ from raftsim.network.wire.message_codec import ADDRESS, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
 from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_MET, View
+from raftsim.server.discovery import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.regions import MAX_SERVERS, RegionServer
 
 DISCOVERY_MAGIC: Final = "raftsim-knock"
@@ -30,7 +30,7 @@ class DiscoveryRequest:
     If `joins` is set, the receiver also adds the sender to its cluster. See `cluster_key.py` for `nonce`.
     """
 
-    view: View
+    view: DiscoveryView
     joins: bool = False
     nonce: bytes = b""
 
@@ -39,7 +39,7 @@ class DiscoveryRequest:
 class Answer:
     """A discovery response. `refusal` is a one-line reason if the sender wasn't added, and "" otherwise."""
 
-    view: View
+    view: DiscoveryView
     refusal: str = ""
 
 
@@ -65,19 +65,19 @@ def _read_url(value: Any) -> str:
 
 
 _TOO_MANY: Final = "too many initial servers"
-_MET: Final = records.rows_of(ADDRESS, MAX_MET + 1, _TOO_MANY)
-_SERVERS: Final = records.rows_of(Field(_read_server), MAX_MET + 1, _TOO_MANY)
+_MET: Final = records.rows_of(ADDRESS, MAX_INITIAL_SERVERS + 1, _TOO_MANY)
+_SERVERS: Final = records.rows_of(Field(_read_server), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _REGION_SERVERS: Final = Family[RegionServer](
     "a server in a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
 )
 _REGION_SERVER: Final = Field(_REGION_SERVERS.from_plain, _REGION_SERVERS.to_plain)
 _REGIONAL: Final = records.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers from other regions")
 _INITIAL_SERVERS: Final = Field(_read_initial_servers)
-_VIEWS: Final = Family[View](
+_VIEWS: Final = Family[DiscoveryView](
     "a discovery view",
     Form(
         1,
-        View,
+        DiscoveryView,
         INFO,
         TEXT,
         NUMBER,

@@ -13,7 +13,7 @@ from raftsim.local_cluster.history import HistoryEvent
 from raftsim.raft.roles import LEADER
 
 if TYPE_CHECKING:
-    from raftsim.ops.drill.session import Course
+    from raftsim.ops.drill.session import DrillRecord
 
 
 DETECTION_LIMIT_S: Final = 60.0  # taking longer than this to detect the outage lowers the grade
@@ -71,7 +71,7 @@ class Debrief:
         }
 
 
-def debrief(course: Course, events: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
+def debrief(course: DrillRecord, events: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
     """Build the debrief for a drill that finished at the time `ended`.
 
     `events` holds all of the cluster's events. Requests that contain `mark` came from the drill itself and are ignored.
@@ -96,7 +96,7 @@ def debrief(course: Course, events: Sequence[HistoryEvent], ended: float, mark: 
             is_wrong = (event.what in _HARMFUL and not is_needed) or has_failed
             wrong_count += is_wrong
             lines.append((elapsed_s, f"{text}  (didn't help)" if is_wrong else text))
-    repaired = None if course.mended is None else round(course.mended - outage_start, 1)
+    repaired = None if course.repaired_at is None else round(course.repaired_at - outage_start, 1)
     if repaired is not None:
         lines.append((repaired, "cluster recovered"))
     downtime_s = round(sum(_outages(course.write_times, outage_start, ended)), 1)

@@ -18,7 +18,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.products.programs import adapter_of
-from raftsim.report.story import HARMLESS
+from raftsim.report.story import HARMLESS_STEPS
 from raftsim.scenario import runner
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.problems import BadScenario
@@ -76,7 +76,7 @@ def cut_before_repair(scenario: Scenario, warmup_s: float) -> Scenario:
     if not faults:
         raise NoDrill(f"{scenario.file} has no faults that you could repair manually")
     # A held message or a slow disk can take effect before the first server fails.
-    first = next(index for index, verb in enumerate(verbs) if verb not in HARMLESS)
+    first = next(index for index, verb in enumerate(verbs) if verb not in HARMLESS_STEPS)
     last = faults[-1]
     warmup = Step(scenario.steps[first].line, "run", Run(warmup_s, ()))
     steps = (*scenario.steps[:first], warmup, *scenario.steps[first : last + 1])
@@ -88,7 +88,7 @@ def cut_before_repair(scenario: Scenario, warmup_s: float) -> Scenario:
     return truncated
 
 
-def suited(on: str = "") -> list[str]:
+def available_drills(on: str = "") -> list[str]:
     """Return the names of all scenarios that can be used as drills. This loads every file, so it takes a moment."""
     drill_names = []
     for name, path in names().items():
@@ -99,12 +99,12 @@ def suited(on: str = "") -> list[str]:
 
 
 @dataclass(slots=True)
-class Course:
+class DrillRecord:
     """What happened during a drill. Times are Unix timestamps, and the repair time is None if there was no repair."""
 
     broken: float
     fault_lines: list[str]  # the faults, as described in the scenario's output
-    mended: float | None
+    repaired_at: float | None
     write_times: list[float]  # the times of the drill client's successful writes
 
 
@@ -120,7 +120,7 @@ class Drill:
         self._closed = Event()
         self._client = Thread(target=self._write_loop, daemon=True)
 
-    def wreck(self) -> Course:
+    def inject_faults(self) -> DrillRecord:
         """Inject the scenario's faults after a period of normal service.
 
         Raises ClusterError if a step fails.
@@ -131,9 +131,9 @@ class Drill:
         if report.verdict not in (PASS, VACUOUS):  # it's too early to know whether a partition takes effect
             raise ClusterError(f"can't start the drill: {report.reason}")
         faults = [line.text_without_binding for line in output if line.verb in FAULT_STEPS]
-        return Course(time.time(), faults, None, self._write_times)
+        return DrillRecord(time.time(), faults, None, self._write_times)
 
-    def wait(self, course: Course, limit_s: float) -> None:
+    def wait(self, course: DrillRecord, limit_s: float) -> None:
         """Wait up to `limit_s` seconds for the cluster to become healthy."""
         deadline = time.monotonic() + limit_s
         while time.monotonic() < deadline:
@@ -141,7 +141,7 @@ class Drill:
             running = [node for node in self.cluster.nodes.values() if node.state() == RUNNING]
             statuses = {node.plan.id: _status(node) for node in running}
             if is_healthy(statuses, self._write_times, since=max(course.broken, time.time() - 2 * _TIMEOUT_S)):
-                course.mended = time.time()
+                course.repaired_at = time.time()
                 return
             time.sleep(_POLL_INTERVAL_S)
 

@@ -18,7 +18,7 @@ from raftsim.ops.logs.message_table import TABLE
 from raftsim.ops.why.status_verdict import SENTENCES
 from raftsim.products.facts import ON_SERVER
 from raftsim.products.registry import FALLBACK, PRODUCTS
-from raftsim.report.formatting import count, lasted
+from raftsim.report.formatting import count, duration_text
 from raftsim.scenario.language import yaml_output
 from raftsim.trace.sentences import phrase, printable
 from raftsim.trace.server_names import Names
@@ -171,7 +171,7 @@ def _render(template: str, event: Event, **values: object) -> str:
         "server": event.server,
         **event.fields,
     }
-    values["took"] = lasted(seconds(event["duration"]))
+    values["took"] = duration_text(seconds(event["duration"]))
     message = Template(template).substitute(_SHARED).format_map(defaultdict(lambda: "unknown", defaults | values))
     return re.sub(f"^{UNNAMED}", UNNAMED.capitalize(), message.replace(f"leader {UNNAMED}", "leader"))
 
@@ -194,7 +194,7 @@ def _commands(product: str, event: Event) -> dict[str, str]:
         for steps in ([*facts.commands["add"], *promote], facts.commands["remove"])
     )
     commands = {
-        **{name: getattr(facts, name) for name in ("members", "look", "health")},
+        **{name: getattr(facts, name) for name in ("members", "status_command", "health")},
         # The file's location depends on the product.
         "restore": facts.restore if product else "recover with the file peers.json",
         "add": add,

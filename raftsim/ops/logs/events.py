@@ -18,7 +18,7 @@ from raftsim.ops.logs.classify_lines import LINE_BYTES, NO_YEAR, Line, blocks, f
 from raftsim.ops.logs.message_table import ANY_PROGRAM, TABLE
 from raftsim.products.facts import Product
 from raftsim.products.registry import FALLBACK, PRODUCTS
-from raftsim.trace.file import unpacked
+from raftsim.trace.file import open_decompressed
 
 MAX_EVENTS: Final = 20_000  # Only the newest events are kept.
 REPEATS: Final = 10  # After this many repeats of a message about the same peer, keep only one every REPEAT_S seconds.
@@ -160,7 +160,7 @@ class _Reader:
     def read(self, path: str, server: str, progress: Callable[[str, int], None]) -> None:
         lines = size = 0
         time, product = 0.0, ""
-        with unpacked(os.dup(0) if path == STDIN else path) as file:
+        with open_decompressed(os.dup(0) if path == STDIN else path) as file:
             for block in blocks(file):
                 self.logs.is_log = self.logs.is_log or first_time(block[:LINE_BYTES]) is not None
                 for line in known_lines(block, lines):

@@ -12,7 +12,7 @@ from typing import Final
 
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
 from raftsim.ops.logs.message_table import TABLE
-from raftsim.report.formatting import count, lasted
+from raftsim.report.formatting import count, duration_text
 
 STABLE_PERIOD_S: Final = 5  # An incident ends once the cluster has had a leader and no problems for this long.
 # Problems that recur on the same server within this time belong to the same incident.
@@ -144,7 +144,7 @@ class Incident:
         text, leaderless_s = leader_of(first), first.time - signs[0].time if signs else 0
         if leaderless_s >= 1:
             bound = "" if step_downs else "at least "
-            span = f"no leader for {bound}{lasted(leaderless_s)}, until"
+            span = f"no leader for {bound}{duration_text(leaderless_s)}, until"
             text = f"The lines name {span} {text}" if step_downs else f"{text} heard {span} it"
         text += " was elected" if first.kind == "leader" else " was seen as the leader"
         if leader_of(first) == self.old:

@@ -16,7 +16,7 @@ from raftsim.ops.logs.events import Event, Logs, clock
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, STEP_DOWN_EVENTS
 from raftsim.report.formatting import count
 from raftsim.report.html import Html, join, tag
-from raftsim.report.html_document import frame
+from raftsim.report.html_document import html_document
 from raftsim.trace.sentences import phrase
 from raftsim.trace.server_names import Names
 
@@ -50,7 +50,7 @@ def page(logs: Logs, answers: Sequence[Answer]) -> str:
     outcome = "open" if levels else "pass"
     if FAULT in levels:
         outcome = "violated"
-    return frame(title, outcome, header, tag("main", *sections))
+    return html_document(title, outcome, header, tag("main", *sections))
 
 
 def _overview(answers: Sequence[Answer]) -> Html | None:

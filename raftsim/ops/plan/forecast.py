@@ -11,7 +11,7 @@ from raftsim.products.registry import PRODUCTS
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.scenario.language.yaml_output import Step, verb_of
 from raftsim.scenario.model.operator_calls import CHANGES
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 _ENDS: Final = frozenset({"stop", "crash", "wipe"})
 _STARTS: Final = frozenset({"start", "restart"})
@@ -55,12 +55,12 @@ class Forecast:
         if verb in _ENDS:
             return None if names <= self.down else replace(self, down=self.down | names)
         if verb in _STARTS:
-            voters = self.voters | names - self.non_voters if self.product.adds_again else self.voters
+            voters = self.voters | names - self.non_voters if self.product.readds_running_servers else self.voters
             return replace(self, voters=voters, down=self.down - names) if names & self.down else None
         if verb == "transfer":
             return self if names <= self.voters - self.down and self.product.commands["transfer"] else None
         if verb == "readdress":
-            is_lost = self.product.adds_again and replace(self, down=self.down | names).spare < 0
+            is_lost = self.product.readds_running_servers and replace(self, down=self.down | names).spare < 0
             return self if self.product.follows_moves or (len(names) == 1 and not is_lost) else None
         if verb == "leave":
             return self._without(names)
@@ -116,7 +116,7 @@ class Forecast:
         return None if after == self else after
 
 
-def first_forecast(cluster: Cluster) -> Forecast:
+def first_forecast(cluster: ScenarioCluster) -> Forecast:
     """The members before the first step."""
     others = frozenset(cluster.non_voters)
     # every server has an entry in `zone_of`, so that a removed one is still known

@@ -9,7 +9,7 @@ from typing import Any, Final
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_cluster import UNKNOWN
 from raftsim.scenario.language.yaml_output import Document, Step, flow, verb_of, write
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 HEAD: Final = ("name", "vary", "cluster", "settings", "network", "disks", "clock")
 WAITING: Final = frozenset({"until", "run", "check", "pick", "put", "get"})  # verbs that change nothing
@@ -32,7 +32,7 @@ class Plan:
         return str(self.head["name"])
 
     @property
-    def cluster(self) -> Cluster:
+    def cluster(self) -> ScenarioCluster:
         return parse(self.scenario(()), "").cluster
 
     @property

@@ -9,7 +9,7 @@ from raftsim.ops.plan.plan import Plan, head_of, plan_of
 from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.load import PROGRAM, parse, text_of
-from raftsim.scenario.language.problems import BadScenario, Mistake
+from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.yaml_output import Document, read
 from raftsim.scenario.library import find
 from raftsim.scenario.load_by_name import bad_input
@@ -37,7 +37,7 @@ def _typed_plan(text: str, name: str, do: str) -> Plan:
     try:
         head = Plan(head_of(_document(text)), ())
         return plan_of(read(scenario_of(do, head.scenario(()), planned=True).text))
-    except (BadScenario, Mistake):
+    except (BadScenario, FieldError):
         parse(text, name)
         raise
 

@@ -11,11 +11,11 @@ from typing import Final, TypeVar
 from raftsim.ops.plan.checkpoint import Undo, checkpoint
 from raftsim.ops.plan.further_failures import Failure, further_failures, lost_zones
 from raftsim.ops.plan.plan import ELECTIONS, WAITING
-from raftsim.scenario.language.load import drawn, parse
+from raftsim.scenario.language.load import parse, resolve_vary
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model import scenario_model
 from raftsim.scenario.model.conditions import OneLeader
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.model.variable_requests import WriteVariable
@@ -87,7 +87,7 @@ def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
     `text`: a scenario of `Plan.scenario`. Of all further failures, every one in `parts` is played, beginning with
     number `part`.
     """
-    scenario = drawn(parse(text, ""), seed)
+    scenario = resolve_vary(parse(text, ""), seed)
     futures = _Futures(scenario, seed, part, parts)
     moments: list[Moment] = []
     try:
@@ -235,7 +235,7 @@ class _Futures:
         return self._target.leader() is not None and OneLeader(()).holds(self._context.view())
 
 
-def _working(view: View, *, writes: bool) -> set[str]:
+def _working(view: ObservedState, *, writes: bool) -> set[str]:
     """The servers that lead or follow. While writes stop, no server may lead: then all that run and are connected."""
     leader = view.leader()
     if writes and leader is not None:
@@ -243,7 +243,7 @@ def _working(view: View, *, writes: bool) -> set[str]:
     return {name for name in view.server_groups.in_service() if view.statuses[name] is not None}
 
 
-def _members(view: View, *, voters: bool = False) -> tuple[str, ...]:
+def _members(view: ObservedState, *, voters: bool = False) -> tuple[str, ...]:
     """The members, or only the voters, as the server with the newest configuration knows them."""
     known = [status["configuration"] for status in view.statuses.values() if status is not None]
     if not known:

@@ -9,7 +9,7 @@ from raftsim.ops.plan.forecast import Forecast, Unforeseen, first_forecast
 from raftsim.ops.plan.plan import WAITING, Plan, words
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step, verb_of
-from raftsim.scenario.model.scenario_model import Cluster, Scenario
+from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
 from raftsim.scenario.steps.basic_actions import Run
 
 
@@ -84,7 +84,7 @@ def _kind(step: Step) -> str:
     return "start" if verb == "restart" else verb
 
 
-def _id(name: str, cluster: Cluster) -> str:
+def _id(name: str, cluster: ScenarioCluster) -> str:
     """The id of the server in its product, or a command that prints it."""
     identity = cluster.identities.get(name)
     address = identity.address if identity is not None else ""
@@ -102,7 +102,7 @@ def _check(kind: str, names: list[str], now: Forecast, unstarted: int) -> str:
     if kind in ("start", "readdress"):
         up = len(now.voters - now.down)
         sign = product.started.format(name=named, up=up, members=product.members, health=product.health)
-        if product.adds_again and now.voters >= {*names}:
+        if product.readds_running_servers and now.voters >= {*names}:
             return f"wait until {sign}, and {named} with a vote"
         return f"wait until {sign}"
     if kind in ("stop", "transfer"):

@@ -36,7 +36,7 @@ def safe_order(plan: Plan, added: int = 0) -> Plan:
     names = _free_names(plan, added)
     begin: list[Step] = [step for id in names for step in ({"join": {"ids": [id], "voter": False}}, {"promote": id})]
     acts = [step for step in plan.steps if verb_of(step) not in WAITING]
-    steps = [*begin, *(_with_leaves(acts) if first.product.adds_again else acts)]
+    steps = [*begin, *(_with_leaves(acts) if first.product.readds_running_servers else acts)]
     try:
         order = _Search(steps, len(begin)).order(first)
     except Unforeseen as step:

@@ -12,7 +12,7 @@ from raftsim.ops.plan.further_failures import ZONE, Failure
 from raftsim.ops.plan.plan import Plan, named_servers, words
 from raftsim.ops.plan.rehearsal import Members, Moment, rehearse
 from raftsim.scenario.language.yaml_output import Step, verb_of
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 MOST_PARTS: Final = 4  # in which the further failures of one seed are played at once
 
@@ -128,7 +128,7 @@ def _rows(plan: Plan, moments_of: dict[int, list[list[Moment]]]) -> tuple[Row, .
     return tuple(_row(step, cluster, [(seed, run[at]) for seed, run in runs]) for at, step in enumerate(steps[:count]))
 
 
-def _row(step: Step | None, cluster: Cluster, moments: Sequence[tuple[int, Moment]]) -> Row:
+def _row(step: Step | None, cluster: ScenarioCluster, moments: Sequence[tuple[int, Moment]]) -> Row:
     ended = [(one.failure, one.pause_s) for _, moment in moments for one in moment.outcomes if one.pause_s is not None]
     zone_pauses = tuple(pause_s for failure, pause_s in ended if _is_zone(failure))
     pauses = tuple(pause_s for failure, pause_s in ended if not _is_zone(failure))
@@ -155,18 +155,18 @@ def _row(step: Step | None, cluster: Cluster, moments: Sequence[tuple[int, Momen
     )
 
 
-def _pause(verb: str, cluster: Cluster, played_s: float, *, new_leader: bool) -> Pause:
+def _pause(verb: str, cluster: ScenarioCluster, played_s: float, *, new_leader: bool) -> Pause:
     """The runs show whether the step changes the leader. The product decides how, and how long that takes."""
     product = cluster.product
     if not new_leader:
         return Pause(0.0, played_s)
-    is_own = verb in ("leave", "remove", "demote", "change") and product.hands_over_on_removal
-    if is_own or verb == "transfer" or (verb in ("stop", "readdress") and product.hands_over):
+    is_own = verb in ("leave", "remove", "demote", "change") and product.transfers_on_removal
+    if is_own or verb == "transfer" or (verb in ("stop", "readdress") and product.transfers_on_stop):
         return Pause(0.0, played_s + product.transfer_s)
     return _election(cluster, played_s)
 
 
-def _election(cluster: Cluster, played_s: float) -> Pause:
+def _election(cluster: ScenarioCluster, played_s: float) -> Pause:
     """A few runs show too few of the random timeouts, so they only widen the range, as on a slow network."""
     times = cluster.settings
     least_s, most_s = cluster.product.election_pause_s(times.election_timeout_min_s, times.election_timeout_max_s)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from raftsim.measure.advice_inputs import NoAdvice, measured
+from raftsim.measure.advice_inputs import NoAdvice, read_measurements
 from raftsim.products.observed_cluster import Observed
 from raftsim.products.raftsim.output import not_a_status
 from raftsim.server.faults.delays import LongTail
@@ -15,7 +15,7 @@ def with_measured_delay(output: Observed) -> Observed:
     if output.status is None:
         return output
     try:
-        latency = measured(dict(output.status)).latency
+        latency = read_measurements(dict(output.status)).latency
     except NoAdvice:
         return output
     except (KeyError, TypeError, ValueError) as error:

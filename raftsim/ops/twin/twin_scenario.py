@@ -62,7 +62,7 @@ def summary(cluster: Observed) -> list[str]:
     if unknown := [names[server.id] for server in servers if server.up is None]:
         assumed.append(f"{' and '.join(unknown)} {'is' if len(unknown) == 1 else 'are'} up")
     assumed += ["the newest release"] if cluster.facts.older and not cluster.facts.version else []
-    assumed.append(f"the default timeouts of {cluster.facts.times_of}")
+    assumed.append(f"the default timeouts of {cluster.facts.timeouts_source}")
     assumed += ["0.5 to 2 ms for a message"] if cluster.delay_s is None else []
     return [f"Found: {cluster.product}; {'; '.join(states)}.", f"Assumed: {'; '.join(assumed)}."]
 
@@ -146,7 +146,7 @@ def _comment(server: Server, name: str) -> str:
 
 def _defaults(cluster: Observed, servers: Sequence[Server], product: Product) -> Iterator[str]:
     """The facts that the cluster did not tell, and their values in the file."""
-    yield f"heartbeat and election are the defaults of {product.times_of}; change them if yours differ."
+    yield f"heartbeat and election are the defaults of {product.timeouts_source}; change them if yours differ."
     if product.removes_dead_s:
         yield f"The autopilot removes a dead server after {product.removes_dead_s:g} s: the setting 'dead_after'."
     if cluster.delay_s is None:

@@ -100,7 +100,7 @@ def _facts_without(client: Client, error: ApiError) -> Facts:
 
 def _local_facts(cluster: LocalCluster, facts: Facts | None = None) -> Facts:
     """The facts with those that the other servers of a local cluster know. Raises Failure if no member answers."""
-    from raftsim.local_cluster.state_folder import cluster_names
+    from raftsim.local_cluster.state_dir import cluster_names
 
     statuses = cluster.status()
     option = "" if len(cluster_names()) == 1 else f" -name={cluster.directory.name}"
@@ -137,7 +137,7 @@ def _local_cluster(address: str) -> LocalCluster | None:
     from raftsim.local_cluster.cluster import LocalCluster
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.state_folder import cluster_dir, cluster_names
+    from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
 
     for name in cluster_names():
         with suppress(ClusterError):

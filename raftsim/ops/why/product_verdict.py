@@ -80,12 +80,12 @@ def _verdict(state: _State) -> Verdict:
     if cluster.asked_all and state.leader.id not in {view.server for view in cluster.views}:
         views = listed([state.name(view.server) for view in cluster.views])
         text = f"{name_of(state.leader)} leads for {views}, but did not answer"
-        return Verdict(f"{text}. Look again: {state.facts.look}", settled=False)
+        return Verdict(f"{text}. Look again: {state.facts.status_command}", settled=False)
     if state.unknown:
         unknown = listed([name_of(server) for server in state.unknown])
         silent = f"{state.silence(state.silent)}. " if state.silent else ""
         text = f"{name_of(state.leader)} leads. {silent}Whether {unknown} {_be(state.unknown)} up is not known"
-        return Verdict(f"{text}. See: {state.facts.look}", settled=not cluster.asked_all)
+        return Verdict(f"{text}. See: {state.facts.status_command}", settled=not cluster.asked_all)
     return _led(state)
 
 
@@ -110,7 +110,7 @@ def name_of(server: Server) -> str:
 
 
 def _leaderless(state: _State) -> Verdict:
-    counted, look = state.counted, state.facts.look
+    counted, look = state.counted, state.facts.status_command
     if counted.answering + len(state.unknown) < counted.needed:
         names = listed([name_of(server) for server in state.silent], "or")
         restore = f"if their disks are lost, {state.facts.restore}"
@@ -135,7 +135,7 @@ def _disagreement(state: _State) -> Verdict:
         when = f" in term {term}" if term else ""
         parts.append(f"{listed(names)} {verb} {named}{when}")
     text = f"The servers disagree: {'; '.join(parts)}"
-    return Verdict(f"{text}. Look at the network between them, and see: {state.facts.look}", settled=False)
+    return Verdict(f"{text}. Look at the network between them, and see: {state.facts.status_command}", settled=False)
 
 
 def _led(state: _State) -> Verdict:

@@ -7,8 +7,8 @@ which server to query.
 
 from __future__ import annotations
 
-from raftsim.raft.vote_refusals import LOST_ITS_MEMORY
-from raftsim.server.status_types import MemberStatus, ServerStatus, WishStatus
+from raftsim.raft.vote_refusals import LOST_DISK
+from raftsim.server.status_types import MemberStatus, PlannedChangeStatus, ServerStatus
 
 
 def troubles(status: ServerStatus) -> list[str]:
@@ -125,7 +125,7 @@ def _of(status: ServerStatus, id: str) -> list[str]:
     return [f"{label(status, id)} could not be elected: {reason}."]
 
 
-def _wish(status: ServerStatus, wish: WishStatus) -> str:
+def _wish(status: ServerStatus, wish: PlannedChangeStatus) -> str:
     does = "give a vote to" if wish["does"] == "promote" else "remove"
     held = f", but not now: {wish['held_back']}" if wish["held_back"] else ""
     return f"The autopilot would {does} {label(status, wish['id'])}{held}."
@@ -160,7 +160,7 @@ def _standing(status: ServerStatus) -> list[str]:
     if election["silent"]:
         sentences.append(f"No answer came from {_all(status, election['silent'])}.")
     voters = [server for server in _servers(status) if server["voter"]]
-    lost = [id for id, reason in election["refused"].items() if reason == LOST_ITS_MEMORY]
+    lost = [id for id, reason in election["refused"].items() if reason == LOST_DISK]
     if lost and 2 * (len(voters) - len(lost)) <= len(voters):
         sentences.append("Too few voters have their data to elect a leader, so an operator must decide (peers.json).")
     return sentences

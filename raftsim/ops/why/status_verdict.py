@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from raftsim.ops.why.status_facts import DEAD, MUTE, PAUSED, Facts
-from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HEARS_LEADER, LOST_ITS_MEMORY
+from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HEARS_LEADER, LOST_DISK
 from raftsim.server.status_types import ServerStatus
 
 _GUIDE: Final = "raftsim guide lost-quorum"
@@ -90,7 +90,7 @@ def _no_leader(facts: Facts) -> Verdict:
     election = status["why"]["last_election"]
     refused = election["refused"] if election else {}
     unanswered = election["silent"] if election else []
-    lost = {id for id, reason in refused.items() if reason == LOST_ITS_MEMORY} | ({me} if memory else set())
+    lost = {id for id, reason in refused.items() if reason == LOST_DISK} | ({me} if memory else set())
     lack = facts.counted.needed - len({*facts.voters} - lost - {*facts.silent})
     if lost and lack > 0:
         names = facts.names(sorted(lost))

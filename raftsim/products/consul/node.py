@@ -5,8 +5,8 @@ from __future__ import annotations
 from base64 import b64decode, b64encode
 from typing import Any, Final
 
-from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
-from raftsim.local_cluster.product_node import REQUEST_S, Answer, RaftState
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
+from raftsim.local_cluster.product_node import REQUEST_S, RaftState, Response
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.consul.endpoints import KV, TRANSACTION, TRANSFER_LEADER
 from raftsim.products.facts import release
@@ -18,7 +18,7 @@ class Consul(GossipNode):
     product = "consul"
     version_banner = "Consul"
     arguments = ("agent", "-config-file")
-    raft_folder = "raft"
+    raft_subdir = "raft"
     id_file = "node-id"
     paths = (RAFT_CONFIGURATION, RAFT_PEER, "/v1/status/", AGENT_JOIN)
 
@@ -31,7 +31,7 @@ class Consul(GossipNode):
             "node_name": plan.name,
             "server": True,
             "bootstrap_expect": self.spec.nodes,
-            "bind_addr": BEHIND,
+            "bind_addr": BACKEND_HOST,
             "advertise_addr": LOOPBACK,
             "client_addr": LOOPBACK,
             "ports": {"http": plan.http_port, "server": plan.rpc_port, "serf_lan": plan.gossip_port, **unused},
@@ -58,10 +58,10 @@ class Consul(GossipNode):
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("DELETE", f"{KV}/{key}", None, timeout_s)
 
-    def transfer(self, id: str) -> Answer:
+    def transfer(self, id: str) -> Response:
         return self.request("POST", f"{TRANSFER_LEADER}?id={id}")
 
-    def join(self, other: NodePlan) -> Answer:
+    def join(self, other: NodePlan) -> Response:
         return self.request("PUT", f"{AGENT_JOIN}/{LOOPBACK}:{other.gossip_port}")
 
 

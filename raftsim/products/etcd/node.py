@@ -8,9 +8,9 @@ from contextlib import suppress
 from typing import Any, Final
 
 from raftsim.agent.process import RUNNING
-from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Answer, Member, ProductNode, RaftState
+from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Member, ProductNode, RaftState, Response
 from raftsim.products.etcd import endpoints
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -24,7 +24,7 @@ class Etcd(RegisteredNode):
     version_banner = "etcd"
     ids_are_names = True
     arguments = ("--config-file",)
-    raft_folder = "member"
+    raft_subdir = "member"
     lacks = ("readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index")
     slack = 3.0
 
@@ -40,7 +40,7 @@ class Etcd(RegisteredNode):
         return {
             "name": plan.name,
             "data-dir": plan.data_dir,
-            "listen-peer-urls": f"http://{BEHIND}:{plan.rpc_port}",
+            "listen-peer-urls": f"http://{BACKEND_HOST}:{plan.rpc_port}",
             "initial-advertise-peer-urls": f"http://{plan.rpc_address}",
             "listen-client-urls": f"http://{plan.http_address}",
             "advertise-client-urls": f"http://{plan.http_address}",
@@ -113,13 +113,13 @@ class Etcd(RegisteredNode):
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("POST", endpoints.DELETE_RANGE, {"key": _encoded(key)}, timeout_s)
 
-    def remove(self, id: str) -> Answer:
+    def remove(self, id: str) -> Response:
         return _change_membership(self, endpoints.MEMBER_REMOVE, {"ID": self._etcd_id(id)})
 
-    def promote(self, id: str) -> Answer:
+    def promote(self, id: str) -> Response:
         return _change_membership(self.leader()[0], endpoints.MEMBER_PROMOTE, {"ID": self._etcd_id(id)})
 
-    def transfer(self, id: str) -> Answer:
+    def transfer(self, id: str) -> Response:
         return self.leader()[0].request("POST", endpoints.TRANSFER_LEADERSHIP, {"targetID": self._etcd_id(id)})
 
     def _members(self, timeout_s: float) -> dict[str, Member]:
@@ -142,7 +142,7 @@ class Etcd(RegisteredNode):
         return {member.id: number for number, member in self._members(REQUEST_S).items()}[id]
 
 
-def _change_membership(node: ProductNode, path: str, body: dict[str, Any]) -> Answer:
+def _change_membership(node: ProductNode, path: str, body: dict[str, Any]) -> Response:
     """Request a membership change, retrying while etcd isn't ready for it.
 
     A persistent rejection is returned as status 409, because etcd's 503 would be interpreted as an unknown outcome.

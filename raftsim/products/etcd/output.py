@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from raftsim.products.etcd.facts import FACTS
-from raftsim.products.observed_cluster import Observed, Server, Unreadable, View
+from raftsim.products.observed_cluster import Observed, ReportedLeader, Server, Unreadable
 from raftsim.products.output_reader import OutputReader, matching_rows
 
 _NO_LEADER_ID: Final = "0"
@@ -80,7 +80,7 @@ def read_statuses(document: list[Any]) -> Observed:
     Example: `[{"Endpoint": "a:2379", "Status": {"header": {"member_id": 1}, "leader": 1}}]`
     """
     servers: list[Server] = []
-    views: list[View] = []
+    views: list[ReportedLeader] = []
     for number, item in enumerate(document, 1):
         status = item.get("Status") if isinstance(item, Mapping) else None
         header = status.get("header") if isinstance(status, Mapping) else None
@@ -89,7 +89,9 @@ def read_statuses(document: list[Any]) -> Observed:
         id = _id(header["member_id"])
         leader = _id(status.get("leader") or 0)
         term = status.get("raftTerm")
-        views.append(View(id, "" if leader == _NO_LEADER_ID else leader, term if isinstance(term, int) else 0))
+        views.append(
+            ReportedLeader(id, "" if leader == _NO_LEADER_ID else leader, term if isinstance(term, int) else 0)
+        )
         servers.append(
             Server(
                 id,
@@ -157,5 +159,5 @@ def _read_status_rows(rows: list[re.Match[str]]) -> Observed:
         )
         for row in rows
     )
-    views = (View(row["id"], leader, int(row["term"])) for row in rows if leader or leaderless)
+    views = (ReportedLeader(row["id"], leader, int(row["term"])) for row in rows if leader or leaderless)
     return Observed(FACTS.title, tuple(servers), lists_members=False, views=tuple(views))

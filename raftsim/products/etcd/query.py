@@ -9,7 +9,7 @@ from dataclasses import replace
 from http import HTTPStatus
 from typing import Any, Final
 
-from raftsim.api_client.client import Answer, ApiError, Client
+from raftsim.api_client.client import ApiError, Client, Response
 from raftsim.base.errors import Failure
 from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, STATUS
 from raftsim.products.etcd.output import from_gateway, read_members, read_statuses
@@ -44,7 +44,7 @@ def _members(client: Client, user: str) -> tuple[Client, dict[str, Any]]:
     return client, from_gateway(_document(client, response))
 
 
-def _document(client: Client, response: Answer) -> dict[str, Any]:
+def _document(client: Client, response: Response) -> dict[str, Any]:
     document = response.document()
     if (
         response.status == HTTPStatus.OK
@@ -98,7 +98,7 @@ def _client_at(client: Client, url: str) -> Client | None:
         return None
 
 
-def _status(client: Client) -> Answer | None:
+def _status(client: Client) -> Response | None:
     """Return a member's status response, or None if it doesn't respond."""
     try:
         return client.within(_STATUS_TIMEOUT_S).ask(STATUS, {})

@@ -37,7 +37,7 @@ hashicorp_product = partial(
 gossip_product = partial(
     hashicorp_product,
     takeover_s=2.0,
-    adds_again=True,
+    readds_running_servers=True,
     when={"readdress": "{name} is without a vote for 20 to 40 s; if it is down and cannot leave, for minutes"},
 )
 

@@ -7,11 +7,11 @@ from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
 from typing import Any, ClassVar, Final
 
-from raftsim.api_client.client import Answer, ApiError, Client
+from raftsim.api_client.client import ApiError, Client, Response
 from raftsim.products.hashicorp.endpoints import AGENT_MEMBERS, AUTOPILOT_HEALTH, RAFT_CONFIGURATION, STATUS_LEADER
 from raftsim.products.hashicorp.json_output import read_api_response
 from raftsim.products.hashicorp.raft_ports import with_port_states
-from raftsim.products.observed_cluster import Observed, View
+from raftsim.products.observed_cluster import Observed, ReportedLeader
 from raftsim.products.query import Election, first_answer, with_short_timeout
 from raftsim.products.servers import Servers
 
@@ -39,10 +39,10 @@ class OperatorApi:
         response = with_short_timeout(client).ask(RAFT_CONFIGURATION, stale="true")
         return client, self.read_stale_members(client, response), False
 
-    def ask_leader_for_members(self, client: Client) -> Answer | None:
+    def ask_leader_for_members(self, client: Client) -> Response | None:
         return ask_leader(client, RAFT_CONFIGURATION)
 
-    def read_stale_members(self, client: Client, response: Answer) -> Observed:
+    def read_stale_members(self, client: Client, response: Response) -> Observed:
         return self.read(client, response)
 
     def with_states(
@@ -71,7 +71,7 @@ class OperatorApi:
         except ApiError:
             return None
 
-    def read(self, client: Client, response: Answer, reader: Reader = read_api_response) -> Observed:
+    def read(self, client: Client, response: Response, reader: Reader = read_api_response) -> Observed:
         """Parse a cluster description from a response. An unhealthy cluster responds with status 429."""
         if response.status in (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS) and (document := response.document()):
             if isinstance(document, dict) and not document.get("Servers", True):
@@ -126,13 +126,13 @@ class OperatorApi:
         views = []
         for client in clients:
             try:
-                views.append(View(client.address, self.named_leader(with_short_timeout(client))))
+                views.append(ReportedLeader(client.address, self.named_leader(with_short_timeout(client))))
             except ApiError:
                 continue
         return [Observed(cluster.product, cluster.servers, lists_members=False, views=tuple(views))] if views else []
 
 
-def ask_leader(client: Client, path: str) -> Answer | None:
+def ask_leader(client: Client, path: str) -> Response | None:
     """Send a request that the server forwards to its leader. Return None if no leader responds."""
     try:
         response = with_short_timeout(client).ask(path)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
-from raftsim.local_cluster.product_node import REQUEST_S, Answer, RaftState
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
+from raftsim.local_cluster.product_node import REQUEST_S, RaftState, Response
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.hashicorp.endpoints import AGENT_JOIN, AGENT_SELF
 from raftsim.products.hashicorp.gossip_node import GossipNode
@@ -16,7 +16,7 @@ class Nomad(GossipNode):
     product = "nomad"
     version_banner = "Nomad"
     arguments = ("agent", "-config")
-    raft_folder = "server/raft"
+    raft_subdir = "server/raft"
     id_file = "server/node-id"
     paths = ("/v1/",)
 
@@ -24,7 +24,7 @@ class Nomad(GossipNode):
         plan = self.plan
         return self.shared_configuration() | {
             "name": plan.name,
-            "bind_addr": BEHIND,
+            "bind_addr": BACKEND_HOST,
             "addresses": {"http": LOOPBACK},
             "advertise": dict.fromkeys(("http", "rpc", "serf"), LOOPBACK),
             "ports": {"http": plan.http_port, "rpc": plan.rpc_port, "serf": plan.gossip_port},
@@ -54,10 +54,10 @@ class Nomad(GossipNode):
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("DELETE", f"{VARIABLE}/{key}", None, timeout_s)
 
-    def transfer(self, id: str) -> Answer:
+    def transfer(self, id: str) -> Response:
         return self.request("PUT", f"{TRANSFER_LEADERSHIP}?id={id}")
 
-    def join(self, other: NodePlan) -> Answer:
+    def join(self, other: NodePlan) -> Response:
         return self.request("PUT", f"{AGENT_JOIN}?address={LOOPBACK}:{other.gossip_port}")
 
 

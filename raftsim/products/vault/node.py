@@ -16,10 +16,10 @@ from threading import Lock
 from types import MappingProxyType
 from typing import Any, Final
 
-from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.credentials import read_secret, write_secret
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
-from raftsim.local_cluster.product_node import REQUEST_S, Answer, Member, RaftState, decoded
+from raftsim.local_cluster.product_node import REQUEST_S, Member, RaftState, Response, decoded
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.products.vault import endpoints
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -35,7 +35,7 @@ class Vault(RegisteredNode):
     version_banner = "Vault"
     ids_are_names = True
     arguments = ("server", "-config")
-    raft_folder = "raft"
+    raft_subdir = "raft"
     # `transfer` is unsupported because `step-down` doesn't accept a target.
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
     _logged = 0, FOLLOWER, 0  # bytes of the log read so far, the latest role, and the latest term won
@@ -46,7 +46,11 @@ class Vault(RegisteredNode):
         plan = self.plan
         others = [{"leader_api_addr": f"http://{node.plan.http_address}"} for node in self.peers]
         is_first = not self._keys() and not any(node.process() for node in self.peers)
-        listener = {"address": plan.http_address, "cluster_address": f"{BEHIND}:{plan.rpc_port}", "tls_disable": True}
+        listener = {
+            "address": plan.http_address,
+            "cluster_address": f"{BACKEND_HOST}:{plan.rpc_port}",
+            "tls_disable": True,
+        }
         storage = {
             "path": plan.data_dir,
             "node_id": plan.id,
@@ -141,10 +145,10 @@ class Vault(RegisteredNode):
         """
         self.ask("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": None}}, timeout_s)
 
-    def remove(self, id: str) -> Answer:
+    def remove(self, id: str) -> Response:
         return self.leader()[0].request("POST", endpoints.REMOVE_PEER, {"server_id": id})
 
-    def transfer(self, id: str) -> Answer:  # noqa: ARG002 - `leave` accepts any successor
+    def transfer(self, id: str) -> Response:  # noqa: ARG002 - `leave` accepts any successor
         return self.request("PUT", endpoints.STEP_DOWN)
 
     def _read(self, key: str) -> tuple[str | None, int]:

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from raftsim.api_client.client import Answer, ApiError, Client
+from raftsim.api_client.client import ApiError, Client, Response
 from raftsim.products.hashicorp.query import OperatorApi, ask_leader
 from raftsim.products.observed_cluster import Observed
 from raftsim.products.query import Election, with_short_timeout
@@ -31,7 +31,7 @@ class VaultApi(OperatorApi):
 ask_cluster: Final = VaultApi().ask_cluster
 
 
-def _ask_active_server(client: Client) -> tuple[Client, Answer]:
+def _ask_active_server(client: Client) -> tuple[Client, Response]:
     """Return a client for Vault's active server, along with its Raft configuration response. Raises ApiError.
 
     A standby redirects to the active server. The token is only sent to the redirect target if Vault also reports that

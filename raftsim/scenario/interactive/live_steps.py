@@ -16,7 +16,7 @@ from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.interactive.recorded_steps import cluster_of
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget
@@ -44,7 +44,7 @@ class LiveInteractiveSteps:
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
         self._head = {"cluster": cluster_of(cluster.plan.spec)}
-        self._faults = LiveFaults(cluster, headed({"name": NAME, **self._head}, NAME))
+        self._faults = LiveFaults(cluster, scenario_from_head({"name": NAME, **self._head}, NAME))
         self._target: LiveTarget | None = None
         self._steps: InteractiveSteps | None = None
         self._last_faults = ObservedFaults()  # as of the last step

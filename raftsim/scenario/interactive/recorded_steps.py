@@ -25,7 +25,7 @@ ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
 class RecordedSteps:
     def __init__(self, initial_steps: Iterable[Step]) -> None:
         self.steps: list[Step] = list(initial_steps)
-        self.deeds = 0
+        self.action_count = 0
         self._last_s: float | None = None  # when the last recorded step finished
         self._leadership = 0  # the latest leadership number that the scenario has reproduced
         self._transferred_to = ""  # the server that leadership has been transferred to since then
@@ -33,7 +33,7 @@ class RecordedSteps:
     @property
     def is_full(self) -> bool:
         """Whether another action could exceed the length limit for a scenario."""
-        return self.deeds >= MAX_ACTIONS or len(self.steps) > MAX_STEPS - MAX_STEPS_PER_ACTION
+        return self.action_count >= MAX_ACTIONS or len(self.steps) > MAX_STEPS - MAX_STEPS_PER_ACTION
 
     def add(
         self, action: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
@@ -53,10 +53,10 @@ class RecordedSteps:
             if leader != self._transferred_to:
                 if self.steps[-1] != ONE_LEADER:
                     self.steps.append(ONE_LEADER)
-                self.steps += hand_to(leader)
+                self.steps += transfer_steps(leader)
             self._transferred_to = ""
         self.steps += steps
-        self.deeds += 1
+        self.action_count += 1
         self._last_s = time_s if done_s is None else done_s
 
     def pass_time(self, now_s: float) -> None:
@@ -72,7 +72,7 @@ class RecordedSteps:
             self.steps.append({"run": duration(ceil(passed_ms / 100) / 10)})
 
 
-def hand_to(name: str) -> list[Step]:
+def transfer_steps(name: str) -> list[Step]:
     return [{"transfer": name}, {"until": {"leader": name}}]
 
 

@@ -18,7 +18,7 @@ from raftsim.scenario.interactive.paced_target import PacedTarget
 from raftsim.scenario.interactive.recorded_steps import cluster_section
 from raftsim.scenario.interactive.user_steps import InteractiveSteps
 from raftsim.scenario.language.yaml_output import Document, Step
-from raftsim.scenario.model.scenario_model import Cluster, Scenario
+from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.faults.message_match import kind_of
@@ -152,7 +152,7 @@ class SimulatedSteps:
         by_ms = step.get("by_ms", 0)
         if fate == "delay" and not (isinstance(by_ms, int | float) and 0 < by_ms <= 1000 * MAX_STEP_S):
             raise Refused(f"the delay must be greater than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
-        caught = next((caught for caught in world.network.on_their_way() if _matches(caught[0], expected_fields)), None)
+        caught = next((caught for caught in world.network.in_flight() if _matches(caught[0], expected_fields)), None)
         if caught is None:
             raise Refused("this message is no longer in flight")
         message, entry = caught
@@ -190,6 +190,6 @@ def _cluster(scenario: Scenario) -> Document:
     settings = scenario.cluster.settings
     election_s = settings.election_timeout_min_s, settings.election_timeout_max_s
     cluster = cluster_section(len(names), settings.heartbeat_interval_s, election_s, scenario.cluster.raft_protocol)
-    if zones or names != Cluster.numbered(len(names)):
+    if zones or names != ScenarioCluster.numbered(len(names)):
         cluster["nodes"] = [{"id": name, **({"zone": zones[name]} if name in zones else {})} for name in names]
     return cluster

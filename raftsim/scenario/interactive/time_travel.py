@@ -126,7 +126,7 @@ class RewindableCluster:
         self.pace.set(0)
         if request.otherwise:
             self._reseeds += 1
-            present.redraw(f"{present.target.world.seed}/{self._reseeds}")
+            present.reseed(f"{present.target.world.seed}/{self._reseeds}")
         now = present.target.now()
         undone = action_count - sum(entry.starts_action for entry in present.input_log.entries)
         noun = "actions" if undone > 1 else "action"

@@ -10,9 +10,9 @@ from http import HTTPStatus
 from typing import Final
 
 from raftsim.base.errors import Refused
-from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, hand_to
+from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
 from raftsim.scenario.language.problems import BadScenario
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Document, Step, write
 from raftsim.scenario.model.fault_table import FaultTable
 from raftsim.scenario.model.operator_calls import Reply
@@ -92,7 +92,7 @@ class InteractiveSteps:
         self._now = now
         self._lines: list[Line] = []
         self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append, fault_table=fault_table)
-        self._cluster = Cluster(self._context, replace(headed(self._head, NAME), on=on))
+        self._cluster = Cluster(self._context, replace(scenario_from_head(self._head, NAME), on=on))
         self._script = RecordedSteps([ONE_LEADER])
         self._hold_arguments: dict[str, Step] = {}  # for each hold that the user started, by name
         self._broken_disks: set[str] = set()  # servers with a disk fault, which may exit on their own
@@ -104,7 +104,7 @@ class InteractiveSteps:
     @property
     def script(self) -> str:
         """The steps so far as a scenario file, or "" before the first step."""
-        if not self._script.deeds:
+        if not self._script.action_count:
             return ""
         comment = (*COMMENT, FULL) if self._script.is_full else COMMENT
         head = self._head
@@ -139,7 +139,7 @@ class InteractiveSteps:
         try:
             reply, recorded_steps = await self._take(step)
         except BadScenario as invalid:
-            raise Refused(invalid.told()) from None
+            raise Refused(invalid.summary()) from None
         except Ended as end:
             raise Refused(end.problem) from None
         except TargetError as error:
@@ -186,7 +186,7 @@ class InteractiveSteps:
                 self._broken_disks.update(announced.servers)
         reply = STEPS[verb].format(announced.subject) or self._lines[-1].text
         if step.verb == "transfer":  # the API responds before the transfer is complete
-            transfer, until_leader = hand_to(announced.servers[0])
+            transfer, until_leader = transfer_steps(announced.servers[0])
             await run_phases.take(context, self._cluster.read(until_leader))
             return reply, [transfer, until_leader]
         return reply, [*setup_steps, document]

@@ -100,11 +100,11 @@ class VirtualCluster:
         """Rerun a step from the history that this cluster is replaying."""
         self.step_runner.begin(step, Future(), follows=follows)
 
-    def redraw(self, seed: str) -> None:
+    def reseed(self, seed: str) -> None:
         """Reseed the random generators of both the servers and the steps."""
-        self.input_log.note(lambda cluster: cluster.redraw(seed))
-        self.target.redraw(seed)
-        self.context.redraw(seed)
+        self.input_log.note(lambda cluster: cluster.reseed(seed))
+        self.target.reseed(seed)
+        self.context.reseed(seed)
 
     async def _play(self, scenario: Scenario) -> None:
         """Run the scenario, then keep the cluster running indefinitely."""
@@ -172,7 +172,7 @@ class VirtualCluster:
                 yield from (Event(world.now, name, kind, subject) for kind, subject in host.node.view.state_as_events())
             if host.paused:
                 yield Event(world.now, name, PAUSE, None)
-        yield from (Event(world.now, "", FAULT, fault) for fault in self._active_faults.told(world.now))
+        yield from (Event(world.now, "", FAULT, fault) for fault in self._active_faults.as_events(world.now))
 
 
 class ClientPorts(Protocol):

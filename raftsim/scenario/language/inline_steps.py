@@ -8,7 +8,7 @@ A step consists of a verb, a value, and optional keys, all written without YAML 
 - `add n6` starts a server and adds it as a non-voter, and `add n6 voter` adds it as a voter. `add n6 n7 zone eu` adds
   two servers to a zone.
 - `stop n1 n2` means `stop: [n1, n2]`.
-- The shorthand in `operator_words.py` expands to multiple steps.
+- The shorthand in `operator_shorthand.py` expands to multiple steps.
 - A line that starts with a verb starts a new step. Any other line continues the previous step.
 """
 
@@ -20,8 +20,8 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.operator_words import WORDS, Translator, safe_hint
-from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
+from raftsim.scenario.language.operator_shorthand import WORDS, Translator, safe_hint
+from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_output import flow
@@ -60,7 +60,7 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
             for translated in _expand(step, translator, planned=planned):
                 lines.append(f"  - {flow(_step(translated))}\n")
                 steps.append((column, step))
-        except Mistake as step_error:
+        except FieldError as step_error:
             raise BadScenario("-do", [_problem(text, column, step, step_error.problem.text)]) from None
     try:
         return parse(head + "".join(lines), PREFIX + shlex.quote(text))
@@ -78,15 +78,15 @@ def _expand(step: str, translator: Translator, *, planned: bool) -> list[str]:
     words = _words(step)
     verb = words[0] if words else ""
     if planned and verb not in {"add", *WORDS, *VERBS}:
-        raise Mistake(Problem(1, 1, f"unknown step {verb!r}{safe_hint(verb, VERBS)}"))
+        raise FieldError(Problem(1, 1, f"unknown step {verb!r}{safe_hint(verb, VERBS)}"))
     if not words or (verb in VERBS and not planned):
         return [step]  # `restart` stops a running server only in plans.
     if verb in WORDS and _has_multiple_steps(step):
-        raise Mistake(Problem(1, 1, ""))
+        raise FieldError(Problem(1, 1, ""))
     try:
         return translator.steps(words, VERBS[verb].keys if verb in VERBS else ()) or [step]
     except ValueError as error:
-        raise Mistake(Problem(1, 1, str(error))) from None
+        raise FieldError(Problem(1, 1, str(error))) from None
 
 
 def _split_steps(text: str) -> list[tuple[int, str]]:
@@ -175,9 +175,9 @@ def _join_step(words: list[str]) -> dict[str, Any]:
     zone_index = words.index("zone") if "zone" in words else len(words)
     names, zones = words[:zone_index], words[zone_index + 1 :]
     if not names:
-        raise Mistake(Problem(1, 1, "'add' requires a server name"))
+        raise FieldError(Problem(1, 1, "'add' requires a server name"))
     if zone_index < len(words) and len(zones) not in (1, len(names)):
-        raise Mistake(Problem(1, 1, "'zone' requires either a single zone name or one per server"))
+        raise FieldError(Problem(1, 1, "'zone' requires either a single zone name or one per server"))
     if len(zones) == 1:
         zones *= len(names)
     join: dict[str, Any] = {"ids": names}
@@ -209,7 +209,7 @@ def _yaml(text: str) -> Any:
     """Parse `text` as YAML. Malformed YAML is returned as a string, which the step parser then rejects."""
     try:
         node = compose(text)
-    except Mistake:
+    except FieldError:
         return text
     return Field(node, Notes()).plain()
 

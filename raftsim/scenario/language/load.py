@@ -11,7 +11,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.formats.yaml_errors import misread_word
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.base.text_files import decode_text, with_plain_line_ends
-from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
+from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.python_scenario import program
 from raftsim.scenario.language.read_scenario import read_scenario
 from raftsim.scenario.language.vary import Choice, draw_values, extremes, read_choices, substitute
@@ -36,7 +36,7 @@ def with_machine(scenario: Scenario) -> Scenario:
     """
     if isinstance(scenario.machine, NamedMachine):
         try:
-            scenario.machine.for_clients()
+            scenario.machine.check_for_clients()
         except ConfigError as error:
             lines = scenario.text.splitlines()
             line = next((number for number, line in enumerate(lines, 1) if line.startswith(f"{MACHINE}:")), 1)
@@ -72,14 +72,14 @@ def parse(text: str, file: str, seed: int | None = None) -> Scenario:
         scenario = (
             read_scenario(root, file, text) if choices is None else _read_with_vary(root, choices, file, text, seed)
         )
-    except Mistake as mistake:
+    except FieldError as mistake:
         raise BadScenario(file, _first_per_position([*_lookalike_problems(root), *problems, mistake.problem])) from None
     if problems:
         raise BadScenario(file, _first_per_position([*_lookalike_problems(root), *problems]))
     return scenario
 
 
-def drawn(scenario: Scenario, seed: int) -> Scenario:
+def resolve_vary(scenario: Scenario, seed: int) -> Scenario:
     """Return the scenario with its `vary` values chosen for this seed."""
     return parse(scenario.text, scenario.file, seed) if scenario.varies else scenario
 
@@ -109,7 +109,7 @@ def _document(text: str, problems: Notes) -> Field:
     """Return the root of the single YAML document in `text`. Raises Mistake if it's empty or malformed."""
     root = compose(text)
     if root is None:
-        raise Mistake(Problem(1, 1, "the file is empty"))
+        raise FieldError(Problem(1, 1, "the file is empty"))
     return Field(root, problems)
 
 

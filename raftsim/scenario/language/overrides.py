@@ -13,12 +13,12 @@ from typing import Any
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.problems import Mistake
+from raftsim.scenario.language.problems import FieldError
 from raftsim.scenario.language.yaml_output import flow, read
 from raftsim.scenario.language.yaml_parser import compose
 
 
-def text_from_here(text: str, file: str) -> str:
+def with_resolved_machine_path(text: str, file: str) -> str:
     """Return the scenario text with its custom state machine's path resolved for the working directory."""
     machine = parse(text, file).machine
     return override(text, [f"machine={json.dumps(machine.name)}"]) if isinstance(machine, NamedMachine) else text
@@ -34,7 +34,7 @@ def override(text: str, settings: Sequence[str]) -> str:
         keys = path.split(".")
         if not equals or not all(keys):
             raise Failure(f"-set: expected key=value, such as cluster.nodes=5, got {setting!r}", code=BAD_INPUT)
-        with failing(Mistake, f"-set: {setting}", code=BAD_INPUT):
+        with failing(FieldError, f"-set: {setting}", code=BAD_INPUT):
             data = read(value)
         text = _set(text, keys, data)
     return text

@@ -16,7 +16,7 @@ class Problem:
     text: str
 
 
-class Mistake(Exception):
+class FieldError(Exception):
     """Raised when a field is invalid. The parser records the problem and continues with the next field."""
 
     def __init__(self, problem: Problem) -> None:
@@ -36,7 +36,7 @@ class BadScenario(ValueError):
         """Format each problem as `file:line:column: error: text`."""
         return [f"{self.file}:{p.line}:{p.column}: error: {p.text}" for p in self.problems]
 
-    def told(self) -> str:
+    def summary(self) -> str:
         """Return all messages without their positions, for callers that report the location themselves."""
         return "; ".join(problem.text for problem in self.problems)
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.scenario.language.problems import BadScenario, Problem
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.model.scenario_model import Scenario
 
 
@@ -39,12 +39,14 @@ def program(text: str, file: str) -> Scenario:
     if not isinstance(head, dict):
         raise BadScenario(file, [Problem(1, 1, "'HEAD' must be a dictionary, such as {'cluster': {'nodes': 5}}")])
     description = " ".join((module.get("__doc__") or "").split())
-    return headed({"name": Path(file).stem.replace("_", "-"), "about": description, **head}, file, text, function)
+    return scenario_from_head(
+        {"name": Path(file).stem.replace("_", "-"), "about": description, **head}, file, text, function
+    )
 
 
 def error_text(error: BaseException) -> str:
     """Format an exception from a Python scenario, without its location."""
-    return error.told() if isinstance(error, BadScenario) else f"{type(error).__name__}: {error}"
+    return error.summary() if isinstance(error, BadScenario) else f"{type(error).__name__}: {error}"
 
 
 def line_in(file: str, error: BaseException) -> int:

@@ -12,7 +12,7 @@ from raftsim.scenario.language.read_network import delay
 from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.yaml_fields import Field
 from raftsim.scenario.model.partition_shapes import SHAPES
-from raftsim.scenario.model.scenario_model import Background, Chance
+from raftsim.scenario.model.scenario_model import Background, BackgroundFaultSpec
 from raftsim.scenario.model.selectors import ANY
 from raftsim.server.faults.delays import Exponential
 
@@ -29,7 +29,7 @@ def background(field: Field, names: Names) -> Background:
     return Background(
         every=block.require("every", delay, DEFAULT_DELAY),
         menu=tuple(chance for chance in menu if chance is not None),
-        all_of_them="pick" in block,
+        use_all="pick" in block,
         keep_quorum=block.get("keep_quorum", Field.boolean, default=True),
         keep_copies=block.get("keep_copies", Field.boolean, default=True),
         min_up_s=block.get("min_up", Field.duration_s, 0.0),
@@ -37,7 +37,7 @@ def background(field: Field, names: Names) -> Background:
     )
 
 
-def _fault(kind: str, field: Field, names: Names) -> Chance:
+def _fault(kind: str, field: Field, names: Names) -> BackgroundFaultSpec:
     block = field.block(f"{kind!r}", BACKGROUND_KEYS[kind]["properties"])
     # The unit of `2x`. Only election timeouts are supported.
     block.get("unit", lambda value: value.choice(("election",)), "")
@@ -45,9 +45,9 @@ def _fault(kind: str, field: Field, names: Names) -> Chance:
     for_s = block.require("for", delay, DEFAULT_DELAY)
     argument = MENU[kind]
     if argument is None:
-        return Chance(kind, server, for_s, value=None)
+        return BackgroundFaultSpec(kind, server, for_s, value=None)
     key, read, _ = argument
-    return Chance(kind, server, for_s, value=block.require(key, read, None))
+    return BackgroundFaultSpec(kind, server, for_s, value=block.require(key, read, None))
 
 
 def _fault_schema(kind: str) -> Schema:

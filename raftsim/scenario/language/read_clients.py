@@ -134,7 +134,7 @@ def _latency(field: Field, names: Names) -> Clause:
     since = block.get("since", names.mark, None)
     (name,) = percentiles
     min_s, max_s = block.require(name, _limits, (0.0, 1.0))
-    return Latency(client=client, name=name, share=PERCENTILES[name], min_s=min_s, max_s=max_s, since=since)
+    return Latency(client=client, name=name, quantile=PERCENTILES[name], min_s=min_s, max_s=max_s, since=since)
 
 
 def _limits(field: Field) -> tuple[float, float]:

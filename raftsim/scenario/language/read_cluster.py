@@ -17,7 +17,7 @@ from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model import selectors
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 from raftsim.sim.server_identities import Identity
@@ -69,7 +69,7 @@ class _Node:
     up: bool = True
 
 
-def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> Cluster:
+def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioCluster:
     """Parse the `cluster` section. `twin_defaults` provides the defaults for `product` and `version`."""
     block = field.block("'cluster'", KEYS)
     name = block.get("product", lambda value: value.choice(PRODUCTS), twin_defaults.get("product", RAFTSIM))
@@ -78,7 +78,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> Cluster:
     election = block.get("election", Field.durations, (default.election_timeout_min_s, default.election_timeout_max_s))
     heartbeat = block.get("heartbeat", Field.duration_s, min(default.heartbeat_interval_s, election[0] / 5))
     protocol = block.get("raft_protocol", lambda value: value.integer(2, 3), 2)
-    nodes = block.get("nodes", lambda value: _nodes(value, protocol), tuple(map(_Node, Cluster().names)))
+    nodes = block.get("nodes", lambda value: _nodes(value, protocol), tuple(map(_Node, ScenarioCluster().names)))
     leases = block.get("lease_reads", Field.boolean, default=False)
     try:
         raft_settings = Settings(
@@ -101,7 +101,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> Cluster:
         node_settings = replace(
             node_settings, autopilot=True, dead_after_s=dead_after_s, first_autopilot=autopilot_config
         )
-    return Cluster(
+    return ScenarioCluster(
         names=tuple(node.name for node in nodes),
         zone_of={node.name: node.zone for node in nodes if node.zone is not None},
         raft_protocol=protocol,
@@ -122,7 +122,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> Cluster:
     )
 
 
-def with_frequent_snapshots(cluster: Cluster) -> Cluster:
+def with_frequent_snapshots(cluster: ScenarioCluster) -> ScenarioCluster:
     """Configure frequent snapshots for a custom state machine, unless the file sets its own snapshot threshold.
 
     The servers then save and restore snapshots throughout the run.
@@ -155,7 +155,7 @@ def _snapshot(field: Field) -> NodeSettings:
 def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
     """Parse the servers, given either as a count or as a list such as `[{id: n1, zone: eu}]`."""
     if not field.is_sequence:
-        return tuple(map(_Node, Cluster.numbered(field.integer(1, MAX_NODES))))
+        return tuple(map(_Node, ScenarioCluster.numbered(field.integer(1, MAX_NODES))))
     items = list(field.items("'nodes'"))
     if not 1 <= len(items) <= MAX_NODES:
         raise field.problem(f"expected 1 to {MAX_NODES} servers, got {len(items)}")

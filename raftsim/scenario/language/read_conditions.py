@@ -7,7 +7,7 @@ from collections.abc import Callable
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.problems import Mistake
+from raftsim.scenario.language.problems import FieldError
 from raftsim.scenario.language.read_clients import CLAUSE_KEYS, client_clauses
 from raftsim.scenario.language.read_comparisons import comparison, number
 from raftsim.scenario.language.read_final_checks import FINAL_CHECK_KEYS, final_checks_of
@@ -43,7 +43,7 @@ def conditions(field: Field, names: Names, *, final: bool = False, unchanged: bo
     for item in field.items("conditions"):
         try:
             parsed.append(condition(item, names, final=final, unchanged=unchanged))
-        except Mistake as error:
+        except FieldError as error:
             field.problems.append(error.problem)
     if not 0 < len(parsed) <= MAX_CONDITIONS and not field.problems:
         raise field.problem(f"expected 1 to {MAX_CONDITIONS} conditions, got {len(parsed)}")

@@ -42,7 +42,7 @@ def final_checks_of(block: Block, server: Selector | None, names: Names) -> list
         "disturbs": lambda value: _disturbs(value, server),
         "config_overlap": _flag(at_end.Watched("configuration safety")),
         "peers_json": _consumed,
-        "operator": lambda value: model.Answered(request(block, value, names)),
+        "operator": lambda value: model.OperatorResponseCheck(request(block, value, names)),
     }
     if "client" not in block:  # With `client`, `acked` counts acknowledged operations instead.
         readers["acked"] = _present

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
-from raftsim.agent.import_state_machine import NamedMachine, found_from, is_machine_name
+from raftsim.agent.import_state_machine import NamedMachine, is_machine_name, resolve_from
 from raftsim.machine.standard import standard_machine
 from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language import (
@@ -22,13 +22,13 @@ from raftsim.scenario.language import (
 )
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
+from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.read_conditions import condition_schema, conditions
 from raftsim.scenario.language.read_operator_steps import REQUEST
 from raftsim.scenario.language.read_steps import MAX_STEPS, VERBS, steps
 from raftsim.scenario.language.schema import Schema, object_with, one_of, one_or_list
 from raftsim.scenario.language.yaml_fields import Field, Notes
-from raftsim.scenario.model.scenario_model import Cluster, Disks, Network, Scenario
+from raftsim.scenario.model.scenario_model import Disks, Network, Scenario, ScenarioCluster
 
 FILES: Final = (".yaml", ".yml", ".json", ".py")  # a scenario's name isn't always a file path
 NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
@@ -56,7 +56,9 @@ KEYS: Final[dict[str, Schema]] = {
 
 def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], None] | None = None) -> Scenario:
     block = root.block("a scenario", KEYS)
-    cluster = block.get("cluster", lambda field: read_cluster.read_cluster(field, keys_of_twin(text)), Cluster())
+    cluster = block.get(
+        "cluster", lambda field: read_cluster.read_cluster(field, keys_of_twin(text)), ScenarioCluster()
+    )
     machine = block.get("machine", lambda field: _machine(field, file), standard_machine)
     if "machine" in block:
         cluster = read_cluster.with_frequent_snapshots(cluster)
@@ -100,15 +102,19 @@ def schema() -> Schema:
     }
 
 
-def headed(head: dict[str, Any], file: str, text: str = "", program: Callable[[Any], None] | None = None) -> Scenario:
+def scenario_from_head(
+    head: dict[str, Any], file: str, text: str = "", program: Callable[[Any], None] | None = None
+) -> Scenario:
     """Build a scenario without steps from a file's other top-level keys. Raises BadScenario if they're invalid."""
     problems = Notes()
     try:
         if "vary" in head:
-            raise Mistake(Problem(1, 1, "Python scenarios don't support 'vary'. Use 'c.rng' to generate random values"))
+            raise FieldError(
+                Problem(1, 1, "Python scenarios don't support 'vary'. Use 'c.rng' to generate random values")
+            )
         scenario = read_scenario(python_values.field_of(head, problems), file, text, program or _no_op)
-    except (Mistake, TypeError) as error:
-        problem = error.problem if isinstance(error, Mistake) else Problem(1, 1, str(error))
+    except (FieldError, TypeError) as error:
+        problem = error.problem if isinstance(error, FieldError) else Problem(1, 1, str(error))
         raise BadScenario(file, [*problems, problem]) from None
     if problems:
         raise BadScenario(file, problems)
@@ -119,7 +125,7 @@ def _no_op(_: Any) -> None:
     """Do nothing. This is the program for a scenario whose caller runs each step directly."""
 
 
-def folder_of(file: str) -> Path:
+def scenario_directory(file: str) -> Path:
     """Return the scenario's directory, which its state machine path is relative to."""
     return Path(file).parent if file.endswith(FILES) else Path()
 
@@ -128,7 +134,7 @@ def _machine(field: Field, file: str) -> NamedMachine:
     name = field.text()
     if not is_machine_name(name):
         raise field.problem(f"expected a state machine such as tickets.py:Tickets, got {field.show()}")
-    return NamedMachine(found_from(folder_of(file), name))
+    return NamedMachine(resolve_from(scenario_directory(file), name))
 
 
 def _join_zones(field: Field) -> set[str]:

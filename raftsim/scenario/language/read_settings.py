@@ -13,7 +13,7 @@ from raftsim.raft.settings import Settings
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.schema import Schema
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 from raftsim.server.node_settings import NodeSettings
 
 EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
@@ -26,7 +26,7 @@ EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
 )
 
 
-def settings(field: Field, cluster: Cluster) -> Cluster:
+def settings(field: Field, cluster: ScenarioCluster) -> ScenarioCluster:
     """Return the cluster with these settings applied. Raises Mistake if they're invalid or conflict with each other."""
     block = field.block("'settings'", SETTINGS)
     changes: dict[type, dict[str, Any]] = {Settings: {}, NodeSettings: {}}

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.problems import Mistake, did_you_mean
+from raftsim.scenario.language.problems import FieldError, did_you_mean
 from raftsim.scenario.language.read_basic_steps import BasicSteps
 from raftsim.scenario.language.read_fault_steps import FaultSteps
 from raftsim.scenario.language.read_operator_steps import OperatorSteps
@@ -47,7 +47,7 @@ def steps(field: Field, names: Names) -> tuple[Step, ...]:
         try:
             next_step = read_step(item, names)
             parsed += next_step.action.unrolled if isinstance(next_step.action, Repeat) else (next_step,)
-        except Mistake as error:
+        except FieldError as error:
             field.problems.append(error.problem)
             _assume_names(item, names)
         if len(parsed) > MAX_STEPS:

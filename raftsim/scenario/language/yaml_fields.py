@@ -1,8 +1,8 @@
 """Read a YAML document node by node, collecting every error along with its line and column.
 
-A `Field` wraps one node. Its methods either return the parsed value or raise `Mistake`. A `Block` wraps a mapping. Its
-`get` and `require` methods catch a field's error, record it, and return a default, so that parsing can continue to the
-end of the file.
+A `Field` wraps one node. Its methods either return the parsed value or raise `FieldError`. A `Block` wraps a mapping.
+Its `get` and `require` methods catch a field's error, record it, and return a default, so that parsing can continue to
+the end of the file.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from math import isfinite
 from typing import Any, TypeVar
 
 from raftsim.agent.formats.yaml import yaml_scalar
-from raftsim.scenario.language.problems import Mistake, Problem, did_you_mean
+from raftsim.scenario.language.problems import FieldError, Problem, did_you_mean
 
 T = TypeVar("T")
 D = TypeVar("D")
@@ -45,9 +45,9 @@ class Field:
     node: Any
     problems: Notes
 
-    def problem(self, text: str) -> Mistake:
+    def problem(self, text: str) -> FieldError:
         mark = self.node.start_mark
-        return Mistake(Problem(mark.line + 1, mark.column + 1, text))
+        return FieldError(Problem(mark.line + 1, mark.column + 1, text))
 
     def note(self, text: str) -> None:
         """Record a problem without aborting the parsing of this field."""
@@ -245,7 +245,7 @@ class Block:
             return default
         try:
             return read(entry[1])
-        except Mistake as error:
+        except FieldError as error:
             self.field.problems.append(error.problem)
             return default
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from raftsim.agent.formats.document import Unreadable
 from raftsim.agent.formats.yaml import compose_yaml
-from raftsim.scenario.language.problems import Mistake, Problem
+from raftsim.scenario.language.problems import FieldError, Problem
 
 MAX_DEPTH: Final = 16
 _PAIR: Final = re.compile("[\ud800-\udbff][\udc00-\udfff]")
@@ -21,7 +21,7 @@ def compose(text: str) -> Any:
     try:
         root = compose_yaml(text, "a scenario", MAX_DEPTH)
     except Unreadable as error:
-        raise Mistake(Problem(error.line or 1, error.column, str(error))) from None
+        raise FieldError(Problem(error.line or 1, error.column, str(error))) from None
     if root is not None:
         _fix_up(root)
     return root

@@ -14,8 +14,8 @@ from typing import Any, Final
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_node import write_whole
-from raftsim.server.faults.clock_model import TRUE, ClockModel
+from raftsim.local_cluster.local_node import write_atomically
+from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
 
@@ -33,7 +33,7 @@ class DesiredFaults:
     models: dict[str, NetworkModel] = field(default_factory=dict)
     holds: dict[str, dict[str, Any]] = field(default_factory=dict)
     disk: dict[str, Any] = field(default_factory=dict)
-    dial: ClockModel = TRUE
+    dial: ClockModel = TRUE_CLOCK
     apply_s: float = 0.0
 
     def plain(self) -> dict[str, Any]:
@@ -96,7 +96,7 @@ class LiveFaultState:
         """Write the faults to the file that the server reads on startup."""
         path = self._cluster.nodes[name].faults_path
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_whole(path, json.dumps({"settings": self._settings, **self.desired[name].plain()}))
+        write_atomically(path, json.dumps({"settings": self._settings, **self.desired[name].plain()}))
 
     # Process starts and exits
 

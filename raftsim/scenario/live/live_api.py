@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.product_node import FAILURES, Answer, ProductNode
+from raftsim.local_cluster.product_node import FAILURES, ProductNode, Response
 from raftsim.scenario.model.operator_calls import OUTCOME, Call, Reply, outcome_of
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE
 from raftsim.server.status_types import ServerStatus
@@ -64,7 +64,7 @@ def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
     return Reply(status, content, outcome_of(status, outcome))
 
 
-def _as_product(node: ProductNode, call: Call) -> list[Answer]:
+def _as_product(node: ProductNode, call: Call) -> list[Response]:
     """Perform a step's request using the product's equivalent operation.
 
     Returns an empty list, without sending anything, if the product has no equivalent.
@@ -77,7 +77,7 @@ def _as_product(node: ProductNode, call: Call) -> list[Answer]:
     if is_known and path == "/v1/operator/raft/transfer-leadership":
         return [node.transfer(id)]
     if path == "/v1/raftsim/members":
-        operations: dict[str, Callable[[str], Answer]]
+        operations: dict[str, Callable[[str], Response]]
         operations = {
             "remove": node.remove,
             "voter": node.promote,

@@ -57,7 +57,7 @@ class LiveFaults:
         # Update isolated servers first, because each of them receives all of its cuts in a single request.
         self.fault_state.push(sorted(self._desired, key=lambda name: -len(self._desired[name].cuts)), "links")
 
-    def usual_link(self, src: str, dst: str) -> NetworkModel:
+    def baseline_link(self, src: str, dst: str) -> NetworkModel:
         usual = self._network.model if self._network.given else PERFECT
         return zoned(self.zone_of, self._network.zones).get((src, dst), usual)
 
@@ -148,7 +148,7 @@ class LiveFaults:
 
     def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
         now = time.monotonic()
-        self._desired[name].dial = self._desired[name].dial.turned(now, rate, jump_s)
+        self._desired[name].dial = self._desired[name].dial.adjusted(now, rate, jump_s)
         self.fault_state.push([name], "clock")
         return lambda: self.cluster.nodes[name].state() != DEAD and time.monotonic() > now
 
@@ -186,8 +186,8 @@ class LiveFaults:
         self.cluster.add(name, prepare=lambda: self._prepare_server(name))
         self.fault_state.push(self._desired, "links")
 
-    def speak(self, name: str, peer_protocol: int) -> None:
-        self.cluster.nodes[name].speak(peer_protocol)
+    def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
+        self.cluster.nodes[name].set_peer_protocol(peer_protocol)
 
     def readdress(self, name: str, address: str, *, told: bool) -> None:
         self.fault_state.before_restart(name)
@@ -235,7 +235,9 @@ class LiveFaults:
     def _models(self, name: str) -> dict[str, NetworkModel]:
         """Return the models of this server's outgoing links, keyed by peer ID. Fault-free links are omitted."""
         peers = [peer for peer in self._desired if peer != name]
-        models = {peer: replace(self.usual_link(name, peer), **self._changes.get((name, peer), {})) for peer in peers}
+        models = {
+            peer: replace(self.baseline_link(name, peer), **self._changes.get((name, peer), {})) for peer in peers
+        }
         return {self._id(peer): model for peer, model in models.items() if model != PERFECT}
 
     def _baseline_disk(self) -> dict[str, Any]:

@@ -30,7 +30,7 @@ from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import ClientRun, Pairs, TargetError
-from raftsim.scenario.model.variable_requests import Ask, request_of
+from raftsim.scenario.model.variable_requests import ClientRequest, request_of
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
 
@@ -151,7 +151,7 @@ class LiveTarget:
     def caption(self, kind: str, text: str) -> None:
         """Do nothing, because live servers have no trace."""
 
-    def submit(self, name: str, request: Ask) -> LiveTicket:
+    def submit(self, name: str, request: ClientRequest) -> LiveTicket:
         return self._live_clients.ask(name, request_of(request, time.time_ns(), self.samples))
 
     def call(self, name: str, request: Call) -> LiveCall:

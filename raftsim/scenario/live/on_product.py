@@ -11,7 +11,7 @@ from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.change_ops import REMOVE
 from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
-from raftsim.scenario.model.conditions import Answered, Condition, Number, Relative, Role, Unchanged
+from raftsim.scenario.model.conditions import Condition, Number, OperatorResponseCheck, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.steps.basic_actions import Check, Restart, Run, Until
@@ -107,7 +107,7 @@ def impossible(scenario: Scenario) -> list[str]:
     network = scenario.network
     models = [network.model, *network.zones.values()]
     used = {
-        "machine": scenario.has_own_machine,
+        "machine": scenario.has_custom_machine,
         "clocks": scenario.clocks,
         "disks": scenario.disks.given,
         "voter: false": cluster.non_voters,
@@ -169,7 +169,7 @@ def _condition_features(conditions: Iterable[Condition], paths: tuple[str, ...])
         requires_leader = any(isinstance(part, Role) and part.roles == (LEADER,) for part in condition.clauses)
         for part in (*condition.clauses, *condition.unchanged, *condition.final_checks):
             match part:
-                case Answered():
+                case OperatorResponseCheck():
                     yield from _action_features(part.request, paths)
                 case ExactlyOnce():  # this checker compares write indexes, which no product reports
                     yield "exactly_once"

@@ -43,12 +43,12 @@ class ClientGroupResults:
             self._runs[-1].stop()
             self._times[-1] = started, self._now()
 
-    def rest(self) -> None:
-        """Suspend the clients until `go_on` is called. Clients that were already stopped stay stopped."""
+    def suspend(self) -> None:
+        """Suspend the clients until `resume` is called. Clients that were already stopped stay stopped."""
         self._suspended = self._times[-1][1] == inf
         self.stop()
 
-    def go_on(self) -> None:
+    def resume(self) -> None:
         if self._suspended:
             self._suspended = False
             self.start()

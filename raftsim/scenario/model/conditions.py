@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol, runtime_checkable
 
 from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action
 from raftsim.server.faults.message_match import Comparison
@@ -31,21 +31,21 @@ class Condition:
     unchanged: tuple[Unchanged, ...] = ()  # only in `throughout`
     final_checks: tuple[Action, ...] = ()
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         return all(clause.holds(view) for clause in self.clauses)
 
-    def measured(self, view: View) -> str:
+    def measured(self, view: ObservedState) -> str:
         """Format the measured values of the failing clauses as a message suffix, or return "" if there are none."""
         values = [
             clause.measured(view) for clause in self.clauses if isinstance(clause, Measured) and not clause.holds(view)
         ]
         return f": {', '.join(values)}" if values else ""
 
-    def leader(self, view: View) -> str:
+    def leader(self, view: ObservedState) -> str:
         """Return the leader that matched this condition's `leader: one` clause."""
         return next(clause.leaders(view)[0] for clause in self.clauses if isinstance(clause, OneLeader))
 
-    def pinned(self, view: View) -> Condition | None:
+    def pinned(self, view: ObservedState) -> Condition | None:
         """Return a copy in which each `unchanged` is replaced by its value in `view`, or None if a value is missing."""
         clauses: list[Clause] = list(self.clauses)
         for unchanged in self.unchanged:
@@ -57,14 +57,14 @@ class Condition:
 
 
 class Clause(Protocol):
-    def holds(self, view: View) -> bool: ...
+    def holds(self, view: ObservedState) -> bool: ...
 
 
 @runtime_checkable
 class Measured(Clause, Protocol):
     """A clause that tests a value that `View.describe` doesn't show."""
 
-    def measured(self, view: View) -> str: ...
+    def measured(self, view: ObservedState) -> str: ...
 
 
 def _voters(status: ServerStatus) -> int | None:
@@ -92,20 +92,20 @@ class OneLeader:
 
     without: tuple[Selector, ...]
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         leaders = self.leaders(view)
         if len(leaders) != 1:
             return False
         status = view.statuses[leaders[0]]
         return status is not None and status["ready"]
 
-    def leaders(self, view: View) -> list[str]:
+    def leaders(self, view: ObservedState) -> list[str]:
         return view.leaders(tuple(name for selector in self.without for name in selector.find(view)))
 
 
 @dataclass(frozen=True, slots=True)
 class NoLeader:
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         return not view.leaders()
 
 
@@ -115,7 +115,7 @@ class LeaderIs:
 
     server: Selector
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         leaders = tuple(view.leaders())
         return bool(leaders) and leaders == self.server.find(view)
 
@@ -130,7 +130,7 @@ class Role:
     server: Selector
     roles: tuple[str, ...]
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         servers = self.server.find(view)
         return bool(servers) and all(self._has_role(view.statuses[name]) for name in servers)
 
@@ -150,7 +150,7 @@ class Relative:
     field: str
     plus: int
 
-    def resolve(self, view: View) -> Comparison | None:
+    def resolve(self, view: ObservedState) -> Comparison | None:
         """Resolve the comparison against `view`. Return None unless the selector yields exactly one distinct value."""
         values = {_field_value(view, name, self.field) for name in self.server.find(view)}
         value = values.pop() if len(values) == 1 else None
@@ -165,7 +165,7 @@ class Number:
     field: str
     comparison: Comparison | Relative
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         comparison = self.comparison.resolve(view) if isinstance(self.comparison, Relative) else self.comparison
         values = _values(view, self.server, self.field)
         if comparison is None or not values:
@@ -180,7 +180,7 @@ class Unchanged:
     server: Selector | None
     field: str
 
-    def pinned(self, view: View) -> list[Number] | None:
+    def pinned(self, view: ObservedState) -> list[Number] | None:
         """Return clauses that pin the field to its value in `view`, or None if that value isn't available."""
         clauses = []
         for name, value in _values(view, self.server, self.field).items():
@@ -200,7 +200,7 @@ class Converged:
     applied all of it.
     """
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         leaders = view.leaders()
         members = [view.statuses[name] for name in view.members(leaders[0])] if len(leaders) == 1 else []
         return bool(members) and len({_progress(status) for status in members}) == 1 and _settled(members[0])
@@ -213,7 +213,7 @@ class Held:
     hold: str
     comparison: Comparison
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         return self.comparison.holds(view.server_groups.held[self.hold])
 
 
@@ -231,18 +231,18 @@ def _settled(status: ServerStatus | None) -> bool:
     return status is not None and status["last_log_index"] == status["commit_index"] == status["applied_index"]
 
 
-def _values(view: View, server: Selector | None, field: str) -> dict[str, int | None]:
+def _values(view: ObservedState, server: Selector | None, field: str) -> dict[str, int | None]:
     names = server.find(view) if server is not None else tuple(view.leaders()[:1])
     return {name: _field_value(view, name, field) for name in names}
 
 
-def _field_value(view: View, name: str, field: str) -> int | None:
+def _field_value(view: ObservedState, name: str, field: str) -> int | None:
     status = view.statuses[name]
     return None if status is None else NUMBERS[field](status)
 
 
 @dataclass(frozen=True, slots=True)
-class Answered:
+class OperatorResponseCheck:
     """A final check that the operator API returns the expected response.
 
     The other final checks are in ../steps/final_checks.py.
@@ -262,13 +262,13 @@ class Acked:
     comparison: Comparison
     since: str | None
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         return self.comparison.holds(self._count(view))
 
-    def measured(self, view: View) -> str:
+    def measured(self, view: ObservedState) -> str:
         return f"the acknowledged count for {self.client} is {self._count(view)}"
 
-    def _count(self, view: View) -> int:
+    def _count(self, view: ObservedState) -> int:
         history = view.server_groups.history
         return history.client_results[self.client].acked(history.since(self.since))
 
@@ -282,13 +282,13 @@ class Unavailable:
     max_s: float
     since: str | None
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         return self.min_s <= self._gap_s(view) <= self.max_s
 
-    def measured(self, view: View) -> str:
+    def measured(self, view: ObservedState) -> str:
         return f"{self.client} waited {self._gap_s(view):.3g} s for a response"
 
-    def _gap_s(self, view: View) -> float:
+    def _gap_s(self, view: ObservedState) -> float:
         history = view.server_groups.history
         return history.client_results[self.client].longest_gap(history.since(self.since))
 
@@ -303,16 +303,16 @@ class Latency:
 
     client: str
     name: str
-    share: float
+    quantile: float
     min_s: float
     max_s: float
     since: str | None
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         duration_s = self._duration_s(view)
         return duration_s is not None and self.min_s <= duration_s <= self.max_s
 
-    def measured(self, view: View) -> str:
+    def measured(self, view: ObservedState) -> str:
         duration_s = self._duration_s(view)
         return (
             "no operations have started"
@@ -320,10 +320,10 @@ class Latency:
             else f"{self.name} is {round(duration_s * 1000, 1):,g} ms"
         )
 
-    def _duration_s(self, view: View) -> float | None:
+    def _duration_s(self, view: ObservedState) -> float | None:
         history = view.server_groups.history
         latencies = history.client_results[self.client].latencies(history.since(self.since))
-        return latencies[min(len(latencies) - 1, int(self.share * len(latencies)))] if latencies else None
+        return latencies[min(len(latencies) - 1, int(self.quantile * len(latencies)))] if latencies else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -331,13 +331,13 @@ class Elections:
     comparison: Comparison
     since: str | None
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         return self.comparison.holds(self._count(view))
 
-    def measured(self, view: View) -> str:
+    def measured(self, view: ObservedState) -> str:
         return f"the election count is {self._count(view)}"
 
-    def _count(self, view: View) -> int:
+    def _count(self, view: ObservedState) -> int:
         history = view.server_groups.history
         since = history.since(self.since)
         return sum(time >= since for time in history.elections)

@@ -43,19 +43,19 @@ class Fault:
     kind: Kind
     server: str = ""
     text: str = ""
-    felt: EffectCount = lambda: 1
-    unfelt: str = ""
+    effect_count: EffectCount = lambda: 1
+    no_effect_message: str = ""
     report: Callable[[str, int, str], None] | None = None
     links: Pairs | None = None
     changes: Mapping[str, Any] | None = None
     level: float = 1.0
 
-    def tell(self) -> None:
+    def report_effects(self) -> None:
         """Report the fault's effects. Only the first call does anything."""
         report = self.report
         self.report = None
         if report is not None:
-            report(self.text, int(self.felt()), self.unfelt)
+            report(self.text, int(self.effect_count()), self.no_effect_message)
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,17 +82,17 @@ class FaultTable:
         after = self._effective_faults(fault)
         for earlier in before:
             if earlier not in after:
-                earlier.felt = partial(int, earlier.felt())  # Freeze its effect count.
+                earlier.effect_count = partial(int, earlier.effect_count())  # Freeze its effect count.
         if fault.changes is not None and fault.links != set() and fault not in after:
-            fault.felt = lambda: 0
-            fault.unfelt = "it didn't change anything"
+            fault.effect_count = lambda: 0
+            fault.no_effect_message = "it didn't change anything"
         elif fault.links is not None and fault.changes is not None:
             new_settings = after.get(fault, [])
             # Reordering and the removal of message loss have no dedicated counter, because they affect every message.
             effects = effects_of({name: fault.changes[name] for _, name in new_settings}) or {SENT}
-            fault.felt = self.effects_on({link for link, _ in new_settings}, effects)
+            fault.effect_count = self.effects_on({link for link, _ in new_settings}, effects)
         elif fault.links is not None:
-            fault.felt = self.effects_on(fault.links, {CUT})
+            fault.effect_count = self.effects_on(fault.links, {CUT})
         if fault.links is not None:
             self._restore("links", "")
         return fault
@@ -109,7 +109,7 @@ class FaultTable:
         for row in rows:
             subjects: Iterable[Any] = [row.server] if row.links is None else set(row.links) - cut
             for subject, (name, value) in product(subjects, (row.changes or {}).items()):
-                baseline = None if row.links is None else getattr(self.target.faults.usual_link(*subject), name)
+                baseline = None if row.links is None else getattr(self.target.faults.baseline_link(*subject), name)
                 _, current = setters.get((subject, name), (None, baseline))
                 if current != value:
                     setters[subject, name] = row, value
@@ -118,7 +118,7 @@ class FaultTable:
             effective.setdefault(setter, []).append(key)
         return effective
 
-    def adds_nothing(self, fault: Fault) -> bool:
+    def is_redundant(self, fault: Fault) -> bool:
         """Return whether earlier faults with the same `report` have already cut all of this fault's links.
 
         Such a cut is redundant, because steps always heal all links together. Isolating a server after all the others
@@ -152,7 +152,7 @@ class FaultTable:
         """
         ended = [fault for fault in faults if fault in self.rows]
         for fault in ended:
-            fault.tell()
+            fault.report_effects()
         self.rows[:] = [fault for fault in self.rows if fault not in ended]
         return ended
 

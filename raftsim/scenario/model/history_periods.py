@@ -68,7 +68,7 @@ def _observable(history: list[Operation], began: float, ended: float) -> list[Op
     ]
 
 
-def judged_since(since: float, history: list[Operation], known_index: float = -1) -> list[Operation]:
+def history_since(since: float, history: list[Operation], known_index: float = -1) -> list[Operation]:
     """Return the history to check, ignoring the results of operations that started before `since`.
 
     Earlier writes are kept. Writes after `known_index` may have been lost, so they are included only if their values

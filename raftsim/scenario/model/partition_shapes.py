@@ -9,26 +9,26 @@ from typing import Final
 LinkSet = set[tuple[str, str]]
 
 
-def apart(names: Collection[str], groups: Iterable[Collection[str]]) -> LinkSet:
+def links_between_groups(names: Collection[str], groups: Iterable[Collection[str]]) -> LinkSet:
     """Return all links between servers that don't share a group."""
     together = {pair for group in groups for pair in permutations(group, 2)}
     return set(permutations(names, 2)) - together
 
 
-def around(name: str, names: Collection[str]) -> LinkSet:
+def links_of_server(name: str, names: Collection[str]) -> LinkSet:
     """Return all links to and from a server."""
     return {link for link in permutations(names, 2) if name in link}
 
 
 def _halves(names: Sequence[str]) -> LinkSet:
     half = len(names) // 2
-    return apart(names, [names[:half], names[half:]])
+    return links_between_groups(names, [names[:half], names[half:]])
 
 
 def _bridge(names: Sequence[str]) -> LinkSet:
     """Split the servers into two halves that both include the first server."""
     half = (len(names) + 1) // 2
-    return apart(names, [names[:half], [names[0], *names[half:]]])
+    return links_between_groups(names, [names[:half], [names[0], *names[half:]]])
 
 
 def _ring(names: Sequence[str]) -> LinkSet:
@@ -46,7 +46,7 @@ def _one_way(names: Sequence[str]) -> LinkSet:
 
 
 SHAPES: Final[dict[str, Callable[[Sequence[str]], LinkSet]]] = {
-    "isolate_one": lambda names: around(names[0], names),
+    "isolate_one": lambda names: links_of_server(names[0], names),
     "halves": _halves,
     "bridge": _bridge,
     "ring": _ring,

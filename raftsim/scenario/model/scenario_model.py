@@ -32,21 +32,21 @@ class Scenario:
     about: str
     paper: str
     violates: str  # the invariant that a mutant violates in this scenario, or "" for an ordinary scenario
-    cluster: Cluster
+    cluster: ScenarioCluster
     network: Network
     disks: Disks
     clients: tuple[ClientGroup, ...]
     clocks: tuple[ClockDrift, ...]
     background: Background | None
     steps: tuple[Step, ...]
-    program: Callable[[Any], None] | None  # for Python scenarios; called with a `Cluster` after the steps
+    program: Callable[[Any], None] | None  # for Python scenarios; called with a `ScenarioCluster` after the steps
     always: tuple[Condition, ...]  # must hold from the first step to the last
     expect: tuple[Condition, ...]
     machine: Callable[[], Machine] = standard_machine
     on: str = ""  # the binary of a real product to run the scenario on (see live/on_product.py)
 
     @property
-    def has_own_machine(self) -> bool:
+    def has_custom_machine(self) -> bool:
         """Whether the servers run a custom state machine instead of Nomad's variables."""
         return self.machine is not standard_machine
 
@@ -61,7 +61,7 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
-class Cluster:
+class ScenarioCluster:
     """The cluster that a scenario defines.
 
     All servers start as voters. Before the first step, the servers in `non_voters` are demoted, leadership is
@@ -119,7 +119,7 @@ class Disks:
 class Background:
     """Faults that are injected at random times.
 
-    With `all_of_them`, every run uses all the faults in `menu`. Otherwise, each seed picks a subset. With
+    With `use_all`, every run uses all the faults in `menu`. Otherwise, each seed picks a subset. With
     `keep_quorum`, a majority of servers always stays up and connected. With `keep_copies`, no disk is wiped while
     another server is down or lagging.
 
@@ -127,8 +127,8 @@ class Background:
     """
 
     every: Delay
-    menu: tuple[Chance, ...]
-    all_of_them: bool
+    menu: tuple[BackgroundFaultSpec, ...]
+    use_all: bool
     keep_quorum: bool
     keep_copies: bool
     min_up_s: float
@@ -136,7 +136,7 @@ class Background:
 
 
 @dataclass(frozen=True, slots=True)
-class Chance:
+class BackgroundFaultSpec:
     """One kind of background fault.
 
     `kind` is a key in `read_background.MENU`, and `value` is its argument, or None if it doesn't take one.

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,7 +20,7 @@ class Selector:
     """
 
     text: str
-    find: Callable[[View], tuple[str, ...]]
+    find: Callable[[ObservedState], tuple[str, ...]]
     is_random: bool = False
 
 
@@ -48,7 +48,7 @@ def in_zone(zone: str) -> Selector:
 def others(inner: Selector) -> Selector:
     """Select all servers that `inner` doesn't match. If `inner` matches nothing, select nothing."""
 
-    def find(view: View) -> tuple[str, ...]:
+    def find(view: ObservedState) -> tuple[str, ...]:
         excluded = inner.find(view)
         return tuple(name for name in _all(view) if name not in excluded) if excluded else ()
 
@@ -58,39 +58,39 @@ def others(inner: Selector) -> Selector:
 def union(inner: Sequence[Selector]) -> Selector:
     """Select every server that matches any of these selectors, in order and without duplicates."""
 
-    def find(view: View) -> tuple[str, ...]:
+    def find(view: ObservedState) -> tuple[str, ...]:
         return tuple(dict.fromkeys(name for selector in inner for name in selector.find(view)))
 
     text = ", ".join(selector.text for selector in inner)
     return Selector(f"[{text}]", find, any(selector.is_random for selector in inner))
 
 
-def _leader(view: View) -> tuple[str, ...]:
+def _leader(view: ObservedState) -> tuple[str, ...]:
     leader = view.leader()
     return () if leader is None else (leader,)
 
 
-def _one_of(names: Sequence[str], view: View) -> tuple[str, ...]:
+def _one_of(names: Sequence[str], view: ObservedState) -> tuple[str, ...]:
     return (view.server_groups.rng.choice(names),) if names else ()
 
 
-def _majority(view: View) -> tuple[str, ...]:
+def _majority(view: ObservedState) -> tuple[str, ...]:
     """Randomly choose the smallest majority of the servers in the leader's configuration."""
     return _sample(view, lambda voters: voters // 2 + 1)
 
 
-def _minority(view: View) -> tuple[str, ...]:
+def _minority(view: ObservedState) -> tuple[str, ...]:
     """Randomly choose the largest minority of the servers in the leader's configuration."""
     return _sample(view, lambda voters: (voters - 1) // 2)
 
 
-def _sample(view: View, size: Callable[[int], int]) -> tuple[str, ...]:
+def _sample(view: ObservedState, size: Callable[[int], int]) -> tuple[str, ...]:
     leader = view.leader()
     names = view.members(leader) if leader is not None else view.server_groups.in_service()
     return tuple(sorted(view.server_groups.rng.sample(names, size(len(names)))))
 
 
-def _all(view: View) -> tuple[str, ...]:
+def _all(view: ObservedState) -> tuple[str, ...]:
     return view.server_groups.names
 
 

@@ -9,7 +9,7 @@ from raftsim.check import Operation
 from raftsim.check.violation import Violation
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
-from raftsim.scenario.model.variable_requests import Ask
+from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import Outcome
 from raftsim.server.status_types import ServerStatus
@@ -81,7 +81,7 @@ class Target(Protocol):
     def caption(self, kind: str, text: str) -> None:
         """Record a lecture caption in the trace, if the run is being traced."""
 
-    def submit(self, name: str, ask: Ask) -> Ticket:
+    def submit(self, name: str, ask: ClientRequest) -> Ticket:
         """Send a client request to a server."""
 
     def call(self, name: str, call: Call) -> CallTicket:
@@ -116,7 +116,7 @@ class Faults(Protocol):
         All other links behave normally.
         """
 
-    def usual_link(self, src: str, dst: str) -> NetworkModel:
+    def baseline_link(self, src: str, dst: str) -> NetworkModel:
         """Return a link's model as it would be without any faults."""
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
@@ -150,7 +150,7 @@ class Faults(Protocol):
         protocol.
         """
 
-    def speak(self, name: str, peer_protocol: int) -> None:
+    def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
         """Set the peer protocol version that a stopped server will use the next time it starts."""
 
     def readdress(self, name: str, address: str, *, told: bool) -> None:

@@ -26,10 +26,10 @@ class ReadVariable:
     path: str
 
 
-Ask = WriteVariable | ReadVariable | Command | Query  # the last two are passed to the state machine unchanged
+ClientRequest = WriteVariable | ReadVariable | Command | Query  # the last two are passed to the state machine unchanged
 
 
-def request_of(ask: Ask, time_ns: int, samples: Samples | None = None) -> Command | Query:
+def request_of(ask: ClientRequest, time_ns: int, samples: Samples | None = None) -> Command | Query:
     """Translate a scenario's request into a state machine command or query.
 
     For a write, `time_ns` becomes the variable's modification time. A custom state machine receives one of its

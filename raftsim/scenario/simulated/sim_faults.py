@@ -44,12 +44,12 @@ class SimFaults:
         for src, dst in sorted(changes.keys() | self._changes.keys()):
             change = changes.get((src, dst))
             if change != self._changes.get((src, dst)):
-                world.link(src, dst, None if change is None else replace(self.usual_link(src, dst), **change))
+                world.link(src, dst, None if change is None else replace(self.baseline_link(src, dst), **change))
         self._cuts = cuts
         self._changes = changes
 
-    def usual_link(self, src: str, dst: str) -> NetworkModel:
-        return self._world.network.usual.get(self._link(src, dst), self._world.network.model)
+    def baseline_link(self, src: str, dst: str) -> NetworkModel:
+        return self._world.network.baseline.get(self._link(src, dst), self._world.network.model)
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
         """Clog the links. This never shortens an existing clog."""
@@ -71,13 +71,13 @@ class SimFaults:
             disk.rot_log(value)
             incarnation = host.life, host.halted  # the next start reads the corrupt log
             return lambda: (host.life, host.halted) != incarnation
-        before = disk.felt(fault)
+        before = disk.effect_count(fault)
         inject = getattr(disk, fault)
         if value is True:
             inject()
         else:
             inject(value)
-        return lambda: disk.felt(fault) - before
+        return lambda: disk.effect_count(fault) - before
 
     def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
         self._world.set_clock(name, rate=rate, jump_s=jump_s)
@@ -115,9 +115,9 @@ class SimFaults:
         self._world.add(name, raft_protocol)
         for (src, dst), model in zoned(self.zone_of, self._zones).items():
             if not {src, dst} <= existing:
-                network.usual[self._link(src, dst)] = network.models[self._link(src, dst)] = model
+                network.baseline[self._link(src, dst)] = network.models[self._link(src, dst)] = model
 
-    def speak(self, name: str, peer_protocol: int) -> None:
+    def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
         self._world.set_peer_protocol(name, peer_protocol)
 
     def readdress(self, name: str, address: str, *, told: bool) -> None:

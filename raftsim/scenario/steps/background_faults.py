@@ -6,8 +6,8 @@ from itertools import permutations
 from typing import Final
 
 from raftsim.scenario.model.fault_table import Fault
-from raftsim.scenario.model.partition_shapes import SHAPES, around
-from raftsim.scenario.model.scenario_model import Background, Chance, ClockDrift
+from raftsim.scenario.model.partition_shapes import SHAPES, links_of_server
+from raftsim.scenario.model.scenario_model import Background, BackgroundFaultSpec, ClockDrift
 from raftsim.scenario.steps.run_context import RunContext
 
 BASELINE_SYNC_S: Final = 0.0003  # the baseline sync time, which a `slow` disk fault multiplies
@@ -22,7 +22,7 @@ class BackgroundFaults:
         self._exempt_until: dict[str, float] = {}  # server -> the time until which it's exempt from new faults
         self._active: list[Fault] = []  # A fault stays here until its scheduled end, even if a step clears it earlier.
         menu = background.menu
-        if not background.all_of_them:
+        if not background.use_all:
             menu = tuple(self._rng.sample(menu, self._rng.randint(1, len(menu))))
         self._menu = menu
         context.say(f"background: {', '.join(chance.kind for chance in menu)}")
@@ -30,7 +30,9 @@ class BackgroundFaults:
 
     def count_effective(self) -> int:
         """Return the number of faults that took effect, including the active ones."""
-        return self._effective_count + sum(bool(fault.felt()) for fault in self._active if fault.report is not None)
+        return self._effective_count + sum(
+            bool(fault.effect_count()) for fault in self._active if fault.report is not None
+        )
 
     @property
     def _out_of_service(self) -> set[str]:
@@ -73,7 +75,7 @@ class BackgroundFaults:
         context.say(f"background {chance.kind} {fault.text or fault.server} for {duration_s:.3f} s")
         context.timed_actions.at(context.target.now() + duration_s, end_fault)
 
-    def _pick_server(self, chance: Chance) -> str | None:
+    def _pick_server(self, chance: BackgroundFaultSpec) -> str | None:
         """Return a server that is eligible for a fault, or None."""
         context = self._context
         now = self._context.target.now()
@@ -97,7 +99,7 @@ class BackgroundFaults:
         remaining = members & set(self._context.server_groups.in_service()) - self._out_of_service - {name}
         return len(remaining) > len(members) // 2
 
-    def _inject(self, chance: Chance) -> Fault | None:
+    def _inject(self, chance: BackgroundFaultSpec) -> Fault | None:
         """Inject the fault and return it, or return None if the constraints don't allow it."""
         context = self._context
         background = self._background
@@ -107,7 +109,7 @@ class BackgroundFaults:
         name = ""
         if kind in ("isolate", "partition", "duplicate", "loss") and self._has_network_fault:
             return None
-        if kind == "wipe" and background.keep_copies and not context.view().is_whole():
+        if kind == "wipe" and background.keep_copies and not context.view().all_caught_up():
             return None
         if kind in ("crash", "wipe", "pause", "isolate"):
             name = self._pick_server(chance) or ""
@@ -120,12 +122,12 @@ class BackgroundFaults:
                 return fault
             case "wipe":
                 fault = context.goes_down(name)
-                fault.felt = context.wipe(name)
+                fault.effect_count = context.wipe(name)
                 return fault
             case "pause":
-                fault = Fault("pause", name, felt=faults.pause(name))
+                fault = Fault("pause", name, effect_count=faults.pause(name))
             case "isolate":
-                fault = Fault("links", name, links=around(name, names))
+                fault = Fault("links", name, links=links_of_server(name, names))
             case "partition":
                 if len(names) < 2 or (background.keep_quorum and self._out_of_service):
                     return None

@@ -9,13 +9,13 @@ from typing import Final
 from raftsim.raft.change_ops import LEARNER, REMOVE
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, Kind
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import change_members
-from raftsim.scenario.model.partition_shapes import around
+from raftsim.scenario.model.partition_shapes import links_of_server
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ticket
-from raftsim.scenario.model.variable_requests import Ask, WriteVariable
-from raftsim.scenario.steps.put_and_get import PATH, Batch, Reads, numbered_writes, tell
+from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
+from raftsim.scenario.steps.put_and_get import PATH, Batch, Reads, describe_writes, numbered_writes
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS, VACUOUS
 from raftsim.scenario.steps.server_step import ServerStep
@@ -68,7 +68,7 @@ class Run:
         context.say(f"run {self.for_s:g} s", verb="run")
         failed: list[Condition] = []
 
-        def any_failed(view: View) -> bool:
+        def any_failed(view: ObservedState) -> bool:
             failed[:] = [condition for condition in throughout if not condition.holds(view)]
             return bool(failed)
 
@@ -129,12 +129,12 @@ class Restart:
         )
         for name in servers:
             if self.peer_protocol is not None:
-                context.target.faults.speak(name, self.peer_protocol)
+                context.target.faults.set_peer_protocol(name, self.peer_protocol)
             context.target.restart(name)
             if self.starts:
                 context.fault_table.forget(context.fault_table.of("down", name))
 
-        def all_exited(_: View) -> bool:
+        def all_exited(_: ObservedState) -> bool:
             return not any(context.target.is_up(name) for name in servers)
 
         if not self.starts and not await context.wait(all_exited, self.within_s):
@@ -152,7 +152,7 @@ class Restart:
             raise context.violated(
                 f"restart {self.server.text}: no response within {self.within_s:g} s{halt_reasons}", LIVENESS
             )
-        if context.product.adds_again:
+        if context.product.readds_running_servers:
             for name in servers:
                 await _re_add(context, name, self.within_s)
 
@@ -170,8 +170,8 @@ async def _re_add(context: RunContext, name: str, within_s: float) -> None:
 @dataclass(frozen=True, slots=True)
 class Isolate(ServerStep):
     async def take_for(self, context: RunContext, name: str) -> None:
-        links = around(name, context.target.names)
-        context.watch(Fault("links", name, f"isolate {name}", unfelt=NO_LOSS, links=links))
+        links = links_of_server(name, context.target.names)
+        context.watch(Fault("links", name, f"isolate {name}", no_effect_message=NO_LOSS, links=links))
 
 
 @dataclass(frozen=True, slots=True)
@@ -211,10 +211,10 @@ class Caption:
         context.say(f"{self.kind}: {text}", verb=self.kind)
 
 
-def _sender(context: RunContext, via: Selector) -> Callable[[Ask], Ticket | None]:
+def _sender(context: RunContext, via: Selector) -> Callable[[ClientRequest], Ticket | None]:
     """Return a function that sends each request to whichever server `via` selects at that time."""
 
-    def send(request: Ask) -> Ticket | None:
+    def send(request: ClientRequest) -> Ticket | None:
         servers = via.find(context.view())
         return context.target.submit(servers[0], request) if servers else None
 
@@ -254,10 +254,10 @@ class Put:
         failure_reasons = f" ({', '.join(sorted(batch.failures))})" if batch.failures else ""
         if not self.acked.holds(counts[OK]):
             raise context.violated(
-                f"put {self._label}: {tell(counts)}{failure_reasons}, but acked must be {self.acked}"
+                f"put {self._label}: {describe_writes(counts)}{failure_reasons}, but acked must be {self.acked}"
             )
         context.report.expectations += 1
-        context.say(f"put {self._label} via {self.via.text}  {tell(counts)}{failure_reasons}", verb="put")
+        context.say(f"put {self._label} via {self.via.text}  {describe_writes(counts)}{failure_reasons}", verb="put")
 
     @property
     def _label(self) -> str:

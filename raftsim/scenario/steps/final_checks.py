@@ -8,8 +8,8 @@ from typing import Final
 
 from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
-from raftsim.scenario.model.history_periods import as_open, judged_since, periods
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.history_periods import as_open, history_since, periods
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunContext
@@ -92,7 +92,7 @@ class Linearizable:
         known_index = context.committed_by(recovered) if recovered else inf
         for history in histories:
             if self.since is not None:
-                history = judged_since(run_history.since(self.since), history, known_index)
+                history = history_since(run_history.since(self.since), history, known_index)
             result = linearizable(history, Map())
             context.report.judgement = result
             if result.verdict == VIOLATED:
@@ -164,7 +164,7 @@ class Undisturbed:
             )
         term = status["term"]
 
-        def has_new_term(view: View) -> bool:
+        def has_new_term(view: ObservedState) -> bool:
             return any(other is not None and other["term"] > term for other in view.statuses.values())
 
         if await context.spend(has_new_term, self.for_s):
@@ -212,7 +212,7 @@ async def _drained_histories(context: RunContext) -> list[list[Operation]]:
     if not client_results:
         return [[]]
     for results in client_results:
-        results.rest()
+        results.suspend()
     if not await context.wait(lambda _: all(results.idle for results in client_results), DRAIN_TIMEOUT_S):
         raise context.violated("a client operation never completed, not even with an error", LIVENESS)
     return _histories(context)
@@ -220,7 +220,7 @@ async def _drained_histories(context: RunContext) -> list[list[Operation]]:
 
 def _resume_clients(context: RunContext) -> None:
     for results in context.server_groups.history.client_results.values():
-        results.go_on()
+        results.resume()
 
 
 async def _finish_batches(context: RunContext) -> None:

@@ -6,7 +6,7 @@ from typing import Final
 
 from raftsim.raft.change_ops import LEARNER
 from raftsim.scenario.model.conditions import OneLeader
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 from raftsim.scenario.model.selectors import LEADER, named, union
 from raftsim.scenario.steps.basic_actions import Crash
 from raftsim.scenario.steps.operator_actions import Change, RetryPolicy, Transfer
@@ -16,7 +16,7 @@ from raftsim.scenario.steps.run_report import LIVENESS
 MAX_ELECTIONS: Final = 10  # how long to wait for the first leader, in multiples of the maximum election timeout
 
 
-async def assign_initial_roles(context: RunContext, cluster: Cluster) -> None:
+async def assign_initial_roles(context: RunContext, cluster: ScenarioCluster) -> None:
     """Assign the initial roles. Does nothing if all servers are voters, all are up, and no leader is specified."""
     if not (cluster.non_voters or cluster.leader or cluster.down):
         return

@@ -12,7 +12,7 @@ from urllib.parse import quote
 from raftsim.products.facts import Membership
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.history_periods import Restore
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.steps.fault_actions import stop_server, transfer_if_leader
@@ -145,7 +145,7 @@ class Join:
         await _change(context, f"join {', '.join(names)}", tuple((LEARNER, name) for name in names), self.retry_policy)
         if self.voter:
             ids = [context.target.ids[name] for name in names]
-            if not await context.wait(lambda view: all(map(view.keeps_up, ids)), self.retry_policy.within_s):
+            if not await context.wait(lambda view: all(map(view.is_caught_up, ids)), self.retry_policy.within_s):
                 raise context.violated(
                     f"{', '.join(names)} didn't catch up within {self.retry_policy.within_s:g} s", LIVENESS
                 )
@@ -236,7 +236,7 @@ class Promote:
             await _wait_stable(context, servers, self)
         ids = [context.target.ids[name] for name in servers]
 
-        def all_are_voters(view: View) -> bool:
+        def all_are_voters(view: ObservedState) -> bool:
             return all(view.membership(id) == VOTER for id in ids)
 
         by_autopilot = context.product.has_autopilot and await context.wait(all_are_voters, AUTOPILOT_S)
@@ -256,9 +256,9 @@ async def _wait_stable(context: RunContext, servers: tuple[str, ...], step: Prom
     """
     since = context.target.now()
 
-    def is_stable(view: View) -> bool:
+    def is_stable(view: ObservedState) -> bool:
         nonlocal since
-        if not all(name in view.followers() and view.keeps_up(context.target.ids[name]) for name in servers):
+        if not all(name in view.followers() and view.is_caught_up(context.target.ids[name]) for name in servers):
             since = context.target.now()
         return context.target.now() - since >= step.after_stable_s
 
@@ -284,7 +284,7 @@ class Transfer:
             raise context.violated(f"{context.product.name} has no command to transfer leadership")
         call = transfer_leadership(context.target.ids[name])
 
-        def is_done(view: View, reply: Reply) -> bool:
+        def is_done(view: ObservedState, reply: Reply) -> bool:
             return reply.outcome == OK or view.leader() == name
 
         if not self.wait:
@@ -371,7 +371,7 @@ def _membership(context: RunContext) -> Membership:
 async def _change(
     context: RunContext, label: str, changes: tuple[tuple[str, str], ...], retry_policy: RetryPolicy
 ) -> None:
-    def is_done(view: View, reply: Reply) -> bool:
+    def is_done(view: ObservedState, reply: Reply) -> bool:
         return reply.outcome == OK or all(view.membership(context.target.ids[name]) == op for op, name in changes)
 
     await _retry_until_done(context, label, retry_policy, _members(context, changes), is_done)
@@ -387,7 +387,7 @@ async def _retry_until_done(
     label: str,
     retry_policy: RetryPolicy,
     call: Call,
-    is_done: Callable[[View, Reply], bool],
+    is_done: Callable[[ObservedState, Reply], bool],
     *,
     verb: str = "",
 ) -> tuple[str, Reply]:
@@ -411,7 +411,7 @@ async def _retry_until_done(
 
 
 async def _attempt(
-    context: RunContext, retry_policy: RetryPolicy, call: Call, is_done: Callable[[View, Reply], bool]
+    context: RunContext, retry_policy: RetryPolicy, call: Call, is_done: Callable[[ObservedState, Reply], bool]
 ) -> tuple[str, Reply | None]:
     """Make one attempt, and return the server's name and its response.
 
@@ -422,7 +422,7 @@ async def _attempt(
         return "", None
     ticket = context.target.call(servers[0], call)
 
-    def is_finished(view: View) -> bool:
+    def is_finished(view: ObservedState) -> bool:
         reply = ticket.reply
         return reply is not None and (reply.outcome == REFUSED or is_done(view, reply))
 

@@ -139,7 +139,7 @@ class Batch:
             self.failures[outcome.reason] += 1
 
 
-def tell(counts: Counter[str]) -> str:
+def describe_writes(counts: Counter[str]) -> str:
     """Summarize write outcomes, as in `20 writes: 18 acknowledged, 1 refused, 1 unknown`."""
     labels = ((OK, "acknowledged"), (REFUSED, "refused"), (UNKNOWN, "unknown"), (NOT_SENT, "not sent"))
     parts = [f"{counts[kind]} {label}" for kind, label in labels if counts[kind]]

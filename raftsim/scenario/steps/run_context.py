@@ -17,7 +17,7 @@ from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, FaultTable
-from raftsim.scenario.model.observed_state import ServerGroups, View
+from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import EffectCount, Held, Target
 from raftsim.scenario.steps.put_and_get import Batch, Reads
@@ -28,7 +28,7 @@ from raftsim.server.status_types import ServerStatus
 
 _BINDING: Final = " (as %s)"
 DEFAULT_WITHIN_S: Final = 10.0  # the timeout for a wait that doesn't set `within`
-Look = Callable[[float, int, View], None]  # receives each observation: the time, file line, and cluster state
+Look = Callable[[float, int, ObservedState], None]  # receives each observation: the time, file line, and cluster state
 
 
 class RunContext:
@@ -69,7 +69,7 @@ class RunContext:
         self._until_s = until_s
         self._last_roles: dict[str, tuple[str, int] | None] = dict.fromkeys(target.names)
         self._role_lines = RoleLines()
-        self._view = View({}, self._names_by_id, self.server_groups)  # the latest observation
+        self._view = ObservedState({}, self._names_by_id, self.server_groups)  # the latest observation
         self._configured = 0, frozenset[str]()  # index and members of the latest committed configuration seen
 
     def random_for(self, purpose: str) -> Random:
@@ -77,7 +77,7 @@ class RunContext:
         rng = self._rngs[purpose] = Random(f"{self.report.seed}/{purpose}")
         return rng
 
-    def redraw(self, seed: str) -> None:
+    def reseed(self, seed: str) -> None:
         """Reseed all of the scenario's random generators."""
         for purpose, rng in self._rngs.items():
             rng.seed(f"{seed}/{purpose}")
@@ -102,14 +102,14 @@ class RunContext:
         if text := self._role_lines.summarize():
             self._tell(Line(self.target.now(), text, self.report.line))
 
-    def view(self) -> View:
+    def view(self) -> ObservedState:
         """Observe the current state of the cluster."""
         statuses = self.target.statuses()
         previous = self._view.statuses
         if statuses is not previous:
             for name in self.target.names[len(self.server_groups.names) :]:  # a web UI user may have added servers
                 self.joined(name)
-            self._view = View(statuses, self._names_by_id, self.server_groups)
+            self._view = ObservedState(statuses, self._names_by_id, self.server_groups)
             for name, status in statuses.items():
                 if status is not None and status is not previous.get(name):
                     self._note_role(name, status["role"], status["term"])
@@ -120,11 +120,11 @@ class RunContext:
             self._look(self.target.now(), self.report.line, self._view)
         return self._view
 
-    async def wait(self, holds: Callable[[View], bool], within_s: float) -> bool:
+    async def wait(self, holds: Callable[[ObservedState], bool], within_s: float) -> bool:
         """Wait until `holds` returns True. The timeout is scaled by the target's slack, to allow for slow machines."""
         return await self.spend(holds, within_s * self.target.slack)
 
-    async def spend(self, holds: Callable[[View], bool], limit_s: float) -> bool:
+    async def spend(self, holds: Callable[[ObservedState], bool], limit_s: float) -> bool:
         """Advance time until `holds` returns True, sending client requests along the way.
 
         Returns False after `limit_s` seconds. A simulated run evaluates the conditions after every event, because some
@@ -166,7 +166,7 @@ class RunContext:
     def watch(self, fault: Fault) -> Fault:
         """Add a fault to the table, unless it changes nothing. Its effect is reported when it or the run ends."""
         fault.report = self.report_effect
-        if self.fault_table.adds_nothing(fault):
+        if self.fault_table.is_redundant(fault):
             self.vacuous.append(f"{fault.text}: these links were already cut")
             return fault
         return self.fault_table.begin(fault)
@@ -217,7 +217,7 @@ class RunContext:
         """Record that a server is about to be killed or stopped, and return the new fault table entry."""
         self.fault_table.forget(self.fault_table.of("pause", name))
         for fault in self.fault_table.of("clock", name):  # a server can't read its clock while it's down
-            fault.tell()
+            fault.report_effects()
         if (status := self._view.statuses.get(name)) is not None:
             self.server_groups.history.committed[name] = status["commit_index"]
         return self.fault_table.begin(Fault("down", name))

@@ -32,8 +32,8 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
             Fault(
                 "background",
                 text="background",
-                felt=background.count_effective,
-                unfelt="none of the faults took effect",
+                effect_count=background.count_effective,
+                no_effect_message="none of the faults took effect",
             )
         )
 
@@ -69,7 +69,7 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
     await expect(context, final_conditions(scenario), "expect")
     context.report.line = 0
     for fault in context.fault_table.rows:
-        fault.tell()
+        fault.report_effects()
     for name, results in context.server_groups.history.client_results.items():
         if not results.acked(0.0):
             context.vacuous.append(f"clients {name}: no operation was ever acknowledged")

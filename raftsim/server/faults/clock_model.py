@@ -21,7 +21,7 @@ class ClockModel:
         if not 0 < self.rate < inf:
             raise ValueError(f"a clock must run forward, so its rate must be greater than 0, got {self.rate}")
 
-    def shows(self, true_time: float) -> float:
+    def reading_at(self, true_time: float) -> float:
         """Return what the clock reads at the given true time."""
         return self.shown + (true_time - self.set_at) * self.rate
 
@@ -31,11 +31,11 @@ class ClockModel:
             return shown  # avoids rounding errors
         return self.set_at + (shown - self.shown) / self.rate
 
-    def turned(self, true_time: float, rate: float, jump_s: float) -> ClockModel:
+    def adjusted(self, true_time: float, rate: float, jump_s: float) -> ClockModel:
         """Return a clock that jumps forward at the given true time and then runs at `rate`. Raises ValueError."""
         if not 0 <= jump_s < inf:
             raise ValueError(f"a clock must run forward, so a jump must be at least 0, got {jump_s}")
-        return ClockModel(true_time, self.shows(true_time) + jump_s, rate)
+        return ClockModel(true_time, self.reading_at(true_time) + jump_s, rate)
 
 
-TRUE = ClockModel(0.0, 0.0, 1.0)
+TRUE_CLOCK = ClockModel(0.0, 0.0, 1.0)

@@ -29,7 +29,7 @@ def plain_delay(delay: Delay) -> dict[str, list[float]]:
     raise TypeError(f"unknown delay distribution: {delay!r}")
 
 
-def delay_of(value: object) -> Delay:
+def parse_delay(value: object) -> Delay:
     """Parse a delay distribution. Raises ValueError if it's invalid."""
     if not isinstance(value, dict) or len(value) != 1 or not DELAYS.keys() >= value.keys():
         raise ValueError(f"a delay must be one of {', '.join(DELAYS)}, with its parameters")
@@ -38,7 +38,7 @@ def delay_of(value: object) -> Delay:
     if not isinstance(numbers, list) or not 1 <= len(numbers) <= len(fields(kind)):
         raise ValueError(f"{name} takes the parameters {', '.join(field.name for field in fields(kind))}")
     try:
-        return kind(*(number_of(number, _MAX_S) for number in numbers))
+        return kind(*(expect_number(number, _MAX_S) for number in numbers))
     except TypeError:
         raise ValueError(f"{name} takes the parameters {', '.join(field.name for field in fields(kind))}") from None
 
@@ -65,28 +65,28 @@ def difference(model: NetworkModel, usual: NetworkModel) -> str:
     return ", ".join(parts + [f"{name} {getattr(model, name):g}" for name in changed])
 
 
-def model_of(value: object) -> NetworkModel:
+def parse_model(value: object) -> NetworkModel:
     """Parse a link model. Raises ValueError if it's invalid.
 
     Missing properties default to a perfect link with no delay.
     """
-    properties = mapping_of(value, ("delay", "fifo", *_NUMBERS))
+    properties = expect_mapping(value, ("delay", "fifo", *_NUMBERS))
     numbers: dict[str, Any] = {
-        name: number_of(properties[name], maximum) for name, maximum in _NUMBERS.items() if name in properties
+        name: expect_number(properties[name], maximum) for name, maximum in _NUMBERS.items() if name in properties
     }
-    delay = delay_of(properties["delay"]) if "delay" in properties else Uniform(0.0, 0.0)
+    delay = parse_delay(properties["delay"]) if "delay" in properties else Uniform(0.0, 0.0)
     return NetworkModel(delay=delay, fifo=properties.get("fifo") is True, **numbers)
 
 
-def match_of(value: object) -> Match:
+def parse_match(value: object) -> Match:
     """Parse a message filter. Raises ValueError if it's invalid.
 
     The format is `{"kinds": [...], "src": [ids], "dst": [ids], "term": ">= 3", "index": "== 7"}`. Every key is
     optional.
     """
-    properties = mapping_of(value, ("kinds", "src", "dst", "term", "index"))
+    properties = expect_mapping(value, ("kinds", "src", "dst", "term", "index"))
     conditions: dict[str, Any] = {
-        key: frozenset(texts_of(properties[key])) for key in ("kinds", "src", "dst") if key in properties
+        key: frozenset(expect_strings(properties[key])) for key in ("kinds", "src", "dst") if key in properties
     }
     unknown = conditions.get("kinds", frozenset()) - set(KINDS)
     if unknown:
@@ -102,21 +102,21 @@ def _comparison(value: object) -> Comparison:
     return Comparison(sign, int(number))
 
 
-def mapping_of(value: object, keys: tuple[str, ...]) -> Mapping[str, Any]:
+def expect_mapping(value: object, keys: tuple[str, ...]) -> Mapping[str, Any]:
     """Return `value` if it's a mapping that uses only the given keys. Otherwise, raise ValueError."""
     if not isinstance(value, dict) or not value.keys() <= set(keys):
         raise ValueError(f"expected an object whose keys are among {', '.join(keys)}")
     return value
 
 
-def texts_of(value: object) -> list[str]:
+def expect_strings(value: object) -> list[str]:
     """Return `value` if it's a list of strings. Otherwise, raise ValueError."""
     if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
         raise ValueError("expected a list of strings")
     return value
 
 
-def number_of(value: object, maximum: float = inf) -> float:
+def expect_number(value: object, maximum: float = inf) -> float:
     """Return `value` if it's a number from 0 to `maximum`. Otherwise, raise ValueError."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= maximum:
         raise ValueError(f"expected a number from 0 to {maximum:g}, got {str(value)[:40]}")

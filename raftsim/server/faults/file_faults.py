@@ -20,11 +20,11 @@ class FileFaults:
     def __init__(self) -> None:
         self.failing: dict[str, int] = {}
         self.failing_once: dict[str, int] = {}
-        self.felt: Counter[str] = Counter()
+        self.effect_count: Counter[str] = Counter()
 
     def check(self, operation: str, path: str) -> None:
         """Raise OSError if the operation is set to fail. This is called before every operation."""
         error_number = self.failing_once.pop(operation, None) or self.failing.get(operation)
         if error_number is not None:
-            self.felt["read_only" if error_number == errno.EROFS else "fail"] += 1
+            self.effect_count["read_only" if error_number == errno.EROFS else "fail"] += 1
             raise OSError(error_number, os.strerror(error_number), path)

@@ -14,7 +14,7 @@ from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
 from raftsim.machine.base import at_once
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.session_table import Limits, Session, pack_table, pieces_of, unpack_table
-from raftsim.machine.variable_records import count_of, unpack_state
+from raftsim.machine.variable_records import count_variables, unpack_state
 
 UNKNOWN: Final = "State"
 
@@ -35,7 +35,7 @@ def stats(state: Iterable[bytes], size: int) -> list[Stat]:
     """
     try:
         outer, rest = split_state(state)
-        count = count_of(rest)
+        count = count_variables(rest)
     except ValueError:
         return [Stat(UNKNOWN, 1, size)]
     session_rows = [session.row(id) for id, session in outer.sessions.items()]
@@ -92,8 +92,8 @@ def split_state(state: Iterable[bytes]) -> tuple[OuterState, Iterable[bytes]]:
     Raises ValueError if the state isn't in raftsim's format.
     """
     access, rest = at_once(unpack_access(state))
-    autopilot, rest = AUTOPILOT.without_head(rest)
-    scheduler, rest = SCHEDULER.without_head(rest)
+    autopilot, rest = AUTOPILOT.split_snapshot(rest)
+    scheduler, rest = SCHEDULER.split_snapshot(rest)
     pieces = pieces_of(rest)
     sessions, leftover = at_once(unpack_table(pieces, Limits()))
     return OuterState(access, autopilot, scheduler, sessions), chain([leftover], pieces)

@@ -44,7 +44,7 @@ class Meta:
         if self.size != size:
             raise ArchiveError(f"{CANNOT_RESTORE}failed to write snapshot, size didn't match ({size} != {self.size})")
 
-    def of_size(self, size: int) -> bytes:
+    def with_size(self, size: int) -> bytes:
         """Return this `meta.json`, updated for a state of `size` bytes."""
         return _encoded({**self.document, "Version": VERSION, "Size": size})
 

@@ -21,7 +21,7 @@ from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import Write
 from raftsim.server.storage import errors
 from raftsim.server.storage.directory_lock import Lock
-from raftsim.server.storage.errors import StorageError, explained
+from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.files import Directory, OsDirectory
 from raftsim.server.storage.identity import FILE, Identity, check_identity, read_identity, write_identity
 from raftsim.server.storage.log_recovery import segment_numbers
@@ -67,7 +67,7 @@ class DataDir:
         errors.
         """
         raft = path / "raft"
-        with explained(str(raft)):
+        with as_storage_error(str(raft)):
             directory = directory_at(raft)
             lock = Lock(raft / "LOCK")
             try:
@@ -99,7 +99,7 @@ class DataDir:
         Raises StorageError, and propagates any exception from the `state` iterator. In either case, nothing has
         changed.
         """
-        with explained(self._snapshots.path):
+        with as_storage_error(self._snapshots.path):
             self._snapshots.save(meta, state)
 
     def read_chunk(self, index: int, offset: int, max_bytes: int) -> tuple[bytes, bool] | None:
@@ -108,12 +108,12 @@ class DataDir:
         Return the data and whether it reaches the end of the state, or None if the snapshot no longer exists. Raises
         StorageError.
         """
-        with explained(self._snapshots.path):
+        with as_storage_error(self._snapshots.path):
             return self._snapshots.read_chunk(index, offset, max_bytes)
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
         """Yield the state stored in the snapshot `meta`. Raises StorageError during iteration."""
-        with explained(self._snapshots.path):
+        with as_storage_error(self._snapshots.path):
             yield from self._snapshots.load(meta)
 
     def compact(self, index: int) -> None:
@@ -121,7 +121,7 @@ class DataDir:
 
         Raises StorageError.
         """
-        with explained(self._wal.path):
+        with as_storage_error(self._wal.path):
             self._wal.compact(index)
 
     def refuse(self, reason: str) -> StorageError:

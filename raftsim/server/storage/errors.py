@@ -34,7 +34,7 @@ class LogRefused(StorageError):
         super().__init__(f"{path}: {reason}. {REMEDY}")
 
 
-class DamagedSnapshot(StorageError):
+class CorruptSnapshot(StorageError):
     """A snapshot is corrupt. An older snapshot plus the log may be able to replace it."""
 
     def __init__(self, path: str, offset: int, reason: str) -> None:
@@ -42,7 +42,7 @@ class DamagedSnapshot(StorageError):
 
 
 @contextmanager
-def explained(path: str) -> Iterator[None]:
+def as_storage_error(path: str) -> Iterator[None]:
     """Convert an OSError to a StorageError. The message uses `path` if the error has no filename."""
     try:
         yield

@@ -13,10 +13,10 @@ from typing import Final
 
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
-from raftsim.server.storage.errors import StorageError, explained
+from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.identity import Identity, read_identity
-from raftsim.server.storage.log_recovery import look
+from raftsim.server.storage.log_recovery import read_log
 from raftsim.server.storage.snapshots import Snapshots
 
 ATTEMPTS: Final = 5
@@ -48,10 +48,10 @@ def _inspect(raft: Path) -> Inspection:
     if not (raft / WAL).is_dir():
         raise StorageError(f"{raft / WAL}: no log found")
     directory = OsDirectory(raft / WAL, make=False)
-    with explained(directory.path):
+    with as_storage_error(directory.path):
         identity = read_identity(OsDirectory(raft, make=False))
         snapshots = Snapshots(OsDirectory(raft / SNAPSHOTS, make=False))
-        content = look(directory, snapshots)
+        content = read_log(directory, snapshots)
         snapshot_sizes = snapshots.list_with_sizes()
     restored = content.restored
     first = restored.base_index + 1 if restored.entries else 0

@@ -58,7 +58,7 @@ class DiskContent:
     torn: bool = False  # whether the last segment ends with an unfinished write
 
 
-def look(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMENT_BYTES) -> DiskContent:
+def read_log(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMENT_BYTES) -> DiskContent:
     """Read all segments without modifying them. Raises StorageError according to the rules above, or OSError.
 
     `segment_bytes` is the minimum size of a segment if the log has no recorded end, as in logs from older releases.

@@ -42,11 +42,11 @@ from raftsim.raft.output import Write
 from raftsim.server.storage import files
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
 from raftsim.server.storage.directory_lock import Lock
-from raftsim.server.storage.errors import StorageError, explained
+from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.files import OsDirectory, publish
 from raftsim.server.storage.identity import FILE, Identity, check_identity, read_identity
 from raftsim.server.storage.log_records import Position
-from raftsim.server.storage.log_recovery import DiskContent, look, segment_numbers
+from raftsim.server.storage.log_recovery import DiskContent, read_log, segment_numbers
 from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal
 
@@ -101,7 +101,7 @@ def complete_replacement(path: Path, peers_file: str) -> Path | None:
 @contextmanager
 def _locked(path: Path) -> Iterator[Path]:
     raft = path / "raft"
-    with explained(str(raft)):
+    with as_storage_error(str(raft)):
         lock = Lock(raft / "LOCK")
         try:
             yield raft
@@ -121,7 +121,7 @@ def _read(raft: Path, identity: Identity) -> DiskContent:
     if stored is None or not segment_numbers(wal):
         raise StorageError(f"{raft}: no Raft state to recover")
     check_identity(directory, stored, identity)
-    content = look(wal, Snapshots(OsDirectory(raft / SNAPSHOTS)))
+    content = read_log(wal, Snapshots(OsDirectory(raft / SNAPSHOTS)))
     if content.restored.snapshot is None and not content.restored.entries:
         raise StorageError(f"{raft}: no Raft state to recover")
     return content

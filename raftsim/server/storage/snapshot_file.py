@@ -23,7 +23,7 @@ from raftsim.raft.entry_serialization import meta_from_plain, meta_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import SnapshotMeta
 from raftsim.server.storage import frames
-from raftsim.server.storage.errors import DamagedSnapshot, StorageError
+from raftsim.server.storage.errors import CorruptSnapshot, StorageError
 from raftsim.server.storage.files import Directory
 
 FORMAT: Final = 1
@@ -41,7 +41,7 @@ def name_of(term: int, index: int) -> str:
     return f"{term:010d}-{index:016d}.snap"
 
 
-def place_of(name: str) -> tuple[int, int] | None:
+def parse_name(name: str) -> tuple[int, int] | None:
     """Return the (term, index) in a snapshot's filename, or None for any other filename."""
     match = _NAME.fullmatch(name)
     return (int(match[1]), int(match[2])) if match else None
@@ -134,7 +134,7 @@ class Reader:
             crc = crc32(frame, crc)
             yield bytes(block)
         if crc != self._crc:
-            raise DamagedSnapshot(self.path, self._size - _TRAILER_SIZE, "file checksum mismatch")
+            raise CorruptSnapshot(self.path, self._size - _TRAILER_SIZE, "file checksum mismatch")
 
     def close(self) -> None:
         self._file.close()
@@ -142,7 +142,7 @@ class Reader:
     def _check_prefix(self) -> None:
         prefix = self._file.pread(len(_PREFIX), 0)
         if prefix[:-1] != _MAGIC:
-            raise DamagedSnapshot(self.path, 0, "invalid magic number")
+            raise CorruptSnapshot(self.path, 0, "invalid magic number")
         if prefix != _PREFIX:
             raise StorageError(f"{self.path}: unsupported format {prefix[-1]}; this release reads only format {FORMAT}")
 
@@ -156,8 +156,8 @@ class Reader:
                     if (meta.term, meta.index) == (term, index):
                         return offset + len(frame), meta, block_bytes
         except (ValueError, ProtocolViolation) as error:
-            raise DamagedSnapshot(self.path, offset, f"invalid header: {error}") from None
-        raise DamagedSnapshot(self.path, offset, "the header doesn't describe the snapshot in the filename")
+            raise CorruptSnapshot(self.path, offset, f"invalid header: {error}") from None
+        raise CorruptSnapshot(self.path, offset, "the header doesn't describe the snapshot in the filename")
 
     def _trailer(self, index: int) -> tuple[int, int]:
         offset = self._size - _TRAILER_SIZE
@@ -170,13 +170,13 @@ class Reader:
             )
             if self._blocks_start + blocks_size == offset:
                 return length, crc
-        raise DamagedSnapshot(self.path, offset, "the trailer doesn't match the file size")
+        raise CorruptSnapshot(self.path, offset, "the trailer doesn't match the file size")
 
     def _block(self, number: int) -> tuple[bytes, memoryview]:
         offset = self._blocks_start + number * frames.frame_size(self._block_bytes)
         frame, payload = self._frame(offset, self.meta.index, "invalid data block")
         if len(payload) != min(self._block_bytes, self.length - number * self._block_bytes):
-            raise DamagedSnapshot(self.path, offset, "a data block has the wrong length")
+            raise CorruptSnapshot(self.path, offset, "a data block has the wrong length")
         return frame, payload
 
     def _frame(self, offset: int, index: int, error_reason: str) -> tuple[bytes, memoryview]:
@@ -187,4 +187,4 @@ class Reader:
             payload = frames.decode_frame(frame, index, offset, offset)
             if payload is not None:
                 return frame, payload
-        raise DamagedSnapshot(self.path, max(0, offset), error_reason)
+        raise CorruptSnapshot(self.path, max(0, offset), error_reason)

@@ -14,9 +14,9 @@ from typing import Final
 
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.output import Chunk
-from raftsim.server.storage.errors import DamagedSnapshot, StorageError
+from raftsim.server.storage.errors import CorruptSnapshot, StorageError
 from raftsim.server.storage.files import TEMPORARY, Directory
-from raftsim.server.storage.snapshot_file import BLOCK_BYTES, Reader, Writer, name_of, place_of
+from raftsim.server.storage.snapshot_file import BLOCK_BYTES, Reader, Writer, name_of, parse_name
 
 KEPT: Final = 2
 RECEIVING: Final = ".receiving"
@@ -33,7 +33,7 @@ class Snapshots:
     def __init__(self, directory: Directory, block_bytes: int = BLOCK_BYTES) -> None:
         self.path = directory.path
         self.newest: SnapshotMeta | None = None
-        self.damaged: list[tuple[tuple[int, int], DamagedSnapshot]] = []
+        self.damaged: list[tuple[tuple[int, int], CorruptSnapshot]] = []
         self._directory = directory
         self._block_bytes = block_bytes
         self._receiving: Writer | None = None
@@ -42,7 +42,7 @@ class Snapshots:
         while self._kept and self.newest is None:
             try:
                 self.newest = _verified(directory, *self._kept[-1])
-            except DamagedSnapshot as error:
+            except CorruptSnapshot as error:
                 self.damaged.append((self._kept.pop(), error))
         self._kept = self._kept[-KEPT:]
 
@@ -50,7 +50,7 @@ class Snapshots:
         """Remove incomplete files left by a crash and make the filenames durable. Return messages for the operator."""
         notes = []
         for name in self._directory.names():
-            if place_of(name) is None:
+            if parse_name(name) is None:
                 self._directory.remove(name)
                 if name.endswith(RECEIVING):
                     notes.append(f"{self.path}/{name}: removed a partially received snapshot")
@@ -67,7 +67,7 @@ class Snapshots:
         """Return the retained snapshots, oldest first, each with the size of its state."""
         snapshots = []
         for term, index in self._kept:
-            with suppress(DamagedSnapshot):
+            with suppress(CorruptSnapshot):
                 reader = Reader(self._directory, term, index)
                 snapshots.append((reader.meta, reader.length))
                 reader.close()
@@ -128,7 +128,7 @@ class Snapshots:
             directory.sync()
             self._kept = sorted({*self._kept, (meta.term, meta.index)})[-KEPT:]
             for name in directory.names():
-                position = place_of(name)
+                position = parse_name(name)
                 if position is not None and position not in self._kept:
                     directory.remove(name)
 
@@ -158,7 +158,7 @@ def _stored(directory: Directory) -> list[tuple[int, int]]:
     """Return the (term, index) of every snapshot file, oldest first."""
     positions = []
     for name in directory.names():
-        position = place_of(name)
+        position = parse_name(name)
         if position is not None:
             positions.append(position)
         elif not name.endswith((TEMPORARY, RECEIVING)):

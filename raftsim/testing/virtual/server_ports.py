@@ -10,7 +10,7 @@ from raftsim.http.http_server import HttpServer
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.inbound_connection import Listener
 from raftsim.network.limits import RpcLimits
-from raftsim.network.remote_log import LogTap, LogWanted
+from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire.cluster_key import NO_KEY
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
@@ -48,7 +48,7 @@ class _Agent(VirtualAgent):
     def knocked(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:  # noqa: ARG002
         raise ProtocolViolation(_NO_PEERS)
 
-    def log_wanted(self, wanted: LogWanted) -> LogTap:
+    def open_log(self, wanted: LogRequest) -> LogTap:
         return self.follow_log(wanted.level, as_json=wanted.as_json, location=wanted.location)
 
 

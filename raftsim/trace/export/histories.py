@@ -12,7 +12,7 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import Any, Final
 
-from raftsim.trace.command_text import inner
+from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import CRASH, OUTCOME, REQUEST
 from raftsim.trace.file import Record
 
@@ -23,7 +23,7 @@ SESSION: Final = "c1"  # first byte of a session command, in hexadecimal
 Decode = Callable[[bytes], tuple[Any, ...]]
 
 
-class NoRegister(ValueError):
+class UnsupportedHistory(ValueError):
     """The history can't be expressed as register operations. The message is a single sentence."""
 
 
@@ -131,12 +131,12 @@ def _parse_request(record: Record, decode: Decode) -> tuple[str, str, dict[str, 
     if request["type"] != "Command":
         return None
     try:
-        data = inner(bytes.fromhex(request["data"]))
+        data = unwrap_command(bytes.fromhex(request["data"]))
         if data is None:
             return None
         command = decode(data)
     except ValueError as error:
-        raise NoRegister(
+        raise UnsupportedHistory(
             f"event {record.seq} is a command that can't be exported as a register operation: {error}"
         ) from None
     match command:
@@ -144,7 +144,7 @@ def _parse_request(record: Record, decode: Decode) -> tuple[str, str, dict[str, 
             return WRITE, f"{namespace}/{path}", items
         case ("delete", str(namespace), str(path), None):
             return WRITE, f"{namespace}/{path}", None
-    raise NoRegister(
+    raise UnsupportedHistory(
         f"event {record.seq} is a check-and-set by index or a lock operation, which registers don't support"
     )
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from difflib import get_close_matches
 from typing import Final
 
-from raftsim.trace.export.histories import WRITE, Decode, NoRegister, Operation, operations
+from raftsim.trace.export.histories import WRITE, Decode, Operation, UnsupportedHistory, operations
 from raftsim.trace.file import Record
 
 _TYPES: Final = {"ok": ":ok", "refused": ":fail", "unknown": ":info"}
@@ -27,7 +27,7 @@ def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[st
     if not matching:
         closest = get_close_matches(key, {operation.key for operation in history}, n=1, cutoff=0)
         hint = f" (did you mean {closest[0]!r}?)" if closest else ""
-        raise NoRegister(f"no client read or wrote {key!r}{hint}")
+        raise UnsupportedHistory(f"no client read or wrote {key!r}{hint}")
     return _history(matching, _as_single_register)
 
 
@@ -42,7 +42,7 @@ def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:
         value = operation.key, _value(operation)
         if operation.function == WRITE and (operation.value is None or value in written):
             seq = operation.called.seq
-            raise NoRegister(
+            raise UnsupportedHistory(
                 f"event {seq} deletes {operation.key} or repeats an earlier value, but Elle requires unique values"
             )
         written.add(value)

@@ -10,7 +10,7 @@ from typing import Any, Final
 from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_cluster import MAX_NODES
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.web.page_actions import page_actions
 
 Send = Callable[[str], None]
@@ -27,7 +27,7 @@ class LiveCluster:
     def __init__(self, nodes: int, seed: int, send: Send) -> None:
         if not 1 <= nodes <= MAX_NODES:
             raise ValueError(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {nodes}")
-        scenario = headed({"name": "demo", "disks": {"form": "bytes"}, "cluster": {"nodes": nodes}}, "")
+        scenario = scenario_from_head({"name": "demo", "disks": {"form": "bytes"}, "cluster": {"nodes": nodes}}, "")
         self._cluster = cluster = RewindableCluster(scenario, seed)
         cluster.pace.step(WARMUP_S)
         while cluster.present.target.now() < WARMUP_S:

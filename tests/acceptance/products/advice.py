@@ -77,10 +77,10 @@ def lost_majority(folder: Path, product: str) -> Iterator[Row]:
             lambda: raftsim("why", env=servers.environment(left)),
         )
         look = subprocess.run(
-            FACTS[product].look.split(), env=servers.environment(left), capture_output=True, check=False
+            FACTS[product].status_command.split(), env=servers.environment(left), capture_output=True, check=False
         )
         right = re.search(b"Sealed +false" if product == "vault" else f"{left}.* alive".encode(), look.stdout)
-        yield Row("a look without a leader", f"exit code {look.returncode}", FACTS[product].look, bool(right))
+        yield Row("a look without a leader", f"exit code {look.returncode}", FACTS[product].status_command, bool(right))
         servers.signal(signal.SIGTERM, left)
         yield Row("two of 3 are lost", "writes go on, the data is kept", words, _recover(servers, words, left))
         servers.count = servers.count if product != "vault" else 1  # Vault without retry_join
@@ -191,7 +191,7 @@ def etcd_lost_majority(folder: Path) -> Iterator[Row]:
     with _etcd(folder) as cluster:
         _shell(cluster, "etcdctl put key kept", "e3")
         cluster.kill("e1", "e2")
-        look = FACTS["etcd"].look  # it fails because of the dead members, but prints the others
+        look = FACTS["etcd"].status_command  # it fails because of the dead members, but prints the others
         yield Row(
             "a look without a leader",
             "it lists e3",
@@ -232,7 +232,7 @@ def etcd_members(folder: Path) -> Iterator[Row]:
             right = healthy == 3 and url in _shell(cluster, facts.members, other)
             yield Row(f"readdress {role}", f"{healthy} healthy", "; ".join((*entry.commands, entry.check)), right)
         for command in (
-            facts.look,
+            facts.status_command,
             *(re.findall("`(.*?)`", CAUSE_TABLE[cause]["next"])[0] for cause in ("inconsistent", "other-cluster")),
         ):
             yield Row("a look", "it answers", command, cluster.clients[other] in _shell(cluster, command, other))

@@ -70,7 +70,7 @@ def followers(folder: Path, product: str) -> Iterator[Row]:
             yield asked(f"healthy, asked at {place}", "3 run", HEALTHY, servers.environment(name))
         facts = FACTS[product].at(servers.type(f"{product} version", leader))
         started = re.findall("`(.*)`", facts.started)[0].format(members=facts.members, health=facts.health)
-        for command in (facts.members, facts.look, facts.health, started):
+        for command in (facts.members, facts.status_command, facts.health, started):
             servers.type(command, other)
         servers.signal(signal.SIGSTOP, broken)
         yield asked("follower frozen", "2 answer", without(broken), servers.environment(other))

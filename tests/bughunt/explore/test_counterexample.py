@@ -8,12 +8,12 @@ import pytest
 
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import DELIVER, Action, World, Worlds
-from raftsim.bughunt.explore.counterexample import CannotBeTold, as_scenario
-from raftsim.bughunt.explore.dead_ends import Mapper
+from raftsim.bughunt.explore.counterexample import InexpressiblePath, as_scenario
+from raftsim.bughunt.explore.dead_ends import DeadEndExplorer
 from raftsim.bughunt.explore.invariants import Violation
 from raftsim.bughunt.explore.server_transitions import TIMEOUT
 from raftsim.bughunt.explore.state_search import Explorer
-from raftsim.check.all_checkers import Judges
+from raftsim.check.all_checkers import Checkers
 from raftsim.check.commitment import CommitQuorum, Durability
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness
 from raftsim.raft.messages import Vote
@@ -67,7 +67,7 @@ def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
         text = counterexample_for(bounds)
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[plant]}")
-        patch.setattr("raftsim.sim.world.Judges", partial(Judges, invariants=(JUDGES[invariant], Durability)))
+        patch.setattr("raftsim.sim.world.Judges", partial(Checkers, invariants=(JUDGES[invariant], Durability)))
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {JUDGES[invariant].name}")
     for seed in range(3):
@@ -87,7 +87,7 @@ def test_a_dead_end_reproduces_in_the_simulator(
 ) -> None:
     with monkeypatch.context() as patch:
         plant(patch)
-        mapper = Mapper(Bounds(**bounds))
+        mapper = DeadEndExplorer(Bounds(**bounds))
         result = mapper.run()
         assert result.violation is not None
         assert mapper.goal is not None
@@ -136,5 +136,5 @@ def test_a_link_with_two_messages_can_deliver_either_one() -> None:
 def test_delivering_the_middle_of_three_messages_cannot_be_expressed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Worlds, "_is_idle", lambda *_: False)
     way = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
-    with pytest.raises(CannotBeTold, match="from n1 to n2 is neither the oldest nor the newest on that link"):
+    with pytest.raises(InexpressiblePath, match="from n1 to n2 is neither the oldest nor the newest on that link"):
         hand_made(*way, nodes=2, terms=3, inflight=3)

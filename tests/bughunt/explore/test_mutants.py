@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from raftsim.bughunt.explore.bounds import Bounds
-from raftsim.bughunt.explore.dead_ends import GOALS, Mapper
+from raftsim.bughunt.explore.dead_ends import GOALS, DeadEndExplorer
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import Copy, Planted
+from raftsim.bughunt.mutants.run_with_mutant import Copy, MutatedPackage
 
 TWO = {"nodes": 2, "terms": 1, "entries": 2, "crashes": 0, "inflight": 2}
 TWO_TERMS = {"terms": 2, "entries": 0, "crashes": 0}
@@ -85,24 +85,24 @@ def healthy() -> tuple[int, int]:
 @pytest.mark.parametrize("id", [pytest.param(id, marks=[pytest.mark.slow] * (id != "any-append-cuts")) for id in FOUND])
 def test_an_injected_bug_is_found(id: str) -> None:
     bounds, rule = FOUND[id]
-    with closing(Planted(id)) as package:
+    with closing(MutatedPackage(id)) as package:
         assert explore(package, bounds).violation.invariant == rule
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("id", "bounds"), DEAD_ENDS.items())
 def test_a_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
-    assert Mapper(Bounds(**bounds)).run().violation is None
-    with closing(Planted(id)) as package:
-        assert explore(package, bounds, Mapper.__name__).violation.invariant == GOALS[1].name
+    assert DeadEndExplorer(Bounds(**bounds)).run().violation is None
+    with closing(MutatedPackage(id)) as package:
+        assert explore(package, bounds, DeadEndExplorer.__name__).violation.invariant == GOALS[1].name
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("id", [id for id in CATALOGUE if id not in FOUND.keys() | DEAD_ENDS])
 def test_the_remaining_mutants_are_out_of_reach(id: str) -> None:
-    file = CATALOGUE[id].plant.__module__.rpartition(".")[2]
+    file = CATALOGUE[id].inject.__module__.rpartition(".")[2]
     assert TOO_LARGE.get(id) or OTHERS.get(id) or NOT_EXPLORED[file]
-    with closing(Planted(id)) as package:
+    with closing(MutatedPackage(id)) as package:
         result = explore(package, SMALL)
     assert result.violation is None
     assert id in {*TOO_LARGE, *OTHERS} or (result.states, result.steps) == healthy()

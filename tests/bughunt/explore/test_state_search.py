@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from raftsim.bughunt.explore.action_text import sentence
+from raftsim.bughunt.explore.action_text import describe_action
 from raftsim.bughunt.explore.bounds import Bounds
-from raftsim.bughunt.explore.dead_ends import GOALS, Mapper
+from raftsim.bughunt.explore.dead_ends import GOALS, DeadEndExplorer
 from raftsim.bughunt.explore.invariants import COMMITTED, OLD_COMMITTED, SOMETIMES, TWO_LEADERS
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant, figure_8, refusals_ignored, vote_kept_into_later_terms
@@ -95,7 +95,7 @@ def test_an_injected_bug_is_found(
     result = explorer.run()
     assert result.violation is not None
     assert result.violation.invariant == invariant
-    descriptions = [sentence(explorer.worlds, before, action) for before, action in result.story]
+    descriptions = [describe_action(explorer.worlds, before, action) for before, action in result.story]
     assert len(descriptions) == result.depth
     assert all(descriptions)
 
@@ -126,7 +126,7 @@ ELECTION, COMMON_LOG = (goal.name for goal in GOALS)
     ],
 )
 def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
-    result = Mapper(Bounds(**bounds)).run()
+    result = DeadEndExplorer(Bounds(**bounds)).run()
     assert (result.violation, result.complete) == (None, True)
 
 
@@ -148,22 +148,22 @@ def test_a_dead_end_is_reported_with_the_shortest_path(
 ) -> None:
     plant(monkeypatch)
     assert Explorer(Bounds(**bounds)).run().violation is None  # no invariant is violated
-    mapper = Mapper(Bounds(**bounds))
+    mapper = DeadEndExplorer(Bounds(**bounds))
     result = mapper.run()
     assert result.violation is not None
     assert result.violation.invariant == goal
     assert not result.complete
     assert len(result.story) == steps
-    assert all(sentence(mapper.worlds, before, action) for before, action in result.story)
+    assert all(describe_action(mapper.worlds, before, action) for before, action in result.story)
 
 
 def test_an_unexplored_state_is_not_a_dead_end() -> None:
-    result = Mapper(Bounds(terms=2, entries=0, crashes=0, max_states=3_000)).run()
+    result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0, max_states=3_000)).run()
     assert (result.violation, result.complete) == (None, False)
 
 
 def test_an_invariant_violation_takes_precedence_over_dead_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     figure_8(monkeypatch)
-    result = Mapper(Bounds(terms=2, entries=0, crashes=0)).run()
+    result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0)).run()
     assert result.violation is not None
     assert result.violation.invariant == "commit of the own term"

@@ -26,6 +26,6 @@ def plant(id: str, patch: pytest.MonkeyPatch) -> None:
             patch.setitem(place, key, by)
 
     mutant = CATALOGUE[id]
-    for module in (mutant.plant.__module__, "raftsim.bughunt.mutants.mutant"):  # `edit` uses the latter
+    for module in (mutant.inject.__module__, "raftsim.bughunt.mutants.mutant"):  # `edit` uses the latter
         patch.setattr(sys.modules[module], "replace", replace, raising=False)
-    mutant.plant()
+    mutant.inject()

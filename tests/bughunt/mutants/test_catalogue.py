@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.mutants.catalogue import CATALOGUE, PARTS
+from raftsim.bughunt.mutants.catalogue import CATALOGUE, MUTANT_MODULES
 from raftsim.bughunt.mutants.mutant import Mutant
-from raftsim.bughunt.mutants.run_with_mutant import trap_fault, trap_file
+from raftsim.bughunt.mutants.run_with_mutant import check_trap, trap_file
 
 KNOWN = {
     "B01", "B02", "B03", "B04", "B05", "B07", "B09", "B12", "B13", "B15", "B16", "B21", "B24", "B25",
@@ -20,7 +20,7 @@ def test_no_known_bug_is_missing() -> None:
 
 
 def test_ids_are_unique() -> None:
-    assert len(CATALOGUE) == sum(isinstance(found, Mutant) for part in PARTS for found in vars(part).values())
+    assert len(CATALOGUE) == sum(isinstance(found, Mutant) for part in MUTANT_MODULES for found in vars(part).values())
 
 
 def test_every_reproducer_file_has_a_mutant() -> None:
@@ -33,16 +33,16 @@ def test_every_mutant_has_a_title_source_and_description(id: str) -> None:
     mutant = CATALOGUE[id]
     assert mutant.title
     assert mutant.source
-    assert len(mutant.story) > 40
+    assert len(mutant.description) > 40
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("id", CATALOGUE)
 def test_reproducer_fails_only_with_its_mutant(id: str) -> None:
-    assert trap_fault(id, range(1)) == ""
+    assert check_trap(id, range(1)) == ""
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("id", CATALOGUE)
 def test_reproducer_works_with_other_seeds(id: str) -> None:
-    assert trap_fault(id, range(1, 20)) == ""
+    assert check_trap(id, range(1, 20)) == ""

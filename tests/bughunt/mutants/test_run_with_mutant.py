@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import Copy, Planted
+from raftsim.bughunt.mutants.run_with_mutant import Copy, MutatedPackage
 from raftsim.bughunt.swarm.swarm_run import play
 from raftsim.raft import commitment, quorum
 from raftsim.raft.raft import Raft
@@ -54,7 +54,7 @@ def test_closing_a_copy_unloads_its_modules(copy: Copy) -> None:
 
 def test_mutant_affects_only_its_copy() -> None:
     before = commitment.advance_commit
-    with closing(Planted("commit-prior-term")) as copy:
+    with closing(MutatedPackage("commit-prior-term")) as copy:
         copied = copy.module("raft.commitment")
         patched = copied.advance_commit
         assert "with a mutant" in patched.__code__.co_filename
@@ -65,11 +65,11 @@ def test_mutant_affects_only_its_copy() -> None:
 
 def test_copy_is_restored_for_the_next_mutant() -> None:
     """Removing a mutant restores every function that it replaced, including references in other modules."""
-    with closing(Planted("commit-prior-term")) as copy:
+    with closing(MutatedPackage("commit-prior-term")) as copy:
         package = copy.module("raft.raft").__name__.partition(".")[0]
     originals = _functions(package)
     for id in CATALOGUE:
-        Planted(id).close()
+        MutatedPackage(id).close()
     after = _functions(package)
     assert not [place for place, function in originals.items() if after[place] is not function]
 

@@ -122,7 +122,7 @@ def test_shrinking_does_not_make_an_assertion_harder_to_meet() -> None:
 
 def test_every_seed_that_fails_the_same_condition_is_counted() -> None:
     impossible = "name: x\nsteps: [{until: {leader: one}}, {put: 5}]\nexpect: {elections: {max: 0}}\n"
-    assert shrunk(impossible, 1).seeds(5) == 5
+    assert shrunk(impossible, 1).count_failing_seeds(5) == 5
 
 
 TWO_BUGS = """
@@ -241,4 +241,4 @@ def test_the_best_result_is_kept_when_the_budget_runs_out() -> None:
     few, some = shrunk(text, 0, runner, 1), shrunk(text, 0, runner, 24)
     assert len(some.best.document["steps"]) < len(few.best.document["steps"]) < len(few.start["steps"])
     assert some.best.played.judge == "commit quorum"
-    assert 1 <= some.seeds(2) <= 2
+    assert 1 <= some.count_failing_seeds(2) <= 2

@@ -24,12 +24,12 @@ from tests.sim.scenes import change, followers
 
 def test_the_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
     """Corruption in the last frame could be a torn write, so it's only certain to be detected in an older file."""
-    assert World(1).disk("n1").rottable() == 0  # records
+    assert World(1).disk("n1").corruptible_bytes() == 0  # records
     world = World(1, disk=DiskModel(form=BYTES))
-    assert world.disk("n1").rottable() == 0
+    assert world.disk("n1").corruptible_bytes() == 0
     for number in range(20):
         world.ask("n1", put(f"key/{number}", "x" * 200))
-    size = world.disk("n1").rottable()
+    size = world.disk("n1").corruptible_bytes()
     assert size > 0
     for offset in (0, size // 2, size - 1):
         world.crash("n1")
@@ -87,7 +87,7 @@ def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monke
 
 def test_an_unmet_requirement_raises_a_violation() -> None:
     with pytest.raises(InvariantViolated, match="it is not so"):
-        final_repair.demand(World(1), False, final_repair.SERVICE, "it is not so")  # noqa: FBT003
+        final_repair.require(World(1), False, final_repair.SERVICE, "it is not so")  # noqa: FBT003
 
 
 def test_convergence_fails_early_if_there_is_no_progress() -> None:

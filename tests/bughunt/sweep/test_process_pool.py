@@ -17,12 +17,12 @@ from raftsim.agent.process import ProcessId
 from raftsim.bughunt.sweep.named_executors import create_executor
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.seed_result import FAILED
-from raftsim.bughunt.sweep.subjects import Story, Subject, Swarm
+from raftsim.bughunt.sweep.subjects import ScenarioSubject, Subject, Swarm
 from raftsim.bughunt.sweep.tally import Tally
 from tests.bughunt.sweep import planted
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
-CRASH = Story("leader-crash.yaml", (SCENARIOS / "leader-crash.yaml").read_text())
+CRASH = ScenarioSubject("leader-crash.yaml", (SCENARIOS / "leader-crash.yaml").read_text())
 SHORT = Swarm(4.0)
 
 

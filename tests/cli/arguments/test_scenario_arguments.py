@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.base.data_files import shipped
+from raftsim.base.data_files import bundled_directory
 from raftsim.cli.main import main
 from raftsim.scenario.library import names
 
@@ -23,7 +23,7 @@ def test_do_and_set_are_checked_and_repeated_in_the_replay_line(capsys: pytest.C
 
 def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert not list(folder.iterdir())
-    assert sorted(path.stem for path in shipped("scenarios").glob("*.yaml")) == list(names())
+    assert sorted(path.stem for path in bundled_directory("scenarios").glob("*.yaml")) == list(names())
     assert main(["run", "remove-leader", "-seed=3"]) == 0
     assert capsys.readouterr().out.endswith("Replay: raftsim run remove-leader -seed=3\n")
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.cli.arguments.shell_completion import candidates, typed
+from raftsim.cli.arguments.shell_completion import candidates, line_before_cursor
 from raftsim.cli.command_tree import raftsim
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
@@ -72,8 +72,8 @@ def test_clusters_and_their_nodes(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
 
 
 def test_text_after_the_cursor_is_ignored() -> None:
-    assert typed({"COMP_LINE": "raftsim ver x", "COMP_POINT": "11"}) == "raftsim ver"
-    assert typed({"COMP_LINE": "raftsim ver"}) == "raftsim ver"
+    assert line_before_cursor({"COMP_LINE": "raftsim ver x", "COMP_POINT": "11"}) == "raftsim ver"
+    assert line_before_cursor({"COMP_LINE": "raftsim ver"}) == "raftsim ver"
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
-from raftsim.local_cluster.state_folder import existing_cluster
+from raftsim.local_cluster.state_dir import existing_cluster
 from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
 from tests.local_cluster import conftest
 

@@ -8,18 +8,18 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.base.data_files import shipped
+from raftsim.base.data_files import bundled_directory
 from raftsim.cli.commands import list as command
 from raftsim.cli.main import main
-from raftsim.scenario.library import FOLDER, groups, names
-from raftsim.scenario.titles import TITLES, checksum, described
+from raftsim.scenario.library import DIRECTORY, groups, names
+from raftsim.scenario.titles import TITLES, checksum, summarize
 
-FILE = shipped(FOLDER) / TITLES
+FILE = bundled_directory(DIRECTORY) / TITLES
 
 
 def titles() -> dict[str, object]:
     paths = ChainMap(names(), *groups().values())
-    return {checksum(paths[name]): described(name) for name in sorted(paths)}
+    return {checksum(paths[name]): summarize(name) for name in sorted(paths)}
 
 
 @pytest.mark.slow
@@ -36,9 +36,9 @@ def test_only_changed_scenarios_are_read(
 ) -> None:
     stored = json.loads(FILE.read_text())
     text = next(path for path in names().values() if checksum(path) in stored).read_text()
-    (tmp_path / FOLDER).mkdir()
-    (tmp_path / FOLDER / "same.yaml").write_text(text)
-    (tmp_path / FOLDER / "changed.yaml").write_text(f"{text}# changed\n")
+    (tmp_path / DIRECTORY).mkdir()
+    (tmp_path / DIRECTORY / "same.yaml").write_text(text)
+    (tmp_path / DIRECTORY / "changed.yaml").write_text(f"{text}# changed\n")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(command, "described", lambda _: {"title": "read"})
     command.list_.callback(as_json=True)

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.grader.browser_editor import judge_text
+from raftsim.grader.browser_editor import grade_source
 from raftsim.trace.file import TraceReader
 from tests.forked import command
 from tests.grader import boss
@@ -81,7 +81,7 @@ def test_source_string_is_tested_the_same_way_as_a_file(tmp_path, monkeypatch) -
     monkeypatch.chdir(tmp_path)
     progress = []
     text = SOURCE.replace("class Boss", "class Raft")
-    answer = judge_text(text, "", progress.append)
+    answer = grade_source(text, "", progress.append)
     words = [*command(), "test", "my_raft.py", "-j=1", "-trace=command.jsonl", "-json"]
     home = {**os.environ, "RAFTSIM_HOME": str(tmp_path / "home")}
     result = json.loads(subprocess.run(words, env=home, capture_output=True, text=True, check=False).stdout)

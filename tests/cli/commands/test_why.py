@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from raftsim.agent.startup_text import STOPS
+from raftsim.agent.startup_text import STOPPING_PREFIX
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 from tests.ops.why.test_status_reasons import N2, status
@@ -116,7 +116,7 @@ def test_a_local_cluster_of_which_no_member_answers(tmp_path: Path) -> None:
         told = "No member of the cluster answers: n1 is dead. To bring it back: raftsim cluster start -name=c\n"
         assert run("why", NOMAD_ADDR=address, **home) == (1, "", told)
         with (tmp_path / "clusters" / "c" / "n1" / "agent.log").open("a") as log:
-            log.write(f"{STOPS}No space left on device\n")
+            log.write(f"{STOPPING_PREFIX}No space left on device\n")
         assert "n1 is dead. n1 stopped: No space left on device. To bring" in run("why", NOMAD_ADDR=address, **home).err
     finally:
         run("cluster", "destroy", "-name=c", **home)

@@ -9,10 +9,17 @@ from typing import Any, NamedTuple
 from raftsim.agent.config import load
 from raftsim.agent.config_document import document
 from raftsim.http.errors import HttpError
-from raftsim.http.node_requests import rendered
-from raftsim.http.request_response import Answer, HttpResponse, NodeRequest, SlicedResponse, make_request, text_response
+from raftsim.http.node_requests import render_outcome
+from raftsim.http.request_response import (
+    HandlerResult,
+    HttpResponse,
+    NodeRequest,
+    SlicedResponse,
+    make_request,
+    text_response,
+)
 from raftsim.http.routes import handle
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.server.peer_messages import PEER_PROTOCOL
@@ -65,7 +72,7 @@ class SimulatedAclCluster:
     def __init__(self, peer_protocol: int = PEER_PROTOCOL) -> None:
         self.ahead_s: dict[str, float] = {}
         cluster = {"nodes": 3, "acl": True, "peer_protocol": peer_protocol}
-        self.target = SimTarget(headed({"name": "acl", "cluster": cluster}, ""), 1)
+        self.target = SimTarget(scenario_from_head({"name": "acl", "cluster": cluster}, ""), 1)
         assert self.target.wait(lambda: self.target.leader() is not None, PATIENCE_S)
         self.leader = self.target.leader() or ""
         self.follower = next(name for name in self.target.names if name != self.leader)
@@ -81,7 +88,7 @@ class SimulatedAclCluster:
         secret = self.management if token is None else token
         replies: list[Reply] = []
 
-        def take(make: Callable[[], Answer]) -> None:
+        def take(make: Callable[[], HandlerResult]) -> None:
             try:
                 answer = make()
             except HttpError as error:
@@ -96,7 +103,7 @@ class SimulatedAclCluster:
                 replies.append(Reply(200))
 
         def answered(asked: NodeRequest, outcome: Outcome) -> None:
-            take(lambda: rendered(asked, outcome))
+            take(lambda: render_outcome(asked, outcome))
 
         sent = (body if isinstance(body, str) else json.dumps(body)).encode()
         headers = {"x-nomad-token": secret} if secret else {}

@@ -16,7 +16,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.pem_files import issuing
+from raftsim.network.tls.pem_files import import_certificates
 from raftsim.network.wire.refusal import encode_refusal
 from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running
 from tests.network.tls.test_https import PLAIN
@@ -110,4 +110,4 @@ def test_a_missing_library_error_mentions_the_extra(tmp_path: Path, monkeypatch:
         LocalCluster.create(tmp_path / "c", ClusterSpec(tls=True))
     assert not (tmp_path / "c").exists()
     with pytest.raises(TlsError, match="requires the cryptography package"):
-        issuing()
+        import_certificates()

@@ -15,7 +15,7 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView
 from raftsim.server.regions import RegionServer
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Peers
@@ -29,14 +29,14 @@ def knocking(pki: Pki, kind: str = "server") -> TlsPorts:
 
 async def refused(address: str, tls: TlsPorts | None) -> str:
     with pytest.raises((ProtocolViolation, TlsError)) as caught:
-        await ask_server(address, DiscoveryRequest(View(info_of("n9", 1))), tls)
+        await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n9", 1))), tls)
     return str(caught.value)
 
 
 async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
-    address, question = peers.addresses["n1"], DiscoveryRequest(View(info_of("n9", 1)))
+    address, question = peers.addresses["n1"], DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
     assert await ask_server(address, question, knocking(pki)) == Answer(question.view, "nobody is at home")
     assert "the certificate is valid for client.global.nomad" in await refused(address, knocking(pki, "client"))
     assert "certificate" in await refused(address, knocking(pki, "expired"))
@@ -47,7 +47,7 @@ async def test_a_server_without_a_cluster_only_responds_to_other_servers(
     pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
-    assembly = Assembly(info_of("n1", ports[0]), 2, [])
+    assembly = Discovery(info_of("n1", ports[0]), 2, [])
     gathering = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings(), "global"))
     deciding = asyncio.create_task(gathering.run(("127.0.0.1", ports[0]), 0))
     address = f"127.0.0.1:{ports[0]}"
@@ -61,7 +61,7 @@ async def test_a_server_without_a_cluster_only_responds_to_other_servers(
     assert "the certificate is valid for client.global.nomad" in said
     assert "TLS is required" in await refused(address, None)
     assert not deciding.done()
-    answer = await ask_server(address, DiscoveryRequest(View(info_of("n2", ports[1]), "c")), knocking(pki))
+    answer = await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), knocking(pki))
     assert answer.view.cluster_id == ""
     assert await asyncio.wait_for(deciding, 20) == Decision("c", None, running=True)
 
@@ -74,13 +74,13 @@ def server(region: str) -> RegionServer:
 
 
 async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
-    assembly = Assembly(info_of("n1", ports[0]), 0, [], (server("global"),))
+    assembly = Discovery(info_of("n1", ports[0]), 0, [], (server("global"),))
     port = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))
     waiting = asyncio.create_task(port.run(("127.0.0.1", ports[0]), 0))
     abroad = TlsPorts(pki.settings("eu"), "eu")
 
     async def ask(region: str) -> str:
-        view = View(info_of("n2", ports[1]), "c", regional=(server(region),))
+        view = DiscoveryView(info_of("n2", ports[1]), "c", regional=(server(region),))
         while True:
             with suppress(ConnectionRefusedError):  # it does not listen yet
                 answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), abroad)

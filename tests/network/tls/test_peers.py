@@ -18,7 +18,7 @@ from raftsim.network.tls.connections import TlsLayer
 from raftsim.network.tls.contexts import client_context
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
-from raftsim.server.discovery import View
+from raftsim.server.discovery import DiscoveryView
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Member, Peers, connected, received
 from tests.network.tls.pki import Pki
@@ -253,7 +253,7 @@ async def test_dialing_an_http_port(pki: Pki, ports: list[int]) -> None:
         await reader.read()
         writer.close()
 
-    question = DiscoveryRequest(View(info_of("n9", 1)))
+    question = DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
     async with await asyncio.start_server(respond, "127.0.0.1", ports[0]):
         with pytest.raises(TlsError, match="the remote side is an HTTP port"):
             await ask_server(f"127.0.0.1:{ports[0]}", question, TlsPorts(pki.settings(), "global"))

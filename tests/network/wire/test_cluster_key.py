@@ -10,7 +10,7 @@ import pytest
 from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.discovery_request import ask_server
 from raftsim.network.listening import stop_listening
-from raftsim.network.remote_log import LogWanted, follow_log
+from raftsim.network.remote_log import LogRequest, follow_log
 from raftsim.network.wire.cluster_key import (
     ACCEPTOR,
     DIALER,
@@ -27,18 +27,18 @@ from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, View
+from raftsim.server.discovery import Discovery, DiscoveryView
 from tests.network.helpers import BOUND_S, eventually, info_of, vote
 from tests.network.peers import Peers, connected, received
 
 KEY = ClusterKey(b"k" * 32)
 OTHER = ClusterKey(b"o" * 32)
 LENIENT = replace(KEY, verify=False)
-WANTED = LogWanted("c", "INFO", as_json=False, location=False)
+WANTED = LogRequest("c", "INFO", as_json=False, location=False)
 
 
 def question_of(port: int) -> DiscoveryRequest:
-    return DiscoveryRequest(View(info_of("n2", port), "c"), joins=True)
+    return DiscoveryRequest(DiscoveryView(info_of("n2", port), "c"), joins=True)
 
 
 @pytest.mark.parametrize(("first", "second"), [(KEY, KEY), (KEY, LENIENT), (LENIENT, NO_KEY), (NO_KEY, LENIENT)])
@@ -85,7 +85,7 @@ async def test_servers_that_reject_each_other(
 
 
 async def test_a_server_without_a_cluster_only_accepts_servers_with_its_key(ports: list[int]) -> None:
-    assembly = Assembly(info_of("n1", ports[0]), 0, [])
+    assembly = Discovery(info_of("n1", ports[0]), 0, [])
     told = asyncio.Event()
     port = DiscoveryPort(assembly, 60.0, lambda _: told.set(), key=KEY)
     running = asyncio.create_task(port.run(("127.0.0.1", ports[0]), 0))

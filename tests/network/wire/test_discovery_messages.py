@@ -19,18 +19,18 @@ from raftsim.network.wire.discovery_messages import (
 )
 from raftsim.network.wire.frames import FrameDecoder
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_MET, View
+from raftsim.server.discovery import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 
 INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
 addresses = st.sampled_from(["127.0.0.1:1", "[::1]:4647", "host:65535"])
 firsts = st.lists(st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0])
 views = st.builds(
-    View,
+    DiscoveryView,
     st.just(INFO),
     st.text(max_size=5),
     st.integers(0, 25),
-    st.lists(addresses, max_size=MAX_MET).map(tuple),
+    st.lists(addresses, max_size=MAX_INITIAL_SERVERS).map(tuple),
     st.booleans(),
     firsts.map(tuple),
 )
@@ -50,23 +50,23 @@ def test_messages_round_trip(knock: DiscoveryRequest, answer: Answer) -> None:
 
 def test_requests_and_responses_are_not_interchangeable() -> None:
     with pytest.raises(ProtocolViolation, match="expected a discovery response"):
-        decode_answer(payload_of(DiscoveryRequest(View(INFO))))
+        decode_answer(payload_of(DiscoveryRequest(DiscoveryView(INFO))))
     with pytest.raises(ProtocolViolation, match="expected a discovery request"):
-        decode_discovery_request(payload_of(Answer(View(INFO))))
+        decode_discovery_request(payload_of(Answer(DiscoveryView(INFO))))
 
 
 @pytest.mark.parametrize(
     "view",
     [
-        View(INFO, met=("127.0.0.1:1",) * (MAX_MET + 2)),
-        View(INFO, met=("nowhere",)),
-        View(INFO, first=(("a", "127.0.0.1:1"), ("a", "127.0.0.1:2"))),
-        View(INFO, first=(("", "127.0.0.1:1"),)),
-        View(INFO, first=(("a",),)),  # type: ignore[arg-type]
-        View(INFO, expect=-1),
+        DiscoveryView(INFO, met=("127.0.0.1:1",) * (MAX_INITIAL_SERVERS + 2)),
+        DiscoveryView(INFO, met=("nowhere",)),
+        DiscoveryView(INFO, first=(("a", "127.0.0.1:1"), ("a", "127.0.0.1:2"))),
+        DiscoveryView(INFO, first=(("", "127.0.0.1:1"),)),
+        DiscoveryView(INFO, first=(("a",),)),  # type: ignore[arg-type]
+        DiscoveryView(INFO, expect=-1),
     ],
 )
-def test_malformed_messages(view: View) -> None:
+def test_malformed_messages(view: DiscoveryView) -> None:
     with pytest.raises(ProtocolViolation):
         decode_discovery_request(payload_of(DiscoveryRequest(view)))
 

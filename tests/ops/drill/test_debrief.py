@@ -3,7 +3,7 @@
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.drill.debrief import debrief, summary_lines
-from raftsim.ops.drill.session import MARK, Course
+from raftsim.ops.drill.session import MARK, DrillRecord
 
 
 def request(time: float, text: str, status: int = 200) -> HistoryEvent:
@@ -12,7 +12,7 @@ def request(time: float, text: str, status: int = 200) -> HistoryEvent:
 
 
 def test_debrief_timeline_and_grade() -> None:
-    course = Course(100.0, ["crash leader = n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
+    course = DrillRecord(100.0, ["crash leader = n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
     found = debrief(
         course,
         [
@@ -50,7 +50,7 @@ def test_debrief_timeline_and_grade() -> None:
 
 
 def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
-    course = Course(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
+    course = DrillRecord(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
     recovery = HistoryEvent(112.0, history.RECOVERY, "n2", "/x/peers.json")
     stops = [HistoryEvent(110.0, action_log.KILL, "n2"), HistoryEvent(111.0, action_log.START, "n2")]
     found = debrief(course, [*stops, recovery], 120.0, MARK)
@@ -62,6 +62,6 @@ def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
 
 
 def test_debrief_when_the_trainee_did_nothing() -> None:
-    found = debrief(Course(100.0, ["isolate n1"], None, [99.9]), [], 160.0, MARK)
+    found = debrief(DrillRecord(100.0, ["isolate n1"], None, [99.9]), [], 160.0, MARK)
     assert (found.detected_s, found.mended_s, found.wrong, found.lost_s, found.grade) == (None, None, 0, 60.1, "F")
     assert "Detected        never" in summary_lines(found)

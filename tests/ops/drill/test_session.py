@@ -15,7 +15,7 @@ import pytest
 
 from raftsim.agent.process import RUNNING
 from raftsim.cli.main import main
-from raftsim.local_cluster.history import moments
+from raftsim.local_cluster.history import read_history
 from raftsim.ops.drill import session as drills
 from raftsim.ops.drill.debrief import debrief
 from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, cut_before_repair, is_healthy
@@ -31,8 +31,8 @@ def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     verbs = [step.verb for step in steps]
     assert verbs[0] == "until"
     assert verbs[-1] in drills.FAULT_STEPS
-    assert not set(verbs[: verbs.index("run")]) - set(drills.HARMLESS)
-    assert set(verbs[: verbs.index("run") + 2]) - set(drills.HARMLESS)
+    assert not set(verbs[: verbs.index("run")]) - set(drills.HARMLESS_STEPS)
+    assert set(verbs[: verbs.index("run") + 2]) - set(drills.HARMLESS_STEPS)
     assert not set(verbs) & set(drills.REPAIR_STEPS)
 
 
@@ -120,7 +120,7 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     directory = tmp_path / "clusters" / "drill-0"
     said: list[str] = []
     with drills.drill(scenario, 1, directory, 0, 0) as running:
-        course = running.wreck()
+        course = running.inject_faults()
         down = sorted(line.partition(" = ")[2].split()[0] for line in course.fault_lines)
         assert len(down) == 2
 
@@ -133,8 +133,8 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
         mending.start()
         running.wait(course, 100.0)
         mending.join()
-        assert course.mended is not None
-        found = debrief(course, moments(directory, running.cluster.plan), course.mended, MARK)
+        assert course.repaired_at is not None
+        found = debrief(course, read_history(directory, running.cluster.plan), course.repaired_at, MARK)
     assert not directory.exists()
     assert found.wrong == 0
     restart = f"Start {' or '.join(down)}: raftsim cluster node restart {down[0]}; if their disks are lost: "

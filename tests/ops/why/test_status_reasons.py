@@ -7,7 +7,7 @@ from typing import Any
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.ops.why import status_reasons
-from raftsim.raft.vote_refusals import HAS_NEWER_LOG, LOST_ITS_MEMORY
+from raftsim.raft.vote_refusals import HAS_NEWER_LOG, LOST_DISK
 from raftsim.sim.world import World
 
 N1, N2, N3, N4 = (f"127.0.0.1:{port}" for port in (1, 2, 3, 4))
@@ -94,7 +94,7 @@ def test_an_election_that_failed() -> None:
 
 
 def test_an_election_that_no_candidate_can_win() -> None:
-    refused = dict.fromkeys([N2, N3], LOST_ITS_MEMORY)
+    refused = dict.fromkeys([N2, N3], LOST_DISK)
     election = {"term": 4, "pre_vote": True, "granted": [N1], "refused": refused, "silent": []}
     told = status_reasons.leader(status("follower", None, last_election=election))
     assert told[-1] == "Too few voters have their data to elect a leader, so an operator must decide (peers.json)."

@@ -11,7 +11,7 @@ from typing import Any
 from raftsim.scenario.interactive.http_ports import HttpPorts
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.interactive.virtual_cluster import VirtualCluster
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.model.scenario_model import Scenario
 
 PATIENCE_S = 60
@@ -25,7 +25,7 @@ def events(history: RewindableCluster) -> list[str]:
 @contextmanager
 def with_leader(**cluster: Any) -> Iterator[tuple[VirtualCluster, HttpPorts]]:
     """Start three servers and wait for a leader. `cluster` holds extra keys for the scenario's `cluster` section."""
-    scenario = headed({"name": "three", "cluster": {"nodes": 3, **cluster}}, "")
+    scenario = scenario_from_head({"name": "three", "cluster": {"nodes": 3, **cluster}}, "")
     with HttpPorts(acl=scenario.cluster.acl) as ports, closing(VirtualCluster(scenario, 1, ports)) as three:
         while three.target.leader() is None:
             ports.serve(three.turn())
@@ -44,7 +44,7 @@ def remembered(scenario: Scenario | None = None) -> Iterator[tuple[RewindableClu
     """Run a rewindable cluster until the block exits."""
     with (
         HttpPorts() as ports,
-        closing(RewindableCluster(scenario or headed(THREE, ""), 1, ports)) as history,
+        closing(RewindableCluster(scenario or scenario_from_head(THREE, ""), 1, ports)) as history,
         _running(history, ports),
     ):
         yield history, ports

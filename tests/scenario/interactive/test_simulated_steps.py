@@ -15,7 +15,7 @@ from raftsim.base.errors import Refused
 from raftsim.raft.messages import Message
 from raftsim.scenario.interactive.simulated_steps import GONE, MAX_WAITING
 from raftsim.scenario.interactive.time_travel import RewindableCluster
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.trace.event_json import plain
@@ -33,7 +33,7 @@ def history() -> Iterator[RewindableCluster]:
 
 def led() -> RewindableCluster:
     """Return a paused cluster that has a leader. Time passes only when the test advances it."""
-    history = RewindableCluster(headed(THREE, ""), 1)
+    history = RewindableCluster(scenario_from_head(THREE, ""), 1)
     history.pace.set(0)
     while history.present.target.leader() is None:
         if history.pace.is_paused:
@@ -174,7 +174,7 @@ def test_the_selected_message_is_caught() -> None:
         target.world.link(src, dst, NetworkModel(delay=Uniform(0.25, 0.25)))
 
         def flying() -> list[Message]:
-            return [message for message, _ in network.on_their_way() if message.dst == target.ids[dst]]
+            return [message for message, _ in network.in_flight() if message.dst == target.ids[dst]]
 
         def catch(message: Message, fate: Any, **more: float) -> str:
             cluster.pace.set(0)

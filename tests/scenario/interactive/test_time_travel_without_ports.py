@@ -12,7 +12,7 @@ import pytest
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.interactive.virtual_cluster import VirtualCluster
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import Report
 from raftsim.web.page_actions import page_actions
@@ -56,7 +56,7 @@ print(*sys.modules)
 
 @pytest.fixture
 def history() -> Iterator[RewindableCluster]:
-    with closing(RewindableCluster(headed(THREE, ""), 1)) as history:
+    with closing(RewindableCluster(scenario_from_head(THREE, ""), 1)) as history:
         yield history
 
 

@@ -8,7 +8,7 @@ from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.live_steps import ObservedFaults, changes
 from raftsim.scenario.interactive.user_steps import FULL, NAME, InteractiveSteps
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import read
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.runner import play_simulated
@@ -21,7 +21,7 @@ READ = {"operator": {"node": "n2", "get": "/v1/var/app/db"}}
 
 @pytest.fixture
 def target() -> SimTarget:
-    target = SimTarget(headed({"name": NAME}, NAME), 7)
+    target = SimTarget(scenario_from_head({"name": NAME}, NAME), 7)
     assert target.wait(lambda: target.leader() is not None, 10)
     return target
 
@@ -92,7 +92,7 @@ def test_a_repeated_cut_between_two_followers_has_an_effect(runner: InteractiveS
 
 
 def test_disks_and_clocks() -> None:
-    target = SimTarget(headed({"name": NAME, "disks": {"form": "bytes"}}, NAME), 7)
+    target = SimTarget(scenario_from_head({"name": NAME, "disks": {"form": "bytes"}}, NAME), 7)
     assert target.wait(lambda: target.leader() is not None, 10)
     runner = InteractiveSteps(target, {}, target.now)
     leader = str(target.leader())

@@ -2,7 +2,7 @@
 
 import pytest
 
-from raftsim.scenario.language.load import drawn, parse
+from raftsim.scenario.language.load import parse, resolve_vary
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.steps.run_report import PASS
 from tests.scenario.steps.test_background_faults import ends
@@ -25,16 +25,16 @@ steps:
 def test_varying_values_are_drawn_once_for_each_seed_and_printed() -> None:
     scenario = parse(VARIED, "x.yaml")
     assert set(scenario.varies) == {"loss", "count", "wait", "part"}
-    seen = [tuple(drawn(scenario, seed).varies.items()) for seed in range(20)]
-    assert seen == [tuple(drawn(scenario, seed).varies.items()) for seed in range(20)]
+    seen = [tuple(resolve_vary(scenario, seed).varies.items()) for seed in range(20)]
+    assert seen == [tuple(resolve_vary(scenario, seed).varies.items()) for seed in range(20)]
     assert {dict(each)["wait"] for each in seen} == {"1s", "2s"}
     assert {int(dict(each)["count"]) for each in seen} <= set(range(1, 10))
     assert {dict(each)["part"].count(",") + 1 for each in seen} == {2, 3}
     report, output = ends(VARIED)
     assert report.verdict == PASS, report.reason
-    loss = dict(drawn(scenario, 7).varies)["loss"]
+    loss = dict(resolve_vary(scenario, 7).varies)["loss"]
     assert f"vary loss = {loss}" in output
-    assert drawn(scenario, 7).network.model.loss == pytest.approx(float(loss.removesuffix("%")) / 100)
+    assert resolve_vary(scenario, 7).network.model.loss == pytest.approx(float(loss.removesuffix("%")) / 100)
 
 
 @pytest.mark.parametrize(

@@ -17,9 +17,9 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.machine.variable_commands import put_command
-from raftsim.measure.product_fidelity import Course
+from raftsim.measure.product_fidelity import RunSummary
 from raftsim.products.programs import adapter_of
-from raftsim.scenario.language.load import drawn, parse
+from raftsim.scenario.language.load import parse, resolve_vary
 from raftsim.scenario.live.live_clients import ask_product
 from raftsim.scenario.live.on_product import as_simulated, impossible, on_product, settings_on
 from raftsim.scenario.runner import play_live
@@ -95,7 +95,7 @@ def test_etcd_without_pre_vote_cannot_show_that_a_server_follows(programs):
 
 def test_an_unsupported_vary_value_is_reported(programs):
     scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
-    seed = next(seed for seed in range(99) if drawn(scenario, seed).network.model.loss)
+    seed = next(seed for seed in range(99) if resolve_vary(scenario, seed).network.model.loss)
     report = play_live(scenario, seed, 1.0, print)
     assert (report.verdict, report.reason) == ("invalid", "etcd 3.4.23 doesn't support network.loss")
 
@@ -201,7 +201,10 @@ def test_why_does_not_mistake_a_dead_product_server_for_raftsim(programs, tmp_pa
 
 
 def test_the_table_does_not_say_that_a_failed_run_lost_nothing():
-    passed, failed = Course("pass", "", ("n1",), 1.0, lost=False), Course("violated", "late", ("n1",), 1.0, lost=None)
+    passed, failed = (
+        RunSummary("pass", "", ("n1",), 1.0, lost=False),
+        RunSummary("violated", "late", ("n1",), 1.0, lost=None),
+    )
     cells = [_cells(runs)[-1] for runs in ([passed], [passed, failed], [failed])]
     assert cells == ["nothing", "nothing in 1", "unknown"]
 

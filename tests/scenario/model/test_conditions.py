@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.fault_table import Fault
-from raftsim.scenario.model.observed_state import ServerGroups, View
+from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
 from raftsim.scenario.steps.basic_actions import Check, Crash, Run
 from raftsim.server.status_types import ServerStatus
 
@@ -37,9 +37,9 @@ def status(name: str, role: str = "follower", **changes: Any) -> ServerStatus:
 HEALTHY: dict[str, ServerStatus | None] = {"n1": status("n1", "leader"), "n2": status("n2"), "n3": status("n3")}
 
 
-def view(**changes: ServerStatus | None) -> View:
+def view(**changes: ServerStatus | None) -> ObservedState:
     cast = ServerGroups(NAMES, Random(1), bound={"old": ("n1",), "pair": ("n2", "n3")})
-    return View({**HEALTHY, **changes}, {f"id-{name}": name for name in NAMES}, cast)
+    return ObservedState({**HEALTHY, **changes}, {f"id-{name}": name for name in NAMES}, cast)
 
 
 def shrunk(*, committed: bool) -> dict[str, Any]:

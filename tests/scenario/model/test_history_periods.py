@@ -5,7 +5,7 @@ from math import inf
 import pytest
 
 from raftsim.check import Map, Operation, linearizable
-from raftsim.scenario.model.history_periods import Restore, judged_since, periods
+from raftsim.scenario.model.history_periods import Restore, history_since, periods
 
 WRITE = Operation("c", "put", "k", 1, None, 1.0, 2.0, 5)
 STALE = Operation("c", "get", "k", None, None, 3.0, 4.0)
@@ -19,7 +19,7 @@ def test_since_forgives_earlier_answers_and_no_lost_writes(found: int | None, kn
     """Only a recovery by peers.json may lose writes, after the last index that its servers knew to be committed."""
     history = [WRITE, STALE, Operation("c", "get", "k", None, found, 6.0, 7.0)]
     assert linearizable(history, Map()).verdict == "violated"
-    assert linearizable(judged_since(5.0, history, known_index), Map()).verdict == verdict
+    assert linearizable(history_since(5.0, history, known_index), Map()).verdict == verdict
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.scenario import runner
-from raftsim.scenario.language.load import drawn, load, parse
+from raftsim.scenario.language.load import load, parse, resolve_vary
 from raftsim.scenario.library import find
 from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.simulated.sim_target import SimTarget
@@ -67,7 +67,7 @@ def test_a_condition_that_lasts_for_a_few_events_is_noticed(head, wait, verdict)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["leader-crash", "remove-leader", "figure-8", "storm"])
 def test_bundled_scenarios_take_the_same_course(name):
-    assert verdict_of_both(drawn(load(str(find(name)[0])), 1)) == PASS
+    assert verdict_of_both(resolve_vary(load(str(find(name)[0])), 1)) == PASS
 
 
 def test_the_status_for_a_program_is_whole_and_stays_as_it_was():

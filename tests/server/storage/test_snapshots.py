@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.raft.log import HardState, Restored
 from raftsim.raft.output import Chunk, Write
-from raftsim.server.storage.errors import DamagedSnapshot, StorageError
+from raftsim.server.storage.errors import CorruptSnapshot, StorageError
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.snapshots import Snapshots
 from tests.server.storage.helpers import (
@@ -149,9 +149,9 @@ def test_corruption_is_detected_on_every_read() -> None:
     (file,) = disk.snapshots.inodes.values()
     file.cached[file.cached.index(STATE[BLOCK_BYTES : BLOCK_BYTES + 9])] ^= 1
     assert snapshots.read_chunk(30, 0, BLOCK_BYTES) == (STATE[:BLOCK_BYTES], False)
-    with pytest.raises(DamagedSnapshot, match="invalid data block"):
+    with pytest.raises(CorruptSnapshot, match="invalid data block"):
         snapshots.read_chunk(30, 0, BLOCK_BYTES + 1)
-    with pytest.raises(DamagedSnapshot, match="invalid data block"):
+    with pytest.raises(CorruptSnapshot, match="invalid data block"):
         list(snapshots.load(meta_of(30, 1)))
 
 

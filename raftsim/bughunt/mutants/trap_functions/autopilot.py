@@ -6,11 +6,11 @@ from typing import Final
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
-from raftsim.bughunt.swarm.final_repair import demand, elected
+from raftsim.bughunt.swarm.final_repair import elected, require
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
-from raftsim.server.autopilot import EVERY_S
+from raftsim.server.autopilot import CHECK_INTERVAL_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command
 from raftsim.sim.world import World
@@ -18,7 +18,9 @@ from raftsim.sim.world import World
 QUORUM_MARGIN: Final = "quorum margin"  # invariant: autopilot keeps at least min_quorum voters
 
 _AUTOPILOT_ON: Final = NodeSettings(autopilot=True, dead_after_s=5.0)
-_REMOVAL_DELAY_S: Final = _AUTOPILOT_ON.dead_after_s + 3 * EVERY_S  # long enough for autopilot to remove a dead server
+_REMOVAL_DELAY_S: Final = (
+    _AUTOPILOT_ON.dead_after_s + 3 * CHECK_INTERVAL_S
+)  # long enough for autopilot to remove a dead server
 
 
 def one_of_two_dead_servers_returns(seed: int) -> None:
@@ -35,7 +37,7 @@ def one_of_two_dead_servers_returns(seed: int) -> None:
     world.restart(dead[0])
     world.run(5)
     outcome = world.ask(elected(world), put("key", "later"))
-    demand(
+    require(
         world,
         outcome.kind == OK,
         LIVENESS,
@@ -53,7 +55,7 @@ def servers_crash_one_at_a_time(seed: int) -> None:
         world.crash(next(name for name in world.alive if name != leader))
         world.run(_REMOVAL_DELAY_S)
     voter_count = len(leading(world).config.voters)
-    demand(
+    require(
         world,
         voter_count >= config.min_quorum,
         QUORUM_MARGIN,

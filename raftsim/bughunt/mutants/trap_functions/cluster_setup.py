@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, SERVICE, demand, elected
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, SERVICE, elected, require
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK
 from raftsim.sim.byte_store import ByteStore
@@ -35,14 +35,14 @@ def write(world: World, count: int = 1) -> None:
     """Write `count` values sequentially, and require each write to be acknowledged."""
     for number in range(count):
         outcome = world.ask(elected(world), put(f"key/{number % 5}", f"at {world.now}"))
-        demand(world, outcome.kind == OK, SERVICE, f"a write wasn't acknowledged: {outcome.reason}")
+        require(world, outcome.kind == OK, SERVICE, f"a write wasn't acknowledged: {outcome.reason}")
 
 
 def require_restart(world: World, name: str) -> None:
     """Restart a server, and require it to start successfully from its disk."""
     world.restart(name)
     halted = world.hosts[name].halted
-    demand(world, not halted, CONVERGENCE, f"{name} failed to start: {halted}")
+    require(world, not halted, CONVERGENCE, f"{name} failed to start: {halted}")
 
 
 def restart_after_power_loss(world: World, name: str) -> None:

@@ -15,7 +15,7 @@ from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
     store_of,
     write,
 )
-from raftsim.bughunt.swarm.final_repair import demand, settle
+from raftsim.bughunt.swarm.final_repair import require, settle
 from raftsim.raft.messages import Append
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.sim.world import World
@@ -54,7 +54,7 @@ def sync_fails(seed: int) -> None:
     _write_to_all(world)
     store_of(world, follower).files.failing_once["sync"] = errno.EIO
     _write_to_all(world)
-    assert store_of(world, follower).files.felt["fail"]
+    assert store_of(world, follower).files.effect_count["fail"]
     if follower not in world.alive:
         world.restart(follower)
         world.run(0.2)
@@ -92,7 +92,7 @@ def old_release_follower_loses_entries(seed: int) -> None:
     before = world.network.delivered
     world.run(1)
     messages = world.network.delivered - before
-    demand(world, messages < MAX_IDLE_MESSAGES, LIVENESS, f"the idle cluster sent {messages} messages in one second")
+    require(world, messages < MAX_IDLE_MESSAGES, LIVENESS, f"the idle cluster sent {messages} messages in one second")
 
 
 def _write_to_all(world: World, count: int = 1) -> None:

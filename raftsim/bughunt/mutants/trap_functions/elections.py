@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import Final
 
-from raftsim.bughunt.swarm.final_repair import converge, demand
+from raftsim.bughunt.swarm.final_repair import converge, require
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
@@ -26,7 +26,7 @@ def tied_timeouts(seed: int) -> None:
     for cluster in range(CLUSTERS):
         world = World(2, seed=seed * CLUSTERS + cluster, settings=settings, network=NetworkModel(Uniform(0.004, 0.004)))
         elected = world.run_until(lambda world=world: world.leader() is not None, ELECTION_DEADLINE_S)  # type: ignore[misc]
-        demand(
+        require(
             world, elected, LIVENESS, f"a two-server cluster didn't elect a leader within {ELECTION_DEADLINE_S:.0f} s"
         )
 

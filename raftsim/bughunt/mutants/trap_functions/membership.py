@@ -7,7 +7,7 @@ from typing import Final
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand, elected
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, elected, require
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
@@ -94,7 +94,7 @@ def one_of_two_removes_itself(seed: int) -> None:
     unsent.drop()
     world.restart(leader)
     took_over = world.run_until(lambda: world.leader() == other, RECOVERY_DEADLINE_S)
-    demand(world, took_over, LIVENESS, f"{other} wasn't elected within {RECOVERY_DEADLINE_S:.0f} s")
+    require(world, took_over, LIVENESS, f"{other} wasn't elected within {RECOVERY_DEADLINE_S:.0f} s")
 
 
 def change_overwritten(seed: int) -> None:
@@ -159,7 +159,7 @@ def removal_waits_through_a_partition(seed: int) -> None:
     world.heal()
     world.restart(leader)
     has_leader = world.run_until(lambda: world.leader() is not None, RECOVERY_DEADLINE_S)
-    demand(world, has_leader, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}")
+    require(world, has_leader, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}")
 
 
 def transfer_during_a_removal(seed: int) -> None:
@@ -172,7 +172,7 @@ def transfer_during_a_removal(seed: int) -> None:
     submit(world, leader, **{leader: REMOVE})
     world.submit(leader, TransferLeadership(id=world.ids[healthy]))
     world.run(RECOVERY_DEADLINE_S)
-    demand(
+    require(
         world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}"
     )
 
@@ -189,7 +189,7 @@ def stall_during_a_removal(seed: int) -> None:
     world.crash(dead)
     submit(world, leader, **{healthy: REMOVE})
     world.run(RECOVERY_DEADLINE_S)
-    demand(
+    require(
         world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}"
     )
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.final_repair import SERVICE, demand
+from raftsim.bughunt.swarm.final_repair import SERVICE, require
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
 
@@ -15,4 +15,4 @@ def stale_data_returns(seed: int) -> None:
     world.restart_with_stale_data("n3", [put("x", "old")])
     world.run(3)
     outcome = world.ask("n3", get("x"))
-    demand(world, outcome.kind != OK, SERVICE, "n3 served a read with data from an earlier cluster")
+    require(world, outcome.kind != OK, SERVICE, "n3 served a read with data from an earlier cluster")

@@ -12,7 +12,7 @@ from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
     write,
 )
 from raftsim.bughunt.swarm.cluster_queries import converged
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, demand, settle
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, require, settle
 from raftsim.server.faults.message_match import Match
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
@@ -35,7 +35,7 @@ def newer_snapshot_corrupted(seed: int) -> None:
     restored = world.hosts[follower].disk.restored().snapshot
     assert restored is not None
     assert older.endswith(f"{restored.index:016d}.snap")
-    demand(world, world.run_until(lambda: converged(world), 10), CONVERGENCE, "the cluster didn't converge")
+    require(world, world.run_until(lambda: converged(world), 10), CONVERGENCE, "the cluster didn't converge")
 
 
 def no_space_for_a_snapshot(seed: int) -> None:

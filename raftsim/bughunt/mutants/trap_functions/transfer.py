@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.final_repair import demand, elected
+from raftsim.bughunt.swarm.final_repair import elected, require
 from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
@@ -44,7 +44,7 @@ def transfer_to_lagging_server(seed: int) -> None:
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.2)
     held_appends.deliver()
-    demand(world, world.run_until(lambda: world.leader() == target, 5), LIVENESS, f"{target} didn't become leader")
+    require(world, world.run_until(lambda: world.leader() == target, 5), LIVENESS, f"{target} didn't become leader")
 
 
 def transfer_to_dead_server(seed: int) -> None:
@@ -54,7 +54,7 @@ def transfer_to_dead_server(seed: int) -> None:
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.05)
     outcome = world.ask(leader, put("key", "later"))
-    demand(world, outcome.kind == OK, LIVENESS, f"a write failed ({outcome.kind}): {outcome.reason}")
+    require(world, outcome.kind == OK, LIVENESS, f"a write failed ({outcome.kind}): {outcome.reason}")
 
 
 def read_after_transfer(seed: int) -> None:

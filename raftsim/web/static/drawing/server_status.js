@@ -36,7 +36,7 @@ export function serverStatus(name, { state, time, place, axis, run }) {
     statuses.push({ kind: "disk", text: DISK_LABELS[disk[0].target[2]] ?? "", description: `disk ${faultText}` });
   }
   if (rate !== 1) statuses.push({ kind: "clock", text: `${rate}×`, description: `clock runs at ${rate}x speed` });
-  else if (clock && ahead_s > MIN_CLOCK_OFFSET_S && axis.isNews(clock.since, place)) {
+  else if (clock && ahead_s > MIN_CLOCK_OFFSET_S && axis.isRecent(clock.since, place)) {
     statuses.push({
       kind: "clock",
       text: `+${duration(ahead_s)}`,

@@ -36,7 +36,7 @@ export class EventsPanel {
    * @param {Moment} moment
    */
   draw({ run, seen_s, ...moment }) {
-    const seq = seen_s ? run.markers.beside("interesting", moment.seq + 1, -1) : moment.seq;
+    const seq = seen_s ? run.markers.adjacent("interesting", moment.seq + 1, -1) : moment.seq;
     const origin = seen_s ? seq : moment.origin;
     const key = `${run.first} ${seq} ${origin}`;
     this.#drawEvents(run, seq);

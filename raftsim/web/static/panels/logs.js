@@ -35,7 +35,7 @@ export class Logs {
     const servers = [...state.servers.values()];
     const leader = servers.filter((server) => server.up && server.role === "leader").sort((a, b) => b.term - a.term)[0];
     const showsTruncated = (/** @type {import("../cluster/cluster_state.js").Server} */ { cut }) =>
-      cut !== null && axis.isNews(cut.time, place);
+      cut !== null && axis.isRecent(cut.time, place);
     const entries = rows(logRanges(servers, showsTruncated), SINGLE_ROWS);
     const match = [...state.servers.keys()].map((name) => leader?.match[run.names.ids.get(name) ?? ""] ?? 0);
     const parts = quorumParts([...state.servers.values()], state, run.names);

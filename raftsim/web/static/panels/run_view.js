@@ -171,7 +171,7 @@ export class RunView {
   /** Play up to the next important event, or go back to the previous one. @param {1 | -1} step */
   #present(step) {
     const { player, run } = this;
-    const seq = run.markers.beside("interesting", player.seq, step);
+    const seq = run.markers.adjacent("interesting", player.seq, step);
     if (seq && step > 0) player.playTo(seq);
     else if (seq) player.go(seq);
     else if (step > 0 && run.live) player.follow();

@@ -46,7 +46,7 @@ export class Search {
   /** Jump to the next or previous result, wrapping around at either end. @param {boolean} back */
   go(back) {
     const { by } = this.run.markers;
-    const seq = this.run.markers.beside("hit", this.player.seq, back ? -1 : 1) || by.hit?.at(back ? -1 : 0);
+    const seq = this.run.markers.adjacent("hit", this.player.seq, back ? -1 : 1) || by.hit?.at(back ? -1 : 0);
     if (seq) this.player.go(seq);
   }
 

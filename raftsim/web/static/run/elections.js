@@ -77,7 +77,7 @@ const PRECISION_S = 1e-6; // precision of the times in a caption
  * @param {Pick<import("./player.js").Moment, "run" | "state" | "seq" | "time">} moment
  */
 export function timerEnd(name, { run, state, seq, time }) {
-  for (const caption of [run.markers.beside("caption", seq - 1, 1), run.markers.beside("caption", seq, -1)]) {
+  for (const caption of [run.markers.adjacent("caption", seq - 1, 1), run.markers.adjacent("caption", seq, -1)]) {
     if (!caption) continue;
     const captionTime = run.time(caption);
     if ((state.servers.get(name)?.heard ?? 0) > captionTime) return null; // the timer was reset after this caption

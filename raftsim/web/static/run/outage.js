@@ -17,7 +17,7 @@ export function lastOutage(run, real = false) {
   const since = (/** @type {number} */ seq) => atMost + duration(run.time(seq) - run.time(lost));
   const loss = `${run.node(lost)} lost leadership at ${run.time(lost).toFixed(1)} s`;
   if (ongoing) return `${loss}. There has been no leader since, so writes are failing.`;
-  const committed = markers.beside("commit", elected, 1);
+  const committed = markers.adjacent("commit", elected, 1);
   // A leader doesn't step down until some time after it loses its majority.
   const atLeast = run.kind(lost) === "role" ? "at least " : "";
   const writes = committed ? `, writes unavailable for ${atLeast}${since(committed)}` : "";

@@ -145,7 +145,7 @@ export class Player {
 
   /** Jump to the next or previous event of this kind. @param {string} kind @param {1 | -1} step */
   jump(kind, step) {
-    const seq = this.run.markers.beside(kind, this.seq, step);
+    const seq = this.run.markers.adjacent(kind, this.seq, step);
     if (seq) this.go(seq);
     return seq > 0;
   }

@@ -60,7 +60,7 @@ export class TimeScale {
    * Return whether an event at `time` is still recent at axis position `place`.
    * @param {number} time @param {number} place
    */
-  isNews(time, place) {
+  isRecent(time, place) {
     return this.even ? this.time(place) - time < RECENT_S : place - this.at(time) < RECENT_UNITS;
   }
 

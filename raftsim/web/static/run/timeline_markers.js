@@ -150,7 +150,7 @@ export class TimelineMarkers {
    * Return the next event of this kind after `seq`, or the previous one if `step` is -1. Returns 0 if there isn't one.
    * @param {string} kind @param {number} seq @param {1 | -1} step
    */
-  beside(kind, seq, step) {
+  adjacent(kind, seq, step) {
     const events = this.by[kind] ?? [];
     return (
       (step > 0 ? events.find((candidate) => candidate > seq) : events.findLast((candidate) => candidate < seq)) ?? 0

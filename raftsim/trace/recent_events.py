@@ -18,7 +18,7 @@ RETENTION_S: Final = 300.0  # minimum retention, in cluster time; the web UI als
 MAX_BYTES: Final = 64 << 20  # total size of the encoded events
 CHAPTER_S: Final = 30.0
 CHAPTER_BYTES: Final = 4 << 20
-AT_ONCE: Final = 1000  # events per batch
+BATCH_EVENTS: Final = 1000  # events per batch
 
 StoredEvent = tuple[int, int | None, str]  # (event number, number of its cause, the rest of its line)
 
@@ -47,10 +47,10 @@ class Chapter:
         ]
 
 
-class KeptEvents:
+class RecentEvents:
     """A buffer of recent events. Call `add` with every event, and call `turn` periodically between events.
 
-    `so_far` returns the current state as events encoded by `without_number`. `judged` returns the time at which each
+    `so_far` returns the current state as events encoded by `encode_unnumbered`. `judged` returns the time at which each
     invariant was first checked.
     """
 
@@ -69,7 +69,7 @@ class KeptEvents:
         self._kept = deque([self._newest])
 
     def add(self, time: float, cause: int | None, event: str) -> None:
-        """Store the next event, given its time, the number of its cause, and its encoding from `without_number`."""
+        """Store the next event, given its time, the number of its cause, and its encoding from `encode_unnumbered`."""
         self.count += 1
         self._now_s = time
         self._newest.size += len(event)
@@ -125,7 +125,7 @@ class KeptEvents:
         while True:
             ending = self._ending
             next_chapter = chapter.next  # read this first: if it's set, the events read below are complete
-            events = chapter.events[position : position + AT_ONCE]
+            events = chapter.events[position : position + BATCH_EVENTS]
             position += len(events)
             if not events and next_chapter is not None:
                 chapter = next_chapter
@@ -134,7 +134,7 @@ class KeptEvents:
             yield [*opening, *first.lines(events)]
             opening = []
             count += len(events)
-            if len(events) < AT_ONCE:
+            if len(events) < BATCH_EVENTS:
                 if ending is not None:
                     yield [self._end(count, *ending)]
                     break
@@ -159,7 +159,7 @@ class KeptEvents:
         return Ending(events, "", verdict, reason, {**self._judged()}).line()
 
 
-def without_number(time: float, node: str, kind: str, fields: Any) -> str:
+def encode_unnumbered(time: float, node: str, kind: str, fields: Any) -> str:
     """Encode an event for storage, without the sequence numbers, which depend on where the trace starts."""
     return compact({"time": time, "node": node, "kind": kind, "fields": fields})[1:]
 

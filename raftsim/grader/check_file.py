@@ -14,15 +14,15 @@ from raftsim.check.client_history.linearizable import linearizable
 from raftsim.check.client_history.models import Map
 from raftsim.check.client_history.porcupine_reader import read_porcupine
 from raftsim.check.expected_state import Limits
-from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
+from raftsim.check.recorded_events import LOCAL_INVARIANTS, RecordedRun
 from raftsim.grader.rules import RULES, invariants
 from raftsim.machine.variable_commands import decode_command
 from raftsim.raft.settings import Settings
-from raftsim.report.client_results import judged
+from raftsim.report.client_results import summarize_result
 from raftsim.report.report_model import Clients
-from raftsim.report.requests import MAX_JUDGED, Requests
+from raftsim.report.requests import MAX_CHECKED_OPERATIONS, Requests
 from raftsim.server.node_settings import NodeSettings
-from raftsim.trace.file import BadTrace, TraceReader, unpacked
+from raftsim.trace.file import BadTrace, TraceReader, open_decompressed
 
 Rules = dict[str, Any]
 
@@ -34,11 +34,11 @@ _GRADER_SOURCE: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # matches the
 _EDN: Final = re.compile(rb"[\s,]*(?:[\[(;#]|\{\s*[:}])")
 
 
-def judge_file(file: str) -> tuple[Clients | None, Rules | None]:
+def check_file(file: str) -> tuple[Clients | None, Rules | None]:
     """Check a file and return the client history result and, if the file is a trace, the invariant results."""
     try:
         if Path(file).is_file():  # a pipe can only be read once, so assume that it contains a trace
-            with unpacked(file) as data:
+            with open_decompressed(file) as data:
                 head = data.read(_HEAD_BYTES).removeprefix(b"\xef\xbb\xbf")
                 if _PORCUPINE.match(head) or _EDN.match(head):
                     return _check_history(file, head + data.read(MAX_BYTES), edn=not _PORCUPINE.match(head)), None
@@ -63,9 +63,9 @@ def _check_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
         raise Failure(f"{file}:{error.line}: error: {error}", code=BAD_INPUT) from None
     if not history.operations:
         return None
-    if len(history.operations) > MAX_JUDGED:
-        return Clients("", f"not checked: more than {MAX_JUDGED:,} operations", (), (), ())
-    return Clients(*judged(linearizable(history.operations, Map()), history.times), (), ())
+    if len(history.operations) > MAX_CHECKED_OPERATIONS:
+        return Clients("", f"not checked: more than {MAX_CHECKED_OPERATIONS:,} operations", (), (), ())
+    return Clients(*summarize_result(linearizable(history.operations, Map()), history.times), (), ())
 
 
 def _check_trace(file: str) -> tuple[Clients | None, Rules]:
@@ -98,7 +98,7 @@ def _check_trace(file: str) -> tuple[Clients | None, Rules]:
     checkable = (header.rules or [rule.name for rule in invariants(facts)]) if is_grader_trace else []
     first, held, untested = run.result(checkable or originally_checked)
     if run.unknown:
-        unchecked = [rule.name for rule in known or INVARIANTS if rule not in WITHOUT_PAST]
+        unchecked = [rule.name for rule in known or INVARIANTS if rule not in LOCAL_INVARIANTS]
     elif is_grader_trace:
         unchecked = [rule.name for rule in known if rule.name not in checkable]
     else:  # older swarm traces don't record the swarm's limits

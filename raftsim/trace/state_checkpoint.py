@@ -31,7 +31,7 @@ OTHER_STATE_KINDS: Final = frozenset(
 )
 
 
-class StateSoFar:
+class StateCheckpoint:
     """The accumulated cluster state. Call `note` with every event, passing `fields` as plain data, as in a trace."""
 
     def __init__(self) -> None:
@@ -44,11 +44,11 @@ class StateSoFar:
         elif kind in OTHER_STATE_KINDS or kind in LATEST_KINDS:
             self._servers[node].note(kind, fields)
 
-    def told(self, time: float) -> Iterator[tuple[str, str, Any]]:
+    def as_events(self, time: float) -> Iterator[tuple[str, str, Any]]:
         """Yield the server, kind, and fields of each event needed to reproduce the state at `time`."""
         for name, server in self._servers.items():
-            yield from ((name, kind, fields) for kind, fields in server.told())
-        yield from (("", events.FAULT, [*words]) for words in self._faults.told(time))
+            yield from ((name, kind, fields) for kind, fields in server.as_events())
+        yield from (("", events.FAULT, [*words]) for words in self._faults.as_events(time))
 
 
 class _Server:
@@ -86,7 +86,7 @@ class _Server:
             case _:
                 self._latest[kind] = fields
 
-    def told(self) -> Iterator[tuple[str, Any]]:
+    def as_events(self) -> Iterator[tuple[str, Any]]:
         if self._disk:
             yield events.START, self._disk
             yield events.SYNCED, self._durable

@@ -7,12 +7,12 @@ from math import inf
 
 from raftsim.raft.config import Config
 from raftsim.server.cluster_id import legacy_cluster_id, new_cluster_id
-from raftsim.server.discovery import Assembly, Decision, View, describe_found_servers
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView, describe_found_servers
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
 
-class PlannedAssembly(Assembly):
+class PlannedDiscovery(Discovery):
     """Agrees on a cluster ID with the other servers in `plan`, the initial configuration.
 
     If any of them already has a cluster ID, this server adopts it. Otherwise, all of them must respond before the
@@ -30,7 +30,7 @@ class PlannedAssembly(Assembly):
         self._has_contact = False
 
     @property
-    def view(self) -> View:
+    def view(self) -> DiscoveryView:
         # Never report `complete`, so that a server without the plan can't bootstrap a cluster that includes this one.
         return replace(self._undecided_view(), complete=False, first=self._planned)
 
@@ -49,9 +49,9 @@ class PlannedAssembly(Assembly):
         """Always false, because the plan lists every server to contact."""
         return False
 
-    def hear(self, view: View, asked: str = "") -> None:
+    def hear(self, view: DiscoveryView, asked: str = "") -> None:
         self._has_contact = True
-        super().hear(view, asked)
+        super().receive_view(view, asked)
 
     def _describe_progress(self) -> str:
         met_ids = {view.info.id for view in self._planned_views()} | {self._own_info.id}
@@ -71,7 +71,7 @@ class PlannedAssembly(Assembly):
             )
         return "; ".join(parts)
 
-    def _ineligible_reason(self, view: View, asked: str) -> str:
+    def _ineligible_reason(self, view: DiscoveryView, asked: str) -> str:
         if view.first and sorted(view.first) != sorted(self._planned):
             addresses = ", ".join(address for _, address in view.first)
             return f"{view.info.name} has different initial servers: {addresses}"
@@ -85,11 +85,11 @@ class PlannedAssembly(Assembly):
             )
         return ""
 
-    def _confirms_plan(self, view: View) -> bool:
+    def _confirms_plan(self, view: DiscoveryView) -> bool:
         """Return whether the other server's cluster is known to have started from this plan."""
         return sorted(view.first) == sorted(self._planned) or view.cluster_id == legacy_cluster_id(self._plan.servers)
 
-    def _adopt(self, view: View) -> Decision:
+    def _adopt(self, view: DiscoveryView) -> Decision:
         # If the plan isn't confirmed, the cluster has a term (see `_ineligible_reason`). Its bootstrap is therefore
         # complete and doesn't depend on this server.
         first = self._plan if self._confirms_plan(view) else None
@@ -105,5 +105,5 @@ class PlannedAssembly(Assembly):
     def _coordinator(self) -> str:
         return min([self._own_info.address, *(view.info.address for view in self._planned_views() if view.first)])
 
-    def _planned_views(self) -> list[View]:
+    def _planned_views(self) -> list[DiscoveryView]:
         return [view for view in self._views.values() if self._plan.is_voter(view.info.id)]

@@ -51,7 +51,7 @@ def cluster_names() -> list[str]:
         return []
 
 
-def state_folder() -> Path:
+def state_dir() -> Path:
     """Return the directory where raftsim keeps its own files."""
     home = os.environ.get("RAFTSIM_HOME")
     return Path(home).absolute() if home else Path.home() / ".local" / "state" / "raftsim"
@@ -64,8 +64,8 @@ def unwritable(path: Path, error: OSError) -> str:
 
 def state_dir_hint(path: Path) -> str:
     """Return a hint about RAFTSIM_HOME if the unusable `path` is in the state directory, or "" otherwise."""
-    return ". Set RAFTSIM_HOME to use a different directory" if path.is_relative_to(state_folder()) else ""
+    return ". Set RAFTSIM_HOME to use a different directory" if path.is_relative_to(state_dir()) else ""
 
 
 def _clusters() -> Path:
-    return state_folder() / "clusters"
+    return state_dir() / "clusters"

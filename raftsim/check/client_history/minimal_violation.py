@@ -11,7 +11,7 @@ from raftsim.check.client_history.verdict import VIOLATED, Counterexample
 from raftsim.check.ddmin import ddmin
 
 
-def fewest(counterexample: Counterexample, model: Model) -> list[Operation]:
+def minimal_violation(counterexample: Counterexample, model: Model) -> list[Operation]:
     """Return a minimal non-linearizable subset of the counterexample, ending with the impossible operation.
 
     A write can be omitted only if no remaining operation read its value. Otherwise, the subset would be illegal for a

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.trace import kept_events
+from raftsim.trace import recent_events
 from raftsim.trace.events import DELIVER, SEND, START, Event
 from raftsim.trace.file import Header
 from raftsim.trace.simulation_buffer import SimulationBuffer
@@ -25,8 +25,8 @@ def take(lines: Iterator[list[str]], count: int) -> list[dict[str, Any]]:
 
 
 def test_chapters(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kept_events, "CHAPTER_S", 2.0)
-    monkeypatch.setattr(kept_events, "RETENTION_S", 2.0)
+    monkeypatch.setattr(recent_events, "CHAPTER_S", 2.0)
+    monkeypatch.setattr(recent_events, "RETENTION_S", 2.0)
     told = SimulationBuffer(HEADER, lambda: [Event(9.0, "n1", START, ["so far"])], lambda: {"ordering": 0.0})
     first = told.follow()
     assert take(first, 1)[0]["servers"] == {"n1": "a"}
@@ -54,8 +54,8 @@ def test_chapters(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_large_events_are_evicted_sooner(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kept_events, "CHAPTER_BYTES", 100)
-    monkeypatch.setattr(kept_events, "MAX_BYTES", 1000)
+    monkeypatch.setattr(recent_events, "CHAPTER_BYTES", 100)
+    monkeypatch.setattr(recent_events, "MAX_BYTES", 1000)
     told = SimulationBuffer(HEADER, list, dict)
     for number in range(100):
         told(Event(0.0, "n1", START, [f"{number:050}"]))

@@ -23,7 +23,7 @@ SCHEMA: Final = "raftsim.test/1"
 
 
 @dataclass(frozen=True, slots=True)
-class Judgement:
+class GraderResult:
     """The result of testing an implementation.
 
     `results` covers every seed up to the first failure, or all seeds if none failed. `failure` is the result for the
@@ -38,7 +38,7 @@ class Judgement:
     plan: Plan
 
     @property
-    def judged(self) -> list[str]:
+    def checked(self) -> list[str]:
         """The names of the invariants that at least one run exercised."""
         return sorted({rule for result in self.results for rule in result.facts})
 
@@ -48,7 +48,7 @@ class Judgement:
 
     @property
     def unchecked(self) -> list[Unchecked]:
-        return unchecked(self.subject.load().facts, self.judged)
+        return unchecked(self.subject.load().facts, self.checked)
 
     def record(self, trace: str, output: TextIO | None = None) -> Recorded:
         """Rerun `plan` and write its trace. Anything that the user's code prints goes to `output`.
@@ -96,7 +96,7 @@ class Judgement:
             "undecided": [result.seed for result in self.undecided],
             "seeds": len(self.results),
             "failure": failure,
-            "checked": self.judged,
+            "checked": self.checked,
             "not_checked": [
                 {"rules": [*rules], "needs": [self.subject.enabled_by[fact] for fact in lacks]}
                 for rules, lacks in self.unchecked
@@ -104,13 +104,13 @@ class Judgement:
         }
 
 
-def judge(
+def grade(
     subject: UserRaft,
     seeds: Sequence[int],
     progress: Callable[[str], None],
     workers: int = 1,
     passed: Callable[[int], None] | None = None,
-) -> Judgement:
+) -> GraderResult:
     """Test an implementation using `workers` processes. `progress` is called frequently with a short status message.
 
     If `passed` is given, seeds keep running until Ctrl-C, and `passed` is called with the seed count for as long as all
@@ -135,7 +135,7 @@ def judge(
         status = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
         search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{status} (attempt {runs})"))
         plan = search.shortest(plan, failure.judge)
-    return Judgement(subject, results, failure, seed, plan)
+    return GraderResult(subject, results, failure, seed, plan)
 
 
 class _FirstFailureFound(Exception):
