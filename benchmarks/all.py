@@ -1,9 +1,11 @@
-"""Runs every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
+"""Run every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
 
-Every benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md has all tables
-under their headings. The run takes about twenty minutes. If a benchmark fails, the run reports it, leaves it out and
-goes on. With -page=docs/benchmarks.md the new tables replace the sections of that page. A section of its own describes
-the machine; a later run of some benchmarks on another one describes that in their sections.
+Each benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md collects all the
+tables under their headings. A full run takes about twenty minutes. If a benchmark fails, it's reported and skipped.
+
+With -page=docs/benchmarks.md, the new tables replace the corresponding sections of that page. The page has a separate
+section that describes the machine. If you later rerun some benchmarks on a different machine, their sections get their
+own description.
 """
 
 from __future__ import annotations
@@ -29,12 +31,12 @@ class Part:
     args: tuple[str, ...]
 
 
-MACHINE = "The machine"
+MACHINE = "Test machine"
 PARTS = (
     Part("throughput", "Throughput", throughput.main, ("-seconds=3", "-rounds=3")),
     Part(
         "servers",
-        "Number of servers",
+        "Throughput by cluster size",
         throughput.main,
         (
             "-systems=raftsim HTTP,raftsim client,etcd JSON,etcd gRPC",
@@ -46,74 +48,76 @@ PARTS = (
     ),
     Part("failover", "Failover", failover.main, ("-trials=30",)),
     Part("failover_delay", "Failover by network delay", failover_delay.main, ("-seeds=200",)),
-    Part("log", "Start with a long log", recovery.main, ("-parts=log", "-entries=100000,1000000")),
+    Part("log", "Startup with a long log", recovery.main, ("-parts=log", "-entries=100000,1000000")),
     Part("simulation", "Simulation", simulation.main, ("-seconds=20", "-rounds=3")),
-    Part("user_raft", "A Raft of your own", user_raft.main, ("-seeds=500",)),
+    Part("user_raft", "Custom Raft implementations", user_raft.main, ("-seeds=500",)),
     Part("snapshot", "Snapshot install", recovery.main, ("-parts=snapshot", "-megabytes=100")),
-    Part("page", "The page", page.main, ("-events=100000,1000000", "-trials=8")),
+    Part("page", "Web UI", page.main, ("-events=100000,1000000", "-trials=8")),
 )
 
 
 def main(args: Sequence[str]) -> None:
-    options = bare_parser("all", "Every benchmark, and one document.")
-    options.add_argument("-out", type=Path, metavar="DIR", required=True, help="where the results go")
+    options = bare_parser("all", "Run every benchmark and collect the results in one document.")
+    options.add_argument("-out", type=Path, metavar="DIR", required=True, help="directory for the results")
     names = [part.name for part in PARTS]
-    options.add_argument("-parts", type=some_of(names), default=names, help=f"of: {', '.join(names)} (all)")
-    options.add_argument("-page", type=Path, metavar="FILE", help="a document whose sections are replaced")
-    chosen = options.parse_args(args)
-    parts = [part for part in PARTS if part.name in chosen.parts]
-    for title in (MACHINE, *(part.title for part in parts)) if chosen.page else ():
-        _find(chosen.page, title)  # reports a missing section before the long run
-    directory: Path = chosen.out
+    options.add_argument(
+        "-parts", type=some_of(names), default=names, help=f"benchmarks to run: {', '.join(names)} (default: all)"
+    )
+    options.add_argument("-page", type=Path, metavar="FILE", help="document to update with the new tables")
+    arguments = options.parse_args(args)
+    parts = [part for part in PARTS if part.name in arguments.parts]
+    for title in (MACHINE, *(part.title for part in parts)) if arguments.page else ():
+        _find(arguments.page, title)  # Fail early if a section is missing.
+    directory: Path = arguments.out
     try:
         directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise BenchmarkError(f"{directory}: {error.strerror}") from None
-    began = time.monotonic()
+    started = time.monotonic()
     sections = [f"## Results\n\n{machine()}\n"]
     failed = []
-    if chosen.page and parts == list(PARTS):
-        _replace(chosen.page, MACHINE, f"{machine()}\n")
+    if arguments.page and parts == list(PARTS):
+        _replace(arguments.page, MACHINE, f"{machine()}\n")
     for part in parts:
         progress(f"== {part.title}")
         try:
             tables = _measure(part, directory)
             sections.append(f"### {part.title}\n\n{tables}")
-            if chosen.page:
-                known = machine() in _find(chosen.page, MACHINE)[0]
-                _replace(chosen.page, part.title, tables if known else f"{machine()}\n\n{tables}")
+            if arguments.page:
+                same_machine = machine() in _find(arguments.page, MACHINE)[0]
+                _replace(arguments.page, part.title, tables if same_machine else f"{machine()}\n\n{tables}")
         except BenchmarkError as error:
             progress(f"error: {part.title}: {error}")
             failed.append(part.title)
         (directory / "results.md").write_text("\n".join(sections))
-    progress(f"{(time.monotonic() - began) / 60:.1f} minutes; see {directory / 'results.md'}")
+    progress(f"Finished in {(time.monotonic() - started) / 60:.1f} minutes. Results are in {directory / 'results.md'}")
     if failed:
-        raise BenchmarkError(f"not measured: {', '.join(failed)}")
+        raise BenchmarkError(f"failed benchmarks: {', '.join(failed)}")
 
 
 def _measure(part: Part, directory: Path) -> str:
-    """Run the benchmark. Returns its command line and tables."""
+    """Run a benchmark and return its command line and tables."""
     tables = directory / f"{part.name}.md"
     part.main([*part.args, f"-json={directory / part.name}.json", f"-markdown={tables}"])
     return tables.read_text()
 
 
 def _find(page: Path, title: str) -> tuple[str, int, int]:
-    """The text of the page, and the start and end of the section `title` in it, without the heading."""
+    """Return the page's text, and the start and end offsets of the section `title`, excluding its heading."""
     try:
         text = page.read_text()
     except OSError as error:
         raise BenchmarkError(f"{page}: {error.strerror}") from None
-    found = re.search(rf"^### {re.escape(title)}\n\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
-    if found is None:
+    match = re.search(rf"^### {re.escape(title)}\n\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
+    if match is None:
         raise BenchmarkError(f"{page} has no section ### {title}")
-    return text, *found.span(1)
+    return text, *match.span(1)
 
 
 def _replace(page: Path, title: str, body: str) -> None:
-    text, begin, end = _find(page, title)
+    text, start, end = _find(page, title)
     rest = text[end:]
-    page.write_text(text[:begin] + body + ("\n" if rest else "") + rest)
+    page.write_text(text[:start] + body + ("\n" if rest else "") + rest)
 
 
 if __name__ == "__main__":

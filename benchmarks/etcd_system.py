@@ -1,4 +1,4 @@
-"""etcd over its JSON gateway or gRPC, which share a port. Its writes are durable by default."""
+"""Run etcd and write to it through its JSON gateway or gRPC, which share a port. Writes are durable by default."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ class Etcd:
     protocol: str = HTTP  # or GRPC
 
     def missing(self) -> str | None:
-        return None if shutil.which("etcd") else "there is no etcd in PATH (Debian: etcd-server)"
+        return None if shutil.which("etcd") else "etcd isn't on the PATH (Debian package: etcd-server)"
 
     def start(self, directory: Path, servers: int = SERVERS) -> EtcdCluster:
         ports = free_ports("127.0.0.1", 2 * servers)
-        made = [Server(f"e{number}", port) for number, port in enumerate(ports[:servers], start=1)]
-        peer_urls = {server.name: _URL.format(port) for server, port in zip(made, ports[servers:], strict=True)}
-        commands = {server.name: self._command(server, peer_urls, directory) for server in made}
-        return EtcdCluster(made, Processes(directory, commands), self.protocol).start()
+        members = [Server(f"e{number}", port) for number, port in enumerate(ports[:servers], start=1)]
+        peer_urls = {server.name: _URL.format(port) for server, port in zip(members, ports[servers:], strict=True)}
+        commands = {server.name: self._command(server, peer_urls, directory) for server in members}
+        return EtcdCluster(members, Processes(directory, commands), self.protocol).start()
 
     def _command(self, server: Server, peer_urls: dict[str, str], directory: Path) -> list[str]:
         client_url = _URL.format(server.port)
@@ -54,12 +54,12 @@ class Etcd:
 
 class EtcdCluster(ProcessCluster):
     def leader(self) -> Server:
-        return wait_for(self._find_leader, "etcd: no leader")
+        return wait_for(self._find_leader, "etcd to elect a leader")
 
     def _find_leader(self) -> Server | None:
         for server in self.servers:
-            said = ask(server.port, "POST", "/v3/maintenance/status", "{}")
-            if said and said.get("leader", "0") == said["header"]["member_id"]:
+            status = ask(server.port, "POST", "/v3/maintenance/status", "{}")
+            if status and status.get("leader", "0") == status["header"]["member_id"]:
                 return server
         return None
 

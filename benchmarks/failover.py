@@ -1,7 +1,8 @@
-"""Measures the time without writes after kill -9 of the leader: python -m benchmarks.failover -help
+"""Measure write downtime after kill -9 of the leader: python -m benchmarks.failover -help
 
-A trial kills the leader and sends a write every 10 ms to the surviving servers by turns. Each write has its own
-connection and a timeout of one second. The trial ends with the first success. Then the killed server restarts.
+Each trial kills the leader and then sends a write every 10 ms, alternating between the surviving servers. Each write
+uses its own connection and has a one-second timeout. The trial ends at the first success, and the killed server is then
+restarted.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ PROBE_TIMEOUT_S = 1.0
 GIVE_UP_S = 30.0
 _MAX_BYTES = 1 << 16
 
-# etcd draws from ten to nineteen ticks of a tenth of its election timeout.
+# etcd picks a random timeout of 10 to 19 ticks, where a tick is a tenth of its election timeout.
 _SLOW = replace(DEFAULTS, heartbeat_interval_s=0.1, election_timeout_min_s=1.0, election_timeout_max_s=1.9)
 _QUICK = replace(DEFAULTS, heartbeat_interval_s=0.01, election_timeout_min_s=0.1, election_timeout_max_s=0.19)
 SYSTEMS: list[System] = [
@@ -40,22 +41,22 @@ SYSTEMS: list[System] = [
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("failover", "Seconds until a write succeeds after kill -9 of the leader.", SYSTEMS)
+    options = parser("failover", "Measure the time until a write succeeds after kill -9 of the leader.", SYSTEMS)
     options.add_argument("-trials", type=count, default=30)
-    chosen = options.parse_args(args)
+    arguments = options.parse_args(args)
     rows: list[Row] = []
-    for system in present(SYSTEMS, chosen.systems):
+    for system in present(SYSTEMS, arguments.systems):
         with running(system) as cluster:
-            for trial in range(1, chosen.trials + 1):
+            for trial in range(1, arguments.trials + 1):
                 outage_s = _trial(cluster)
                 rows.append({"system": system.name, "trial": trial, "outage_s": outage_s})
                 progress(f"{system.name:<40} trial {trial:>2}  {outage_s:.3f} s")
-    publish(chosen, "failover", args, rows, [_summary(rows)])
+    publish(arguments, "failover", args, rows, [_summary(rows)])
 
 
 def _trial(cluster: Cluster) -> float:
     _await_all(cluster)
-    time.sleep(random.uniform(0.2, 0.4))  # anywhere between two heartbeats
+    time.sleep(random.uniform(0.2, 0.4))  # Kill the leader at a random point between heartbeats.
     leader = cluster.leader()
     survivors = [server for server in cluster.servers if server != leader]
     outage_s = asyncio.run(_outage(cluster, survivors, lambda: cluster.kill(leader)))
@@ -64,21 +65,21 @@ def _trial(cluster: Cluster) -> float:
 
 
 def _await_all(cluster: Cluster) -> None:
-    """Wait until every server accepts writes, so that each one has caught up and knows a leader."""
+    """Wait until every server accepts writes, which shows that each one has caught up and knows the leader."""
     for server in cluster.servers:
         asyncio.run(_outage(cluster, [server], lambda: None))
 
 
 async def _outage(cluster: Cluster, servers: Sequence[Server], kill: Callable[[], None]) -> float:
-    """Seconds from `kill` until the first of the writes at `servers` succeeds."""
+    """Call `kill`, and return the number of seconds until a write to one of `servers` succeeds."""
     requests = [(server.port, cluster.put_request(server, 0)) for server in servers]
     done = asyncio.Event()
-    began = time.monotonic()
+    started = time.monotonic()
     kill()
     probes: set[asyncio.Task[None]] = set()
     number = 0
     while not done.is_set():
-        if time.monotonic() - began > GIVE_UP_S:
+        if time.monotonic() - started > GIVE_UP_S:
             raise BenchmarkError(f"no write succeeded within {GIVE_UP_S:g} s after the leader was killed")
         probe = asyncio.create_task(_probe(*requests[number % len(requests)], done))
         probes.add(probe)
@@ -88,7 +89,7 @@ async def _outage(cluster: Cluster, servers: Sequence[Server], kill: Callable[[]
             await asyncio.wait_for(done.wait(), PROBE_INTERVAL_S)
         except TimeoutError:
             continue
-    outage_s = time.monotonic() - began
+    outage_s = time.monotonic() - started
     for probe in probes:
         probe.cancel()
     await asyncio.gather(*probes, return_exceptions=True)
@@ -115,7 +116,7 @@ async def _probe(port: int, request: bytes, done: asyncio.Event) -> None:
 
 
 def _summary(rows: Sequence[Row]) -> Cells:
-    cells = [["after kill -9 of the leader, seconds", "trials", "median", "least", "most"]]
+    cells = [["downtime after kill -9 of the leader, s", "trials", "median", "min", "max"]]
     for name in dict.fromkeys(row["system"] for row in rows):
         outages = [row["outage_s"] for row in rows if row["system"] == name]
         figures = (median(outages), min(outages), max(outages))

@@ -1,7 +1,7 @@
 """Measure simulated failover by network delay, with and without fast failover: python -m benchmarks.failover_delay
 
 Each trial kills the leader of a simulated cluster with default settings. It ends when a new leader has committed an
-entry of its term. Times are virtual, so the results are the same on every machine.
+entry from its own term. Times are virtual, so the results are the same on every machine.
 """
 
 from __future__ import annotations
@@ -24,19 +24,23 @@ from raftsim.sim.world import World
 
 DELAYS_MS: Final = (0.1, 1.0, 10.0, 25.0, 40.0, 75.0, 100.0, 150.0)
 JITTER: Final = 0.05  # each message's delay varies by this fraction in either direction
-LIMIT_S: Final = 300.0  # for one election
+LIMIT_S: Final = 300.0  # the time limit for one election
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("failover_delay", "Simulated failover by network delay, with and without fast failover.", [])
-    options.add_argument("-servers", type=sizes, default=[3, 5], help="cluster sizes (3,5)")
-    options.add_argument("-delays", type=_delays, default=DELAYS_MS, help="one-way delays in ms (0.1 to 150)")
-    options.add_argument("-seeds", type=count, default=200, help="trials for each figure (200)")
-    chosen = options.parse_args(args)
-    if min(chosen.servers) < 3:
+    options = parser(
+        "failover_delay", "Measure simulated failover by network delay, with and without fast failover.", []
+    )
+    options.add_argument("-servers", type=sizes, default=[3, 5], help="cluster sizes (default: 3,5)")
+    options.add_argument("-delays", type=_delays, default=DELAYS_MS, help="one-way delays in ms (default: 0.1 to 150)")
+    options.add_argument("-seeds", type=count, default=200, help="trials per data point (default: 200)")
+    arguments = options.parse_args(args)
+    if min(arguments.servers) < 3:
         options.error("-servers: a cluster needs at least 3 servers to survive a failure")
-    rows = [_measure(servers, delay_ms, chosen.seeds) for servers in chosen.servers for delay_ms in chosen.delays]
-    publish(chosen, "failover_delay", args, rows, [_table(rows)])
+    rows = [
+        _measure(servers, delay_ms, arguments.seeds) for servers in arguments.servers for delay_ms in arguments.delays
+    ]
+    publish(arguments, "failover_delay", args, rows, [_table(rows)])
 
 
 def failover_s(servers: int, delay_s: float, seed: int, *, fast: bool) -> float:
@@ -44,7 +48,7 @@ def failover_s(servers: int, delay_s: float, seed: int, *, fast: bool) -> float:
     network = NetworkModel(Uniform(delay_s * (1 - JITTER), delay_s * (1 + JITTER)), fifo=True)
     world = World(servers, seed=seed, settings=Settings(fast_failover=fast), network=network, judges=False)
     _wait_for_leader(world)
-    world.run(1 + Random(seed).random())  # crash at a random point between two heartbeats
+    world.run(1 + Random(seed).random())  # Crash at a random point between heartbeats.
     world.crash(_wait_for_leader(world))
     crashed_at = world.now
     _wait_for_leader(world)
@@ -81,7 +85,7 @@ def _p95(values: Sequence[float]) -> float:
 
 
 def _delays(text: str) -> list[float]:
-    return [duration(word) for word in text.split(",")]
+    return [duration(item) for item in text.split(",")]
 
 
 if __name__ == "__main__":

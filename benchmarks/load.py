@@ -1,8 +1,9 @@
-"""The load generator, a separate process: python -m benchmarks.load < SPEC > RESULT, both JSON.
+"""Generate load from a separate process: python -m benchmarks.load < SPEC > RESULT (both are JSON)
 
-Every client has exactly one request under way. Over HTTP each client has its own connection. Servers limit the
-connections of a client address, so many clients use several loopback addresses. Over the client protocol all clients
-share one connection, as its callers do in practice. Over gRPC up to 64 clients share one.
+Each client has exactly one request in flight. Over HTTP, each client has its own connection. Servers limit the number
+of connections per client address, so large numbers of clients are spread over several loopback addresses. Over the
+client protocol, all clients share one connection, as they would in practice. Over gRPC, up to 64 clients share a
+connection.
 """
 
 from __future__ import annotations
@@ -32,11 +33,11 @@ _EXTRA_TIME_S = 30.0
 @dataclass(frozen=True, slots=True)
 class Spec:
     port: int
-    requests: list[str]  # one for each client, which repeats it; latin-1 text
+    requests: list[str]  # one request per client, sent repeatedly and encoded as Latin-1
     warm_up_s: float
     seconds: float
     protocol: str = HTTP  # or FRAMES, or GRPC
-    pids: Sequence[int] = ()  # processes to measure the CPU time of
+    pids: Sequence[int] = ()  # the processes whose CPU time is measured
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,13 +46,13 @@ class Result:
     p50_ms: float
     p99_ms: float
     errors: int
-    cpu_us: list[float]  # CPU time per write: of each process in `pids`, then of the load generator
+    cpu_us: list[float]  # CPU time per write for each process in `pids`, then for the load generator
 
 
 def generate(
     port: int, requests: list[bytes], seconds: float, protocol: str = HTTP, pids: Sequence[int] = ()
 ) -> Result:
-    """Load one server for `seconds`, after a warm-up of a tenth of that time. Raises BenchmarkError."""
+    """Send load to a server for `seconds`, after warming up for a tenth of that time. Raises BenchmarkError."""
     spec = Spec(port, [request.decode("latin-1") for request in requests], seconds / 10, seconds, protocol, pids)
     finished = subprocess.run(
         [sys.executable, "-m", "benchmarks.load"],
@@ -70,17 +71,17 @@ class _Connection(asyncio.Protocol):
     def __init__(self, run: _Run) -> None:
         self._run = run
         self._transport: asyncio.Transport
-        self.begun = asyncio.Event()  # set when every client of the connection has had an answer
+        self.active = asyncio.Event()  # set once every client on this connection has received a response
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = transport  # type: ignore[assignment]  # uvloop's is no subclass
+        self._transport = transport  # type: ignore[assignment]  # uvloop's transport isn't a subclass
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002
         self._run.lost()
-        self.begun.set()
+        self.active.set()
 
     def send(self) -> None:
-        """Send the first request of every client."""
+        """Send each client's first request."""
         raise NotImplementedError
 
     def close(self) -> None:
@@ -88,7 +89,7 @@ class _Connection(asyncio.Protocol):
 
 
 class _HttpClient(_Connection):
-    """One client over HTTP/1.1."""
+    """A single HTTP/1.1 client."""
 
     def __init__(self, run: _Run, request: bytes) -> None:
         super().__init__(run)
@@ -99,7 +100,7 @@ class _HttpClient(_Connection):
     def data_received(self, data: bytes) -> None:
         for line, _ in self._reader.feed(data):
             self._run.answered(self._sent_at, ok=line.split()[1] == b"200")
-            self.begun.set()
+            self.active.set()
             self.send()
 
     def send(self) -> None:
@@ -108,9 +109,9 @@ class _HttpClient(_Connection):
 
 
 class _Callers(_Connection):
-    """Clients that share one connection of the client protocol, like the callers of one `raftsim.client.Client`.
+    """Clients that share one client protocol connection, like the callers of a single `raftsim.client.Client`.
 
-    The number of a request is its index in `requests`.
+    A request is identified by its index in `requests`.
     """
 
     def __init__(self, run: _Run, requests: list[bytes]) -> None:
@@ -119,32 +120,32 @@ class _Callers(_Connection):
         self._frames = FrameDecoder()
         self._welcome = False
         self._sent_at = [0.0] * len(requests)
-        self._silent = set(range(len(requests)))
+        self._awaiting_first = set(range(len(requests)))
 
     def send(self) -> None:
         self._transport.write(encode_hello(ClientHello("")))
-        self._ask(range(len(self._requests)))
+        self._send_requests(range(len(self._requests)))
 
     def data_received(self, data: bytes) -> None:
         payloads = self._frames.feed(data)
         if payloads and not self._welcome:
             self._welcome = isinstance(decode_hello(payloads.pop(0)), Welcome)
-        answers = [decode_answer(payload) for payload in payloads]
-        self._answered([(answer.number, answer.outcome.kind == OK) for answer in answers])
+        responses = [decode_answer(payload) for payload in payloads]
+        self._answered([(response.number, response.outcome.kind == OK) for response in responses])
 
     def _encode(self, numbers: Sequence[int]) -> bytes:
         return b"".join([self._requests[number] for number in numbers])
 
-    def _answered(self, answers: Sequence[tuple[int, bool]]) -> None:
-        """Record (number, success) of finished requests and send these requests again."""
-        for number, ok in answers:
+    def _answered(self, responses: Sequence[tuple[int, bool]]) -> None:
+        """Record the (number, success) pairs of completed requests, and send those requests again."""
+        for number, ok in responses:
             self._run.answered(self._sent_at[number], ok=ok)
-            self._silent.discard(number)
-        if not self._silent:
-            self.begun.set()
-        self._ask([number for number, _ in answers])
+            self._awaiting_first.discard(number)
+        if not self._awaiting_first:
+            self.active.set()
+        self._send_requests([number for number, _ in responses])
 
-    def _ask(self, numbers: Sequence[int]) -> None:
+    def _send_requests(self, numbers: Sequence[int]) -> None:
         now = time.perf_counter()
         for number in numbers:
             self._sent_at[number] = now
@@ -152,7 +153,7 @@ class _Callers(_Connection):
 
 
 class _GrpcCallers(_Callers):
-    """Clients that share one gRPC connection to etcd. `requests` are encoded protobuf messages."""
+    """Clients that share one gRPC connection to etcd. `requests` contains encoded protobuf messages."""
 
     def __init__(self, run: _Run, requests: list[bytes]) -> None:
         super().__init__(run, requests)
@@ -160,15 +161,15 @@ class _GrpcCallers(_Callers):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
-        self._transport.write(self._calls.hello())  # must precede every reply to the server
+        self._transport.write(self._calls.hello())  # The preface must come before any reply to the server.
 
     def send(self) -> None:
-        self._ask(range(len(self._requests)))
+        self._send_requests(range(len(self._requests)))
 
     def data_received(self, data: bytes) -> None:
-        answers, back = self._calls.feed(data)
-        self._transport.write(back)
-        self._answered(answers)
+        responses, reply = self._calls.feed(data)
+        self._transport.write(reply)
+        self._answered(responses)
 
     def _encode(self, numbers: Sequence[int]) -> bytes:
         return self._calls.begin(numbers)
@@ -180,36 +181,37 @@ class _Run:
         self._latencies: list[float] = []
         self._errors = 0
         self._measuring = False
-        self._over = False
+        self._finished = False
 
     async def go(self) -> Result:
         clients: list[_Connection] = []
         try:
             return await self._measure(clients)
         finally:
-            self._over = True
+            self._finished = True
             for client in clients:
                 client.close()
-            await asyncio.sleep(0)  # the event loop closes them in its next iteration
+            await asyncio.sleep(0)  # The event loop closes them on its next iteration.
 
     async def _measure(self, clients: list[_Connection]) -> Result:
         await self._connect(clients)
         for client in clients:
             client.send()
-        # If the server accepted a connection during the measurement, its first write would count as a slow one.
+        # Wait until every connection is active. A connection accepted mid-measurement would record its first write as
+        # slow.
         try:
             async with asyncio.timeout(FIRST_ANSWER_S):
                 for client in clients:
-                    await client.begun.wait()
+                    await client.active.wait()
         except TimeoutError:
-            silent = sum(not client.begun.is_set() for client in clients)
-            raise BenchmarkError(f"{silent} clients had no answer within {FIRST_ANSWER_S:g} s") from None
+            silent = sum(not client.active.is_set() for client in clients)
+            raise BenchmarkError(f"{silent} clients received no response within {FIRST_ANSWER_S:g} s") from None
         await asyncio.sleep(self._spec.warm_up_s)
         self._measuring = True
-        began, cpu = time.perf_counter(), self._cpu_s()
+        started, cpu = time.perf_counter(), self._cpu_s()
         await asyncio.sleep(self._spec.seconds)
         self._measuring = False
-        elapsed = time.perf_counter() - began
+        elapsed = time.perf_counter() - started
         return self._result(elapsed, [after - before for before, after in zip(cpu, self._cpu_s(), strict=True)])
 
     def _cpu_s(self) -> list[float]:
@@ -244,14 +246,14 @@ class _Run:
             self._errors += 1
 
     def lost(self) -> None:
-        if not self._over:
+        if not self._finished:
             self._errors += 1
 
     def _result(self, elapsed: float, cpu: list[float]) -> Result:
         ordered = sorted(self._latencies)
         if not ordered:
             raise BenchmarkError(f"no write succeeded, {self._errors} failed")
-        p50, p99 = (1000 * ordered[int(len(ordered) * share)] for share in (0.5, 0.99))
+        p50, p99 = (1000 * ordered[int(len(ordered) * quantile)] for quantile in (0.5, 0.99))
         cpu_us = [1e6 * used / len(ordered) for used in cpu]
         return Result(len(ordered) / elapsed, p50, p99, self._errors, cpu_us)
 

@@ -1,4 +1,4 @@
-"""Command-line options that the benchmarks share, and the functions that run a benchmark and its cluster."""
+"""Provide the benchmarks' shared command-line options, and helpers for running a benchmark and its cluster."""
 
 from __future__ import annotations
 
@@ -15,34 +15,37 @@ from benchmarks.systems import SERVERS, BenchmarkError, Cluster, System
 
 MAX_COUNT = 10_000_000
 MAX_SECONDS = 3600
-MAX_SERVERS = 9  # of one cluster, all on this machine
+MAX_SERVERS = 9  # per cluster, because they all run on this machine
 
 
 def bare_parser(module: str, purpose: str) -> argparse.ArgumentParser:
-    """A parser with -help. argparse alone would read -help as -h with a value."""
-    made = argparse.ArgumentParser(prog=f"python -m benchmarks.{module}", description=purpose, add_help=False)
-    made.add_argument("-h", "-help", action="help", help="show this and exit")
-    return made
+    """Return a parser that supports -help, which argparse would otherwise read as -h with a value."""
+    options = argparse.ArgumentParser(prog=f"python -m benchmarks.{module}", description=purpose, add_help=False)
+    options.add_argument("-h", "-help", action="help", help="show this help and exit")
+    return options
 
 
 def parser(module: str, purpose: str, systems: Sequence[System]) -> argparse.ArgumentParser:
-    """A parser with -json, -markdown and, if `systems` is not empty, -systems."""
-    made = bare_parser(module, purpose)
-    made.add_argument("-json", type=_new_file, metavar="FILE", help="write everything measured there")
-    made.add_argument(
-        "-markdown", type=_new_file, metavar="FILE", help="write the tables there, under the command line"
-    )
+    """Return a parser with -json and -markdown, plus -systems if `systems` isn't empty."""
+    options = bare_parser(module, purpose)
+    options.add_argument("-json", type=_new_file, metavar="FILE", help="write all measurements to FILE")
+    options.add_argument("-markdown", type=_new_file, metavar="FILE", help="write the command line and tables to FILE")
     if systems:
         names = [system.name for system in systems]
-        made.add_argument("-systems", type=some_of(names), default=names, help=f"of: {', '.join(names)} (all)")
-    return made
+        options.add_argument(
+            "-systems",
+            type=some_of(names),
+            default=names,
+            help=f"systems to measure: {', '.join(names)} (default: all)",
+        )
+    return options
 
 
 def _new_file(text: str) -> Path:
-    """The path of an output file. An impossible path is an error now, before the long measurement."""
+    """Parse an output path, rejecting an invalid one before the long measurement starts."""
     path = Path(text)
     if path.is_dir() or not path.parent.is_dir():
-        raise argparse.ArgumentTypeError(f"no file can be written at {text}")
+        raise argparse.ArgumentTypeError(f"can't write a file at {text}")
     return path
 
 
@@ -50,57 +53,57 @@ def duration(text: str) -> float:
     """Parse a number of seconds. Raises ValueError or ArgumentTypeError."""
     number = float(text)
     if not 0 < number <= MAX_SECONDS:
-        raise argparse.ArgumentTypeError(f"must be more than 0 and at most {MAX_SECONDS}, got {text}")
+        raise argparse.ArgumentTypeError(f"must be greater than 0 and at most {MAX_SECONDS}, got {text}")
     return number
 
 
 def sizes(text: str) -> list[int]:
-    """Parse cluster sizes: 3,5,7"""
-    found = counts(text)
-    if max(found) > MAX_SERVERS:
-        raise argparse.ArgumentTypeError(f"at most {MAX_SERVERS} servers, got {text}")
-    return found
+    """Parse a list of cluster sizes, such as 3,5,7."""
+    values = counts(text)
+    if max(values) > MAX_SERVERS:
+        raise argparse.ArgumentTypeError(f"a cluster can have at most {MAX_SERVERS} servers, got {text}")
+    return values
 
 
 def counts(text: str) -> list[int]:
-    """Parse positive numbers: 1,16,64"""
-    return [count(word) for word in text.split(",")]
+    """Parse a list of positive integers, such as 1,16,64."""
+    return [count(item) for item in text.split(",")]
 
 
 def count(text: str) -> int:
-    """Parse a positive number. Raises ValueError or ArgumentTypeError."""
+    """Parse a positive integer. Raises ValueError or ArgumentTypeError."""
     number = int(text)
     if not 0 < number <= MAX_COUNT:
-        raise argparse.ArgumentTypeError(f"must be a whole number from 1 to {MAX_COUNT}, got {text}")
+        raise argparse.ArgumentTypeError(f"must be an integer from 1 to {MAX_COUNT}, got {text}")
     return number
 
 
 def some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
-    """A parser for a comma-separated list of words from `known`."""
+    """Return a parser for a comma-separated list of values from `known`."""
 
     def parse(text: str) -> list[str]:
         names = text.split(",")
         unknown = [name for name in names if name not in known]
         if unknown:
-            raise argparse.ArgumentTypeError(f"{unknown[0]!r} is none of: {', '.join(known)}")
+            raise argparse.ArgumentTypeError(f"invalid choice {unknown[0]!r} (choose from {', '.join(known)})")
         return names
 
     return parse
 
 
 def present(systems: Sequence[System], names: Sequence[str]) -> list[System]:
-    """The systems in `names` that can start on this machine. Prints the reason for each one that cannot."""
-    chosen = [system for system in systems if system.name in names]
-    for system in chosen:
-        why = system.missing()
-        if why:
-            progress(f"{system.name}: skipped: {why}")
-    return [system for system in chosen if not system.missing()]
+    """Return the systems in `names` that can run on this machine, and print why any others are skipped."""
+    selected = [system for system in systems if system.name in names]
+    for system in selected:
+        reason = system.missing()
+        if reason:
+            progress(f"{system.name}: skipped: {reason}")
+    return [system for system in selected if not system.missing()]
 
 
 @contextmanager
 def running(system: System, servers: int = SERVERS) -> Iterator[Cluster]:
-    """Run a new cluster in a temporary directory. Both are removed when the block ends."""
+    """Run a new cluster in a temporary directory, and remove both when the block exits."""
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
         cluster = system.start(Path(directory), servers)
         try:
@@ -110,7 +113,7 @@ def running(system: System, servers: int = SERVERS) -> Iterator[Cluster]:
 
 
 def run(main: Callable[[], None]) -> None:
-    """Run `main` as a program. SIGTERM cleans up like Ctrl-C, and a BenchmarkError is printed as one line."""
+    """Run `main` as a program. SIGTERM cleans up like Ctrl-C, and a BenchmarkError is printed on one line."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     try:
         main()

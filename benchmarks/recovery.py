@@ -1,9 +1,9 @@
-"""Measures the restart of a server with a long log, and the join of an empty one: python -m benchmarks.recovery -help
+"""Measure restarting with a long log and joining with an empty disk: python -m benchmarks.recovery -help
 
-For the restart, the benchmark writes the data directory of a cluster of one with the storage code of the server. It
-writes no snapshots, so the server must read and apply every entry. The figures are the time until the server answers,
-the time until it has committed a write, which needs every earlier entry, and its resident memory. For the join, see
-install.py.
+For the restart, the benchmark uses the server's storage code to write the data directory of a single-server cluster.
+There are no snapshots, so the server has to read and apply every entry. The benchmark reports the time until the server
+responds, the time until it commits a write (which requires all earlier entries), and its resident memory. For the join,
+see install.py.
 """
 
 from __future__ import annotations
@@ -29,25 +29,29 @@ from raftsim.raft.log import COMMAND, Entry, HardState
 from raftsim.raft.output import Write
 
 PARTS = ["log", "snapshot"]
-PATHS = 1000  # different variables; the log is long, but the state is small
-_BATCH = 1000  # entries in one write
+PATHS = 1000  # the number of distinct variables, so the log is long but the state is small
+_BATCH = 1000  # entries per write
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("recovery", "Start with a long log, and start with none beside servers with a snapshot.", [])
-    options.add_argument("-parts", type=some_of(PARTS), default=PARTS, help="of: log,snapshot (both)")
-    options.add_argument("-entries", type=counts, default=[100_000, 1_000_000], help="100000,1000000")
-    options.add_argument("-megabytes", type=count, default=100, help="of the snapshot (100)")
-    chosen = options.parse_args(args)
+    options = parser("recovery", "Measure startup with a long log, and snapshot installation on an empty server.", [])
+    options.add_argument(
+        "-parts", type=some_of(PARTS), default=PARTS, help="measurements to run: log, snapshot (default: both)"
+    )
+    options.add_argument(
+        "-entries", type=counts, default=[100_000, 1_000_000], help="log lengths (default: 100000,1000000)"
+    )
+    options.add_argument("-megabytes", type=count, default=100, help="snapshot size (default: 100)")
+    arguments = options.parse_args(args)
     rows: list[Row] = []
     tables: list[Cells] = []
-    if "log" in chosen.parts:
-        rows += [_recover(entries) for entries in chosen.entries]
+    if "log" in arguments.parts:
+        rows += [_recover(entries) for entries in arguments.entries]
         tables.append(_cells(rows))
-    if "snapshot" in chosen.parts:
-        rows.append(install.measure(chosen.megabytes))
+    if "snapshot" in arguments.parts:
+        rows.append(install.measure(arguments.megabytes))
         tables.append(install.cells(rows[-1]))
-    publish(chosen, "recovery", args, rows, tables)
+    publish(arguments, "recovery", args, rows, tables)
 
 
 def _recover(entries: int) -> Row:
@@ -57,27 +61,27 @@ def _recover(entries: int) -> Row:
         progress(f"writing {entries:,} entries")
         _write_log(node.directory / "agent.json", entries)
         log_bytes = sum(path.stat().st_size for path in (raft_dir(node.plan.data_dir) / "wal").iterdir())
-        began = time.monotonic()
+        started = time.monotonic()
         try:
             local.start()
-            serves_s = time.monotonic() - began
+            serves_s = time.monotonic() - started
             _await_write(node.plan.http_port)
-            writes_s = time.monotonic() - began
+            writes_s = time.monotonic() - started
             process = node.process()
             assert process is not None
-            now_mb, most_mb = memory_mb(process.pid)
+            rss_mb, peak_mb = memory_mb(process.pid)
         except ClusterError as error:
             raise BenchmarkError(str(error)) from None
         finally:
             node.kill()
     row = {"entries": entries, "log_mb": log_bytes / 2**20, "serves_s": serves_s, "writes_s": writes_s}
-    row |= {"rss_mb": now_mb, "peak_mb": most_mb}
+    row |= {"rss_mb": rss_mb, "peak_mb": peak_mb}
     progress("  ".join(f"{key} {value:,.2f}" for key, value in row.items()))
     return row
 
 
 def _write_log(config_path: Path, entries: int) -> None:
-    """Write a log of `entries` for the server with this configuration."""
+    """Write a log with `entries` entries for the server with this configuration file."""
     with fresh(config_path) as (data, identity):
         for seq, start in enumerate(range(0, entries, _BATCH), start=1):
             numbers = range(start, min(start + _BATCH, entries))
@@ -88,15 +92,15 @@ def _write_log(config_path: Path, entries: int) -> None:
 def _await_write(port: int) -> None:
     """Wait until the server has committed and applied a new write."""
     deadline = time.monotonic() + 10 * START_TIMEOUT_S
-    for status in _answers(port):
+    for status in _write_statuses(port):
         if status == 200:
             return
         if time.monotonic() > deadline:
-            raise BenchmarkError(f"the server takes no write: it answers {status}")
+            raise BenchmarkError(f"the server isn't accepting writes: the last status was {status}")
         time.sleep(0.02)
 
 
-def _answers(port: int) -> Iterator[int]:
+def _write_statuses(port: int) -> Iterator[int]:
     while True:
         connection = HTTPConnection("127.0.0.1", port, timeout=10 * START_TIMEOUT_S)
         try:
@@ -109,7 +113,7 @@ def _answers(port: int) -> Iterator[int]:
 
 
 def _cells(rows: Sequence[Row]) -> Cells:
-    cells = [["entries", "log, MB", "serves after, s", "writes after, s", "memory, MB", "at most, MB"]]
+    cells = [["entries", "log, MB", "time to serve, s", "time to first write, s", "memory, MB", "peak memory, MB"]]
     for row in rows:
         figures = [f"{row[key]:.2f}" for key in ("serves_s", "writes_s")]
         sizes = [f"{row[key]:.0f}" for key in ("log_mb", "rss_mb", "peak_mb")]

@@ -1,4 +1,4 @@
-"""Output of all benchmarks: progress on stderr, the machine and the tables on stdout, and optional files."""
+"""Report benchmark results. Progress goes to stderr, and the machine description and tables go to stdout or files."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from typing import Any
 import raftsim
 
 Row = dict[str, Any]  # one measurement
-Cells = list[list[str]]  # a table; the first row is the head
+Cells = list[list[str]]  # a table whose first row is the header
 
-_LOAD_BEFORE = os.getloadavg()[0]  # load average of the machine before the benchmark
+_LOAD_BEFORE = os.getloadavg()[0]  # the load average before the benchmark started
 
 
 def progress(line: str) -> None:
@@ -32,20 +32,20 @@ def say(line: str = "") -> None:
 
 
 def machine() -> str:
-    """Describe the hardware, the load average and the versions of the measured software."""
+    """Describe the hardware, the load average, and the versions of the software being measured."""
     cpu = next((line.partition(":")[2].strip() for line in _lines("/proc/cpuinfo") if "model name" in line), "?")
     memory_kb = next((int(line.split()[1]) for line in _lines("/proc/meminfo") if line.startswith("MemTotal")), 0)
     packages = [f"{name} {_version(name)}" for name in ("uvloop", "aiohttp", "msgpack", "PySyncObj")]
     return (
         f"{os.cpu_count()} x {cpu}, {memory_kb / 2**20:.0f} GB, {platform.system()} {platform.release()}, "
-        f"load average {_LOAD_BEFORE:.1f} at the beginning.\n"
+        f"load average {_LOAD_BEFORE:.1f} at the start.\n"
         f"raftsim {raftsim.__version__}, {platform.python_implementation()} {platform.python_version()}, "
         f"{', '.join(packages)}, etcd {_etcd_version()}."
     )
 
 
 def table(rows: Sequence[Sequence[str]]) -> str:
-    """Format a Markdown table. The first row is the head."""
+    """Format a Markdown table. The first row is the header."""
     widths = [max(len(cell) for cell in column) for column in zip(*rows, strict=True)]
     lines = [" | ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)) for row in rows]
     lines.insert(1, " | ".join("-" * width for width in widths))
@@ -53,15 +53,18 @@ def table(rows: Sequence[Sequence[str]]) -> str:
 
 
 def publish(files: Namespace, benchmark: str, args: Sequence[str], rows: list[Row], tables: Sequence[Cells]) -> None:
-    """Print the tables. Write the measurements to the -json file, the command line and tables to the -markdown file."""
-    shown = "\n\n".join(table(cells) for cells in tables)
-    say(f"{machine()}\n\n{shown}")
+    """Print the tables and write any requested files.
+
+    The -json file receives the measurements, and the -markdown file receives the command line and tables.
+    """
+    formatted = "\n\n".join(table(cells) for cells in tables)
+    say(f"{machine()}\n\n{formatted}")
     if files.json:
         document = {"benchmark": benchmark, "machine": machine(), "arguments": list(args), "rows": rows}
         files.json.write_text(json.dumps(document, indent=2) + "\n")
     if files.markdown:
-        given = shlex.join(arg for arg in args if not arg.startswith(("-json=", "-markdown=")))
-        files.markdown.write_text(f"`{f'python -m benchmarks.{benchmark} {given}'.rstrip()}`\n\n{shown}\n")
+        command_args = shlex.join(arg for arg in args if not arg.startswith(("-json=", "-markdown=")))
+        files.markdown.write_text(f"`{f'python -m benchmarks.{benchmark} {command_args}'.rstrip()}`\n\n{formatted}\n")
 
 
 def _version(package: str) -> str:
@@ -73,10 +76,10 @@ def _version(package: str) -> str:
 
 def _etcd_version() -> str:
     try:
-        said = subprocess.run(["etcd", "--version"], capture_output=True, text=True, timeout=10, check=True).stdout
+        output = subprocess.run(["etcd", "--version"], capture_output=True, text=True, timeout=10, check=True).stdout
     except (OSError, subprocess.SubprocessError):
         return "absent"
-    return said.partition("\n")[0].rpartition(" ")[2]
+    return output.partition("\n")[0].rpartition(" ")[2]
 
 
 def _lines(path: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""Measures complete runs of the swarm for benchmarks.simulation, with all checkers and the start of the processes."""
+"""Measure complete swarm runs for benchmarks.simulation, including all checkers and process startup."""
 
 from __future__ import annotations
 
@@ -16,42 +16,42 @@ from raftsim.bughunt.sweep.subjects import Swarm
 
 @dataclass(frozen=True, slots=True)
 class Timed(Swarm):
-    """A swarm that stores the CPU time of a run in `Result.drawn`, in place of the random settings."""
+    """A swarm that stores each run's CPU time in `Result.drawn` instead of the random settings."""
 
     def run(self, seed: int) -> Result:
-        began = time.process_time()
+        started = time.process_time()
         result = Swarm.run(self, seed)
-        return replace(result, drawn={"cpu_s": time.process_time() - began})
+        return replace(result, drawn={"cpu_s": time.process_time() - started})
 
 
 def sweep(workers: int, seeds: int, storm_s: float) -> Row:
-    """Run the seeds from 0 on in `workers` processes. Raises BenchmarkError if a seed fails."""
+    """Run `seeds` seeds, starting at 0, in `workers` processes. Raises BenchmarkError if a seed fails."""
     results: list[Result] = []
-    began = time.perf_counter()
+    started = time.perf_counter()
     with processes(workers) as executor:
         spread(Timed(storm_s), range(seeds), executor, workers, results.append)
-    took = time.perf_counter() - began
+    elapsed_s = time.perf_counter() - started
     failed = [result for result in results if result.verdict == FAILED]
     if failed:
-        raise BenchmarkError(f"seed {failed[0].seed} of the swarm failed: {failed[0].text}")
+        raise BenchmarkError(f"swarm seed {failed[0].seed} failed: {failed[0].text}")
     cpu_s = [result.drawn["cpu_s"] for result in results]
     row: Row = {
         "workers": workers,
         "seeds": seeds,
         "storm_s": storm_s,
-        "seconds": took,
-        "seeds_per_hour": 3600 * seeds / took,
+        "seconds": elapsed_s,
+        "seeds_per_hour": 3600 * seeds / elapsed_s,
         "cpu_s": cpu_s,
         "mean_cpu_s": mean(cpu_s),
         "median_cpu_s": median(cpu_s),
     }
-    progress(f"swarm on {workers}: {row['seeds_per_hour']:,.0f} seeds/h, {row['mean_cpu_s']:.2f} CPU s a seed")
+    progress(f"swarm with -j={workers}: {row['seeds_per_hour']:,.0f} seeds/h, {row['mean_cpu_s']:.2f} CPU s per seed")
     return row
 
 
 def table(rows: Sequence[Row]) -> Cells:
-    """A table with one line for each number of processes. Efficiency is the speed per process relative to the first."""
-    cells = [["swarm in pure Python, processes", "seeds/h", "efficiency", "CPU s a seed, mean", "median"]]
+    """Return a table with one row per process count. Efficiency is the speed per process relative to the first row."""
+    cells = [["swarm in pure Python, processes", "seeds/h", "efficiency", "mean CPU s per seed", "median"]]
     first = rows[0]["seeds_per_hour"] / rows[0]["workers"]
     for row in rows:
         efficiency = row["seeds_per_hour"] / row["workers"] / first

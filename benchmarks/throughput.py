@@ -1,7 +1,7 @@
-"""Measures committed 256-byte writes per second on loopback: python -m benchmarks.throughput -help
+"""Measure committed 256-byte writes per second on loopback: python -m benchmarks.throughput -help
 
-Every round starts each system anew and loads it with each number of clients. Only one system runs at a time. The
-clients write through the leader. Figures are medians of the rounds. Compare only figures of the same run.
+Each round starts a fresh cluster of each system and loads it at each client count. Only one system runs at a time, and
+clients write through the leader. Results are medians across the rounds. Only compare results from the same run.
 """
 
 from __future__ import annotations
@@ -33,23 +33,23 @@ SYSTEMS: list[System] = [
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("throughput", "Committed writes per second.", SYSTEMS)
-    options.add_argument("-clients", type=counts, default=[1, 16, 64, 256], help="1,16,64,256")
-    options.add_argument("-servers", type=sizes, default=[SERVERS], help="sizes of the clusters (3)")
-    options.add_argument("-seconds", type=duration, default=5.0, help="measured, for each number of clients (5)")
+    options = parser("throughput", "Measure committed writes per second.", SYSTEMS)
+    options.add_argument("-clients", type=counts, default=[1, 16, 64, 256], help="client counts (default: 1,16,64,256)")
+    options.add_argument("-servers", type=sizes, default=[SERVERS], help="cluster sizes (default: 3)")
+    options.add_argument("-seconds", type=duration, default=5.0, help="measurement time per client count (default: 5)")
     options.add_argument("-rounds", type=count, default=3)
-    chosen = options.parse_args(args)
-    systems = present(SYSTEMS, chosen.systems)
+    arguments = options.parse_args(args)
+    systems = present(SYSTEMS, arguments.systems)
     rows: list[Row] = []
-    for round in range(1, chosen.rounds + 1):
-        for servers in chosen.servers:
+    for round in range(1, arguments.rounds + 1):
+        for servers in arguments.servers:
             for system in systems:
-                rows += _drive(system, servers, round, chosen.clients, chosen.seconds)
-    publish(chosen, "throughput", args, rows, _tables(rows, chosen.servers, chosen.clients))
+                rows += _drive(system, servers, round, arguments.clients, arguments.seconds)
+    publish(arguments, "throughput", args, rows, _tables(rows, arguments.servers, arguments.clients))
 
 
 def _drive(system: System, servers: int, round: int, clients: Sequence[int], seconds: float) -> list[Row]:
-    """Load one system. Returns a row for each number of clients, with the result or the error."""
+    """Load one system, and return a row with the result or error for each client count."""
     rows = []
     with running(system, servers) as cluster:
         for number in clients:
@@ -68,24 +68,24 @@ def _drive(system: System, servers: int, round: int, clients: Sequence[int], sec
 
 
 def _line(row: Row) -> str:
-    place = f"round {row['round']}  {row['system']:<18} {row['servers']} servers {row['clients']:>3} clients  "
+    prefix = f"round {row['round']}  {row['system']:<18} {row['servers']} servers {row['clients']:>3} clients  "
     if "error" in row:
-        return f"{place}{row['error']}"
+        return f"{prefix}{row['error']}"
     figures = f"{row['per_s']:>8,.0f}/s  p50 {row['p50_ms']:.2f} ms  p99 {row['p99_ms']:.2f} ms"
     failed = f"  {row['errors']} failed" if row["errors"] else ""
-    return f"{place}{figures}{failed}"
+    return f"{prefix}{figures}{failed}"
 
 
 def _tables(rows: Sequence[Row], sizes: Sequence[int], clients: Sequence[int]) -> list[Cells]:
-    """Tables of the writes per second and CPU time per write, or, for several cluster sizes, of writes by size."""
+    """Return tables of throughput and CPU time per write, or of throughput by cluster size if there are several."""
     if len(sizes) > 1:
         return [_growth(rows, sizes, number) for number in clients]
     return [_writes(rows, clients), _costs(rows, clients)]
 
 
-def _median(rows: Sequence[Row], key: str, **place: object) -> float:
-    """The median of `key` over the rounds, or NaN if every round failed."""
-    figures = [row[key] for row in rows if place.items() <= row.items() and "error" not in row]
+def _median(rows: Sequence[Row], key: str, **filters: object) -> float:
+    """Return the median of `key` across the rounds, or NaN if every round failed."""
+    figures = [row[key] for row in rows if filters.items() <= row.items() and "error" not in row]
     return median(figures) if figures else nan
 
 
@@ -106,27 +106,31 @@ def _writes(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
 
 
 def _costs(rows: Sequence[Row], clients: Sequence[int]) -> Cells:
-    """Medians of the CPU time per write. The figure for followers is their mean."""
-    cells = [["CPU us a write (leader/follower/load)", *map(_clients, clients)]]
+    """Return a table of the median CPU time per write. The follower value is the mean across followers."""
+    cells = [["CPU us per write (leader/follower/load)", *map(_clients, clients)]]
     for name in _names(rows):
         row = [name]
         for number in clients:
-            place = {"system": name, "clients": number}
-            found = [found["cpu_us"] for found in rows if place.items() <= found.items() and "error" not in found]
-            parts = [(leader, mean(followers), load) for leader, *followers, load in found]
+            filters = {"system": name, "clients": number}
+            costs = [result["cpu_us"] for result in rows if filters.items() <= result.items() and "error" not in result]
+            parts = [(leader, mean(followers), load) for leader, *followers, load in costs]
             row.append("/".join(f"{median(part):.1f}" for part in zip(*parts, strict=True)) or "-")
         cells.append(row)
     return cells
 
 
 def _growth(rows: Sequence[Row], sizes: Sequence[int], clients: int) -> Cells:
-    """Writes per second for each cluster size, and the ratio of the last size to the first."""
-    head = [f"writes/s, {_clients(clients)}", *(f"{size} servers" for size in sizes), f"{sizes[-1]} to {sizes[0]}"]
-    cells = [head]
+    """Return a table of writes per second by cluster size, with the ratio of the last size to the first."""
+    header = [
+        f"writes/s, {_clients(clients)}",
+        *("1 server" if size == 1 else f"{size} servers" for size in sizes),
+        f"{sizes[-1]} vs. {sizes[0]}",
+    ]
+    cells = [header]
     for name in _names(rows):
         per_s = [_median(rows, "per_s", system=name, servers=size, clients=clients) for size in sizes]
-        left = per_s[-1] / per_s[0]
-        cells.append([name, *(_cell(figure, f"{figure:,.0f}") for figure in per_s), _cell(left, f"{left:.2f}")])
+        ratio = per_s[-1] / per_s[0]
+        cells.append([name, *(_cell(figure, f"{figure:,.0f}") for figure in per_s), _cell(ratio, f"{ratio:.2f}")])
     return cells
 
 

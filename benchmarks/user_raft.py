@@ -1,7 +1,7 @@
-"""Measures how many seeds `raftsim test` plays: python -m benchmarks.user_raft -help
+"""Measure how many seeds per minute `raftsim test` runs: python -m benchmarks.user_raft -help
 
-One process plays the seeds of two right implementations of the tests, one after the other: a class in Python, and the
-same algorithm in JavaScript, which answers over stdin and stdout.
+A single process runs two correct implementations from the test suite, one at a time. The first is a Python class. The
+second is the same algorithm in JavaScript, communicating over stdin and stdout.
 """
 
 from __future__ import annotations
@@ -24,30 +24,30 @@ from tests.grader.planted_bugs import MY_RAFT
 
 
 def main(args: Sequence[str]) -> None:
-    options = parser("user_raft", "Seeds that raftsim test plays in a minute.", ())
-    options.add_argument("-seeds", type=count, default=200, help="of each implementation (200)")
-    chosen = options.parse_args(args)
-    rows = [_measure("Python", UserRaft(str(MY_RAFT), Options()).load(), chosen.seeds)]
+    options = parser("user_raft", "Measure how many seeds per minute 'raftsim test' runs.", ())
+    options.add_argument("-seeds", type=count, default=200, help="seeds per implementation (default: 200)")
+    arguments = options.parse_args(args)
+    rows = [_measure("Python", UserRaft(str(MY_RAFT), Options()).load(), arguments.seeds)]
     if shutil.which("node") is None:
-        progress("JavaScript: skipped: node is not installed")
+        progress("JavaScript: skipped: node isn't installed")
     else:
         with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
             program = UserRaft(javascript_program(Path(directory)), Options(), is_program=True)
-            rows.append(_measure("JavaScript, over pipes", program.load(), chosen.seeds))
-    cells = [["a Raft in", "seeds a minute"], *([row["raft"], f"{row['seeds_per_min']:,.0f}"] for row in rows)]
-    publish(chosen, "user_raft", args, rows, [cells])
+            rows.append(_measure("JavaScript, over pipes", program.load(), arguments.seeds))
+    cells = [["implementation", "seeds per minute"], *([row["raft"], f"{row['seeds_per_min']:,.0f}"] for row in rows)]
+    publish(arguments, "user_raft", args, rows, [cells])
 
 
 def _measure(name: str, user: Implementation, seeds: int) -> Row:
-    """Play the seeds from 0 on. Raises BenchmarkError if one breaks a rule."""
-    began = time.perf_counter()
+    """Run `seeds` seeds, starting at 0. Raises BenchmarkError if one violates an invariant."""
+    started = time.perf_counter()
     for seed in range(seeds):
         violation = Run(user, seed).play().violation
         if violation is not None:
             raise BenchmarkError(f"{name}, seed {seed}: {violation.sentence}")
-    took = time.perf_counter() - began
-    progress(f"{name}: {seeds} seeds in {took:.1f} s")
-    return {"raft": name, "seeds": seeds, "seconds": took, "seeds_per_min": 60 * seeds / took}
+    elapsed_s = time.perf_counter() - started
+    progress(f"{name}: {seeds} seeds in {elapsed_s:.1f} s")
+    return {"raft": name, "seeds": seeds, "seconds": elapsed_s, "seeds_per_min": 60 * seeds / elapsed_s}
 
 
 if __name__ == "__main__":

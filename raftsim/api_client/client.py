@@ -1,7 +1,10 @@
-"""The HTTP client of the commands. It is synchronous and imports little, so that a command starts fast.
+"""The HTTP client that CLI commands use.
 
-The client reads Nomad's environment variables (NOMAD_ADDR, NOMAD_REGION, NOMAD_NAMESPACE, NOMAD_TOKEN, NOMAD_CACERT and
-so on), which may point at a production cluster. So it sends changes only to servers that say they are raftsim.
+It's synchronous and has few imports, so that commands start quickly.
+
+The client reads Nomad's environment variables (NOMAD_ADDR, NOMAD_REGION, NOMAD_NAMESPACE, NOMAD_TOKEN, NOMAD_CACERT,
+and so on), which may point at a production cluster. To be safe, it only sends writes to servers that identify
+themselves as raftsim.
 """
 
 from __future__ import annotations
@@ -25,33 +28,35 @@ if TYPE_CHECKING:
     import hashlib
 
 
-TIMEOUT_S = 30.0  # a working server answers sooner, after 5 s if there is no leader
-TRANSFER_TIMEOUT_S = 600.0  # for the next part of a snapshot: servers write it to disk before they answer
+TIMEOUT_S = 30.0  # a working server responds sooner, even without a leader (after 5 s)
+# Applies to each part of a snapshot transfer. Servers write the snapshot to disk before they respond.
+TRANSFER_TIMEOUT_S = 600.0
 TRANSFER_PART_BYTES = 64 << 10
 MAX_ANSWER_BYTES = 64 << 20
 _PROBE = "/v1/raftsim/status"
 TOKEN = "X-Nomad-Token"
+UNEXPECTED_RESPONSE = "the response doesn't match Nomad's API"
 
 _NOT_RUNNING = (
-    "is it running? 'raftsim demo' starts a cluster. To ask another server of it:"
-    ' eval "$(raftsim cluster env)", or -address.'
+    "is the server running? Run 'raftsim demo' to start a cluster."
+    ' To use another server in that cluster, pass -address or run: eval "$(raftsim cluster env)"'
 )
 _NO_LEADER = (
-    "this needs a leader, and a leader needs a majority of the voters."
-    " 'raftsim operator raft list-peers -stale' asks one server alone."
-    " See: raftsim guide lost-quorum"
+    "this request requires a leader, and electing one requires a majority of the voters. Run 'raftsim operator raft "
+    "list-peers -stale' to query a single server, or 'raftsim guide lost-quorum' for recovery steps."
 )
-_ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")  # the list of a single error: its reason belongs on the first line
-_HINTS = {  # by the error text of Nomad or of Go's HTTP server
+# Matches the header of a list with a single error. It's removed so that the reason appears on the first line.
+_ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")
+_HINTS = {  # keyed by the error text from Nomad or Go's HTTP server
     "No cluster leader": _NO_LEADER,
     "Client sent an HTTP request to an HTTPS server.": (
-        "the server has TLS: its address begins with https. See: raftsim guide turn-on-tls"
+        "the server uses TLS, so its address must start with https://. Run 'raftsim guide turn-on-tls' for details."
     ),
 }
 
 
 class ApiError(Exception):
-    """A failed request. `status` and `body` are those of the response, 0 and "" without one."""
+    """Raised when a request fails. `status` and `body` come from the response, or are 0 and "" if there was none."""
 
     def __init__(self, message: str, *, status: int = 0, body: str = "", hint: str = "") -> None:
         super().__init__(message)
@@ -60,8 +65,11 @@ class ApiError(Exception):
         self.hint = hint
 
 
-class Answer(NamedTuple):
-    """An answer of any status. `raftsim`: the server says that it is raftsim. `location`: of a redirect."""
+class Response(NamedTuple):
+    """An HTTP response with any status code.
+
+    `raftsim` is true if the server identifies itself as raftsim. `location` is the target of a redirect.
+    """
 
     status: int
     text: str
@@ -69,7 +77,7 @@ class Answer(NamedTuple):
     location: str
 
     def document(self) -> Any:
-        """The decoded JSON; None if the answer is something else."""
+        """Return the body decoded as JSON, or None if it isn't valid JSON."""
         try:
             return json.loads(self.text)
         except (ValueError, RecursionError):
@@ -77,9 +85,10 @@ class Answer(NamedTuple):
 
 
 class Client:
-    """Sends requests to one server. Methods raise ApiError; a malformed address or token raises Failure at once.
+    """Sends requests to a single server.
 
-    `address` has no login, so that messages can show it.
+    Methods raise ApiError. The constructor raises Failure if the address or token is malformed. Credentials are
+    stripped from `address`, so it's safe to include in messages.
     """
 
     def __init__(
@@ -98,93 +107,106 @@ class Client:
         self.timeout_s = TIMEOUT_S
         self._connector, self._host, path, self._origin, self._proxy_headers = parse_address(self.address, tls)
         self._base = self._origin + path
-        self.common = {"region": region, "namespace": namespace}  # parameters of every request; empty: not given
+        self.common = {"region": region, "namespace": namespace}  # sent with every request, unless empty
         if not is_header_value(token):
-            raise Failure("Error initializing client: the token has a character that an HTTP header cannot have")
+            raise Failure(
+                "Error initializing client: the token contains a character that isn't allowed in an HTTP header"
+            )
         login = unquote(self.login) or os.environ.get("NOMAD_HTTP_AUTH", "").strip("\r\n")
         self.headers = {**_authorization(login), **({TOKEN: token} if token else {})}
         self._allow_real_nomad = allow_real_nomad
 
     def without_nomad(self, headers: Mapping[str, str]) -> Client:
-        """A client of the same server with these headers, and without the token, login and region of Nomad."""
-        other = copy.copy(self)
-        other.headers = {**_authorization(unquote(self.login)), **headers}
-        other.common = {}
-        return other
+        """Return a copy of this client that sends `headers` instead of the Nomad token, credentials, and region."""
+        client = copy.copy(self)
+        client.headers = {**_authorization(unquote(self.login)), **headers}
+        client.common = {}
+        return client
 
     def within(self, timeout_s: float) -> Client:
-        """The same client, which waits no longer than this."""
-        other = copy.copy(self)
-        other.timeout_s = min(self.timeout_s, timeout_s)
-        return other
+        """Return a copy of this client whose timeout is at most `timeout_s`."""
+        client = copy.copy(self)
+        client.timeout_s = min(self.timeout_s, timeout_s)
+        return client
 
     def at(self, address: str) -> Client:
-        """A client of another server of the same cluster, with the same headers. Raises Failure for a bad address."""
-        other = Client(address, tls=self.tls)
-        other.headers = self.headers
-        other.common = self.common
-        return other
+        """Return a client for another server in the same cluster, with the same headers.
 
-    def ask(self, path: str, document: object = None, **query: str) -> Answer:
-        """GET `path`, or POST a document to a call that only reads; the answer of any status."""
+        Raises Failure if the address is invalid.
+        """
+        client = Client(address, tls=self.tls)
+        client.headers = self.headers
+        client.common = self.common
+        return client
+
+    def ask(self, path: str, document: object = None, **query: str) -> Response:
+        """GET `path`, or POST `document` to a read-only endpoint, and return the response regardless of its status."""
         method = "GET" if document is None else "POST"
         body = b"" if document is None else json.dumps(document).encode()
         with self._connected() as connection:
-            answer = connection.request(method, self._target(path, query), self.headers, body)
-            return Answer(answer.status, _body(answer), answer.header("Raftsim") == "1", answer.header("Location"))
+            response = connection.request(method, self._target(path, query), self.headers, body)
+            return Response(
+                response.status, _body(response), response.header("Raftsim") == "1", response.header("Location")
+            )
 
     def read(self, path: str, **query: str) -> Any:
-        """GET `path`; the decoded answer."""
+        """GET `path` and return the decoded JSON body."""
         return self.page(path, **query)[0]
 
     def text(self, path: str, **query: str) -> str:
-        """GET `path`; the body of the answer as text."""
+        """GET `path` and return the body as text."""
         with self._connected() as connection:
             return self._successful(self._request(connection, "GET", path, query))
 
     def page(self, path: str, **query: str) -> tuple[Any, str]:
-        """GET `path`; the decoded answer, and the token of the next page, "" after the last one."""
+        """GET `path` and return the decoded JSON body and the next page's token, which is "" on the last page."""
         with self._connected() as connection:
-            answer = self._request(connection, "GET", path, query)
-            return self._decoded(answer), answer.header("X-Nomad-Nexttoken")
+            response = self._request(connection, "GET", path, query)
+            return self._decoded(response), response.header("X-Nomad-Nexttoken")
 
     def stream(self, path: str, **query: str) -> Iterator[str]:
-        """GET `path`; the answer as it comes, in pieces of ASCII, until it ends. Each piece has the whole time."""
+        """GET `path` and yield the body as ASCII chunks as they arrive. The timeout restarts after each chunk."""
         with self._connected() as connection:
-            for piece in self._begun(connection, path, query).pieces():
-                yield piece.decode("ascii", "replace")
+            for chunk in self._start_get(connection, path, query).pieces():
+                yield chunk.decode("ascii", "replace")
                 connection.limit.restart()
 
     def download(self, path: str, **query: str) -> Iterator[bytes]:
-        """GET `path`; the answer in pieces as it comes. Raises ApiError at its end if the Digest does not match."""
+        """GET `path` and yield the body in chunks as they arrive.
+
+        Raises ApiError after the last chunk if the body doesn't match the Digest header.
+        """
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
-            answer = self._begun(connection, path, query)
-            digest, expected = _digest(answer.header("Digest"))
-            part = 0
-            for piece in answer.pieces():
-                digest.update(piece)
-                yield piece
-                part += len(piece)
-                if part >= TRANSFER_PART_BYTES:
-                    part = 0
+            response = self._start_get(connection, path, query)
+            digest, expected = _digest(response.header("Digest"))
+            part_bytes = 0
+            for chunk in response.pieces():
+                digest.update(chunk)
+                yield chunk
+                part_bytes += len(chunk)
+                if part_bytes >= TRANSFER_PART_BYTES:
+                    part_bytes = 0
                     connection.limit.restart()
             if digest.digest() != expected:
                 raise ApiError("mismatch checksum")
 
-    def _begun(self, connection: HttpConnection, path: str, query: Mapping[str, str]) -> HttpResponse:
-        answer = self._request(connection, "GET", path, query)
-        if answer.status != HTTPStatus.OK:
-            raise _unexpected(answer.status, _body(answer))
-        return answer
+    def _start_get(self, connection: HttpConnection, path: str, query: Mapping[str, str]) -> HttpResponse:
+        response = self._request(connection, "GET", path, query)
+        if response.status != HTTPStatus.OK:
+            raise _unexpected(response.status, _body(response))
+        return response
 
     def write(self, method: str, path: str, document: object = None, **query: str | list[str]) -> Any:
-        """Send a change; the decoded answer, None when it is empty. Raises Failure for a server that is not raftsim."""
+        """Send a write request and return the decoded JSON body, or None if the body is empty.
+
+        Raises Failure if the server isn't raftsim.
+        """
         with self._connected() as connection:
             self._require_raftsim(connection)
             return self._decoded(self._request(connection, method, path, query, document))
 
     def upload(self, method: str, path: str, file: BinaryIO) -> None:
-        """Send a change with a file as its body. Raises Failure as `write` does."""
+        """Send a write request with `file` as the body. Raises Failure if the server isn't raftsim."""
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
             self._require_raftsim(connection)
             self._decoded(connection.request(method, self._target(path, {}), self.headers, file))
@@ -199,18 +221,18 @@ class Client:
         reads: bool,
         on_head: Callable[[HttpResponse], None],
     ) -> Iterator[bytes]:
-        """Send a request as it is; the body of the response, of any status, in pieces as it comes.
+        """Send a request unmodified, and yield the response body in chunks regardless of the status code.
 
-        `reads`: the request changes nothing. `on_head` is called before the body is read. Each piece has the whole
-        time, because the response may be an endless stream.
+        Set `reads` if the request is read-only. `on_head` is called before the body is read. The timeout restarts after
+        each chunk, because the response may be an endless stream.
         """
         with self._connected() as connection:
             if not reads:
                 self._require_raftsim(connection)
-            answer = connection.request(method, self._base + target, {**self.headers, **headers}, body)
-            on_head(answer)
-            for piece in answer.pieces():
-                yield piece
+            response = connection.request(method, self._base + target, {**self.headers, **headers}, body)
+            on_head(response)
+            for chunk in response.pieces():
+                yield chunk
                 connection.limit.restart()
 
     @contextmanager
@@ -220,44 +242,47 @@ class Client:
         try:
             yield connection
         except TimeoutError as error:
-            raise ApiError(f"no answer from {self.address} within {timeout_s:g} s") from error
+            raise ApiError(f"no response from {self.address} within {timeout_s:g} s") from error
         except OSError as error:
             reason, hint = self._connector.explain(error)
             hint = _NOT_RUNNING if isinstance(error, ConnectionRefusedError) else hint
-            raise ApiError(f"cannot reach {self.address}: {reason}", hint=hint) from error
-        except ValueError as error:  # control characters, or a host name without an encoding
-            raise ApiError(f"the request cannot be sent: {error}") from error
+            raise ApiError(f"can't reach {self.address}: {reason}", hint=hint) from error
+        except ValueError as error:  # control characters, or a hostname that can't be encoded
+            raise ApiError(f"can't send the request: {error}") from error
         except IncompleteRead as error:
-            raise ApiError(f"the connection to {self.address} was lost") from error
+            raise ApiError(f"lost the connection to {self.address}") from error
         except HttpError as error:
-            raise ApiError(f"{self.address} does not speak HTTP: {error!r}") from error
+            raise ApiError(f"{self.address} sent an invalid HTTP response: {error!r}") from error
         finally:
             connection.close()
 
     def _require_raftsim(self, connection: HttpConnection) -> None:
-        """Check over the connection that the change will take, so that both reach the same server."""
+        """Raise Failure unless the server is raftsim.
+
+        The probe uses the same connection as the write, so both reach the same server.
+        """
         if self._allow_real_nomad:
             return
-        answer = connection.request("GET", self._base + _PROBE, {})
-        _body(answer)
-        if answer.header("Raftsim") != "1":
+        response = connection.request("GET", self._base + _PROBE, {})
+        _body(response)
+        if response.header("Raftsim") != "1":
             raise Failure(
                 f"Refusing: {self.address} is not a raftsim server. Use the nomad CLI, or pass -allow-real-nomad."
             )
 
-    def _successful(self, answer: HttpResponse) -> str:
-        """The body of an answer that is no error."""
-        text = _body(answer)
-        if answer.status // 100 != HTTPStatus.OK // 100:
-            raise _unexpected(answer.status, text)
+    def _successful(self, response: HttpResponse) -> str:
+        """Return the response body. Raises ApiError unless the status is 2xx."""
+        text = _body(response)
+        if response.status // 100 != HTTPStatus.OK // 100:
+            raise _unexpected(response.status, text)
         return text
 
-    def _decoded(self, answer: HttpResponse) -> Any:
-        text = self._successful(answer)
+    def _decoded(self, response: HttpResponse) -> Any:
+        text = self._successful(response)
         try:
             return json.loads(text) if text else None
         except (ValueError, RecursionError) as error:
-            raise ApiError(f"{self.address} answered with invalid JSON: {error}") from error
+            raise ApiError(f"{self.address} returned invalid JSON: {error}") from error
 
     def _request(
         self,
@@ -268,52 +293,53 @@ class Client:
         document: object = None,
     ) -> HttpResponse:
         body = b"" if document is None else json.dumps(document, ensure_ascii=False).encode()
-        answer = connection.request(method, self._target(path, query), self.headers, body)
-        location = answer.header("Location")
-        if answer.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):  # a path such as a//b is a/b
-            _body(answer)
-            answer = connection.request(method, self._origin + location, self.headers, body)
-        return answer
+        response = connection.request(method, self._target(path, query), self.headers, body)
+        location = response.header("Location")
+        # The server redirects to normalize a path, such as a//b to a/b.
+        if response.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):
+            _body(response)
+            response = connection.request(method, self._origin + location, self.headers, body)
+        return response
 
     def _target(self, path: str, query: Mapping[str, str | list[str]]) -> str:
-        given = {name: value for name, value in {**self.common, **query}.items() if value}
-        return self._base + quote(path) + (f"?{urlencode(given, doseq=True)}" if given else "")
+        params = {name: value for name, value in {**self.common, **query}.items() if value}
+        return self._base + quote(path) + (f"?{urlencode(params, doseq=True)}" if params else "")
 
 
 def _digest(header: str) -> tuple[hashlib._Hash, bytes]:
-    """The hash function and the expected hash of a Digest header. Raises ApiError."""
+    """Parse a Digest header into a new hash object and the expected digest. Raises ApiError."""
     import base64
     import hashlib
 
     name, _, text = header.partition("=")
     if not text:
         raise ApiError("invalid digest format")
-    new = {"sha-256": hashlib.sha256, "sha-512": hashlib.sha512}.get(name)
-    if new is None:
+    new_hash = {"sha-256": hashlib.sha256, "sha-512": hashlib.sha512}.get(name)
+    if new_hash is None:
         raise ApiError("unsupported checksum format")
     try:
-        return new(), base64.b64decode(text, validate=True)
+        return new_hash(), base64.b64decode(text, validate=True)
     except ValueError as error:
         raise ApiError(f"invalid digest: {error}") from error
 
 
-def record(answer: Any) -> dict[str, Any]:
-    """`answer` as an object. Raises ApiError when it is something else."""
-    if not isinstance(answer, dict):
-        raise ApiError("the answer is not what Nomad's API says")
-    return answer
+def record(document: Any) -> dict[str, Any]:
+    """Return `document` if it's a JSON object. Otherwise, raise ApiError."""
+    if not isinstance(document, dict):
+        raise ApiError(UNEXPECTED_RESPONSE)
+    return document
 
 
-def records(answer: Any) -> list[dict[str, Any]]:
-    """`answer` as a list of objects; null is the empty one. Raises ApiError when it is something else."""
-    if not isinstance(answer, list | None):
-        raise ApiError("the answer is not what Nomad's API says")
-    return [record(entry) for entry in answer or []]
+def records(document: Any) -> list[dict[str, Any]]:
+    """Return `document` if it's a list of JSON objects, treating null as an empty list. Otherwise, raise ApiError."""
+    if not isinstance(document, list | None):
+        raise ApiError(UNEXPECTED_RESPONSE)
+    return [record(entry) for entry in document or []]
 
 
 @contextmanager
 def reported(prefix: str) -> Iterator[None]:
-    """Turn an ApiError into the failure of the command: `<prefix>: <error>`."""
+    """Convert an ApiError into a Failure with the message `<prefix>: <error>`."""
     try:
         yield
     except ApiError as error:
@@ -321,12 +347,15 @@ def reported(prefix: str) -> Iterator[None]:
 
 
 def is_header_value(text: str) -> bool:
-    """Whether HTTP can send `text` in a header. Python's own error would show it, and it may be a secret."""
+    """Return whether `text` is a valid HTTP header value.
+
+    Check this before sending a secret, because Python's own error message would include the value.
+    """
     return all(char == "\t" or (char.isprintable() and char <= "\xff") or char == "\xa0" for char in text)
 
 
 def _authorization(login: str) -> dict[str, str]:
-    """The header of basic authentication for `user:password`, or `user`."""
+    """Return the basic authentication header for `user:password` or `user`."""
     if not login:
         return {}
     import base64
@@ -335,12 +364,12 @@ def _authorization(login: str) -> dict[str, str]:
     return {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
 
 
-def _body(answer: HttpResponse) -> str:
+def _body(response: HttpResponse) -> str:
     body = bytearray()
-    for piece in answer.pieces():
-        body += piece
+    for chunk in response.pieces():
+        body += chunk
         if len(body) > MAX_ANSWER_BYTES:
-            raise ApiError(f"the answer is larger than {MAX_ANSWER_BYTES} bytes")
+            raise ApiError(f"the response is larger than {MAX_ANSWER_BYTES} bytes")
     return body.decode("utf-8", "replace")
 
 
@@ -348,5 +377,5 @@ def _unexpected(status: int, text: str) -> ApiError:
     trimmed = text.strip()
     reason = _ONE_ERROR.sub("", trimmed)
     message = f"Unexpected response code: {status}" + (f" ({reason})" if reason else "")
-    hint = next((hint for end, hint in _HINTS.items() if trimmed.endswith(end)), "")
+    hint = next((hint for suffix, hint in _HINTS.items() if trimmed.endswith(suffix)), "")
     return ApiError(message, status=status, body=trimmed, hint=hint)

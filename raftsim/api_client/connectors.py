@@ -14,13 +14,20 @@ from raftsim.base.errors import Failure
 if TYPE_CHECKING:
     from raftsim.api_client.http_proxy import HttpProxy
 _NAME_MISMATCH_CODES: Final = (62, 64)  # OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH
-_NAME_HINT: Final = "-tls-server-name or NOMAD_TLS_SERVER_NAME tell the name to expect, such as server.global.nomad."
-_CA_HINT: Final = "-ca-cert or NOMAD_CACERT name the CA to trust."
-_CERTIFICATE_HINT: Final = "-client-cert and -client-key, or NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY, name it."
+_NAME_HINT: Final = (
+    "set the expected name, such as server.global.nomad, with -tls-server-name or NOMAD_TLS_SERVER_NAME."
+)
+_CA_HINT: Final = "specify the CA to trust with -ca-cert or NOMAD_CACERT."
+_CERTIFICATE_HINT: Final = (
+    "provide a client certificate with -client-cert and -client-key, or NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY."
+)
 
 
 class TlsOptions(NamedTuple):
-    """The general options for https addresses: the CA to trust, the certificate to show. An empty path means none."""
+    """The general options for https addresses, such as the trusted CA and the client certificate.
+
+    An empty path means that the option isn't set.
+    """
 
     ca_cert: str = ""
     ca_path: str = ""
@@ -31,19 +38,19 @@ class TlsOptions(NamedTuple):
 
 
 class Connector:
-    """Connects to one server."""
+    """Opens connections to a single server."""
 
     def connect(self, timeout_s: float) -> socket.socket:
-        """A new connection. The time-out is that of every operation on it. Raises OSError."""
+        """Open a new connection. The timeout applies to every operation on it. Raises OSError."""
         raise NotImplementedError
 
     def explain(self, error: OSError) -> tuple[str, str]:
-        """The reason of a connection error, and a hint, which may be empty."""
+        """Return the reason for a connection error and a hint, which may be empty."""
         return error.strerror or str(error), ""
 
 
 class TcpConnector(Connector):
-    """Connects to a host and a port, or to the proxy that takes requests for them."""
+    """Connects to a host and port, either directly or through a proxy."""
 
     def __init__(self, host: str, port: int, proxy: HttpProxy | None = None) -> None:
         self._host = host
@@ -52,11 +59,11 @@ class TcpConnector(Connector):
 
     def connect(self, timeout_s: float) -> socket.socket:
         if self._proxy is not None:
-            made = self._proxy.connect(timeout_s)
+            sock = self._proxy.connect(timeout_s)
         else:
-            made = socket.create_connection((self._host, self._port), timeout_s)
-        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # the last piece of an upload is sent at once
-        return made
+            sock = socket.create_connection((self._host, self._port), timeout_s)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # don't delay the last chunk of an upload
+        return sock
 
 
 class UnixConnector(Connector):
@@ -66,18 +73,18 @@ class UnixConnector(Connector):
         self._path = path
 
     def connect(self, timeout_s: float) -> socket.socket:
-        made = socket.socket(system.AF_UNIX)
-        made.settimeout(timeout_s)
+        sock = socket.socket(system.AF_UNIX)
+        sock.settimeout(timeout_s)
         try:
-            made.connect(self._path)
+            sock.connect(self._path)
         except OSError:
-            made.close()
+            sock.close()
             raise
-        return made
+        return sock
 
 
 class TlsConnector(TcpConnector):
-    """Connects with TLS. Raises Failure for invalid options or files."""
+    """Connects over TLS. The constructor raises Failure if the options or files are invalid."""
 
     def __init__(self, host: str, port: int, options: TlsOptions, proxy: HttpProxy | None = None) -> None:
         from raftsim.network.tls import TlsError
@@ -97,13 +104,13 @@ class TlsConnector(TcpConnector):
             raise Failure(f"Error initializing client: {error}") from None
 
     def connect(self, timeout_s: float) -> socket.socket:
-        made = super().connect(timeout_s)
+        sock = super().connect(timeout_s)
         try:
             if self._proxy is not None:
-                self._proxy.tunnel(made, self._host, self._port)
-            return self._context.wrap_socket(made, server_hostname=self._server_name)
+                self._proxy.tunnel(sock, self._host, self._port)
+            return self._context.wrap_socket(sock, server_hostname=self._server_name)
         except BaseException:
-            made.close()
+            sock.close()
             raise
 
     def explain(self, error: OSError) -> tuple[str, str]:
@@ -115,7 +122,7 @@ class TlsConnector(TcpConnector):
             return error.strerror or str(error), ""
         reason = describe_error(error)
         if reason == NO_TLS:
-            return reason, "without TLS, the address begins with http."
+            return reason, "if the server doesn't use TLS, its address must start with http://."
         if isinstance(error, ssl.SSLCertVerificationError):
             return reason, _NAME_HINT if error.verify_code in _NAME_MISMATCH_CODES else _CA_HINT
         return reason, _CERTIFICATE_HINT if may_concern_certificate(error) else ""

@@ -16,44 +16,48 @@ from typing import Any, Final
 from raftsim.api_client.client import ApiError, Client, record
 from raftsim.base.errors import Failure
 
-ACQUIRE_EVERY_S: Final = 1.0  # while another client has the lock
-AGAIN_S: Final = 1.0  # after an error
-RENEWALS: Final = 3  # in one time to live
+ACQUIRE_EVERY_S: Final = 1.0  # polling interval while another client holds the lock
+RETRY_DELAY_S: Final = 1.0  # delay before retrying after an error
+RENEWALS: Final = 3  # per TTL
 
-_FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)  # answers to a renewal: the lock is lost
+_FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)  # if a renewal returns one of these, the lock is lost
 
 
 class Lock:
-    """The lock of one variable. The client draws its id, so that it can repeat an acquisition whose answer was lost."""
+    """The lock on one variable.
+
+    The client generates the lock ID, so it can safely retry an acquisition if the response is lost.
+    """
 
     def __init__(self, client: Client, path: str, ttl_s: float, delay: str, ttl: str) -> None:
         self.id = str(uuid.uuid4())
-        self.index = 0  # of the variable when the lock was acquired; every holder has a higher one
+        self.index = 0  # The variable's modify index at acquisition. It increases with each new holder.
         self.until = 0.0
-        self.lost = ""  # the reason, once the lock is lost
+        self.lost = ""  # why the lock was lost, or "" if it wasn't
         self.ended = threading.Event()
         self._client = client
         self._path = path
         self._ttl_s = ttl_s
-        self._wanted = {"ID": self.id, "TTL": ttl, "LockDelay": delay}
+        self._lock_request = {"ID": self.id, "TTL": ttl, "LockDelay": delay}
 
-    def acquire(self, retries: int, say: Callable[[str], None], *, waits: bool) -> bool:
-        """Wait for the lock. Raises ApiError for a permanent error, or after `retries` further errors in a row.
+    def acquire(self, retries: int, notify: Callable[[str], None], *, waits: bool) -> bool:
+        """Acquire the lock, and return whether that succeeded.
 
-        False: another client has it, and this one `waits` for nobody.
+        If another client holds the lock, wait for it if `waits` is set, and otherwise return False. Raises ApiError on
+        a permanent error, or once `retries` consecutive retries have failed.
         """
         failures = 0
         waiting = False
         while True:
-            sent = time.monotonic()
+            sent_at = time.monotonic()
             try:
-                answer = record(self._ask("lock-acquire", self._wanted))
+                response = record(self._ask("lock-acquire", self._lock_request))
             except ApiError as error:
                 if error.status == HTTPStatus.CONFLICT:
                     if not waits:
                         return False
                     if not waiting:
-                        say("Another client has the lock, waiting for it.")
+                        notify("Another client holds the lock. Waiting for it to be released.")
                     failures = 0
                     waiting = True
                     time.sleep(ACQUIRE_EVERY_S)
@@ -61,29 +65,29 @@ class Lock:
                 failures += 1
                 if failures > retries or 0 < error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
                     raise
-                time.sleep(AGAIN_S)
+                time.sleep(RETRY_DELAY_S)
                 continue
-            # A server may answer with an id of its own, which the renewals then need.
-            self.id = str(record(answer.get("Lock")).get("ID"))
-            self.index = int(answer.get("ModifyIndex", 0))
-            self.until = sent + self._ttl_s
+            # The server may assign a different ID, which renewals must then use.
+            self.id = str(record(response.get("Lock")).get("ID"))
+            self.index = int(response.get("ModifyIndex", 0))
+            self.until = sent_at + self._ttl_s
             return True
 
     def keep(self) -> None:
-        """Renew the lock until `ended` is set or the lock is lost. Runs in a thread."""
-        pause = self._ttl_s / RENEWALS
-        while not self.ended.wait(pause):
-            sent = time.monotonic()
+        """Renew the lock until `ended` is set or the lock is lost. Run this in a separate thread."""
+        delay_s = self._ttl_s / RENEWALS
+        while not self.ended.wait(delay_s):
+            sent_at = time.monotonic()
             try:
                 self._ask("lock-renew", {"ID": self.id})
             except (ApiError, Failure) as error:
                 if isinstance(error, ApiError) and error.status in _FINAL:
                     self.lost = str(error)
                     return
-                pause = AGAIN_S
+                delay_s = RETRY_DELAY_S
             else:
-                self.until = sent + self._ttl_s
-                pause = self._ttl_s / RENEWALS
+                self.until = sent_at + self._ttl_s
+                delay_s = self._ttl_s / RENEWALS
 
     def release(self) -> None:
         """Release the lock. Raises ApiError."""

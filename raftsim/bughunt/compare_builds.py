@@ -13,19 +13,22 @@ from typing import Final
 from raftsim.base.errors import Failure
 from raftsim.local_cluster.server_starters import RUN_MODULE
 
-COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenarios
+COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenario names
 
 
-def check_same_digests(folder: Path) -> None:
-    """Play some scenarios in both forms. Deletes the compiled one and raises Failure if the digests differ."""
+def check_same_digests(directory: Path) -> None:
+    """Run a few scenarios with both the compiled build and pure Python.
+
+    If the digests differ, deletes the compiled build in `directory` and raises Failure.
+    """
     command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
-    with TemporaryDirectory(prefix="raftsim-") as empty:
+    with TemporaryDirectory(prefix="raftsim-") as empty_home:
         runs = [
             subprocess.run(command, env={**os.environ, **home}, capture_output=True, text=True, check=False)
-            for home in ({}, {"RAFTSIM_HOME": empty})
+            for home in ({}, {"RAFTSIM_HOME": empty_home})
         ]
-    compiled, pure = ([json.loads(line)["digest"] for line in done.stdout.splitlines()] for done in runs)
+    compiled, pure = ([json.loads(line)["digest"] for line in run.stdout.splitlines()] for run in runs)
     if compiled != pure:
-        shutil.rmtree(folder)
-        error = runs[0].stderr.strip().splitlines()[-1:] or ["its digests differ"]
-        raise Failure(f"the compiled form does not work as the sources do, and was deleted: {error[0]}")
+        shutil.rmtree(directory)
+        error = runs[0].stderr.strip().splitlines()[-1:] or ["the trace digests differ"]
+        raise Failure(f"deleted the compiled build because it doesn't behave like the Python source: {error[0]}")

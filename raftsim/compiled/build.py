@@ -1,7 +1,7 @@
-"""Builds the compiled form of the present sources into a folder.
+"""Compiles the current sources into a build directory.
 
-GCC compiles them twice. The first build is instrumented: it plays some simulations and counts how often each part runs.
-With these counts the second build is more than a tenth faster.
+With GCC, the sources are compiled twice for profile-guided optimization. The first build is instrumented and runs a few
+simulations to collect a profile. Using that profile makes the second build more than 10% faster.
 """
 
 from __future__ import annotations
@@ -23,73 +23,82 @@ from raftsim.compiled.class_marks import with_class_marks
 from raftsim.compiled.dataclass_inits import with_written_inits
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
 
-KEPT: Final = 3  # builds, for other checkouts and other versions of Python
-_SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that use `bisect_left` for lists of floats alone
-_COUNTING: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
-_COUNTED: Final = (
+KEPT: Final = 3  # number of builds to keep, so that other checkouts and Python versions don't lose theirs
+_SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that only use `bisect_left` on lists of floats
+_PROFILE_GENERATE: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
+_PROFILE_USE: Final = (
     "-flto=auto",
-    "-flto-partition=one",  # all modules in one piece: slower to compile, 4 % faster to run
+    "-flto-partition=one",  # optimize all modules as one unit, which compiles more slowly but runs 4% faster
     "-fprofile-use",
     "-fprofile-partial-training",
     "-Wno-missing-profile",
 )
 _PROGRESS: Final = re.compile(r"(?P<done>\d+)/(?P<total>\d+)\n")  # printed by extensions.py
-_SHOWN: Final = 10  # lines of the compiler's output in an error
+_ERROR_LINES: Final = 10  # lines of compiler output to include in an error
 
 
 class CannotBuild(Exception):
-    """The message says why, and how to mend it."""
+    """Raised when the build fails. The message says why and how to fix it."""
 
 
-def build(builds: Path, tell: Callable[[str], None]) -> Path:
-    """Compile the modules into a folder in `builds`. `tell` gets the progress. Returns the folder; raises CannotBuild.
+def build(builds: Path, on_progress: Callable[[str], None]) -> Path:
+    """Compile the modules into a new directory under `builds`, and return its path.
 
-    The folder appears when it is complete.
+    The directory only appears once the build is complete. `on_progress` is called with status messages. Raises
+    CannotBuild.
     """
     _check_tools()
     builds.mkdir(parents=True, exist_ok=True)
-    folder = builds / fingerprint()
-    with TemporaryDirectory(prefix="new-", dir=builds) as work:
-        _copy_sources(Path(work))
-        profile_options = _count(work, tell) if _has_gcc() else ()
-        _compile(work, "built", profile_options, tell)
-        if folder.exists():
-            shutil.rmtree(folder)
-        os.rename(Path(work, "built"), folder)
-    others = (path for path in builds.iterdir() if path != folder)
-    for old in sorted(others, key=lambda path: path.stat().st_mtime, reverse=True)[KEPT - 1 :]:
-        shutil.rmtree(old, ignore_errors=True)
-    return folder
+    directory = builds / fingerprint()
+    with TemporaryDirectory(prefix="new-", dir=builds) as work_dir:
+        _copy_sources(Path(work_dir))
+        profile_options = _collect_profile(work_dir, on_progress) if _has_gcc() else ()
+        _compile(work_dir, "built", profile_options, on_progress)
+        if directory.exists():
+            shutil.rmtree(directory)
+        os.rename(Path(work_dir, "built"), directory)
+    other_builds = (path for path in builds.iterdir() if path != directory)
+    for old_build in sorted(other_builds, key=lambda path: path.stat().st_mtime, reverse=True)[KEPT - 1 :]:
+        shutil.rmtree(old_build, ignore_errors=True)
+    return directory
 
 
 def _check_tools() -> None:
     if system.IS_WINDOWS:
         raise CannotBuild(system.NEEDS_UNIX)
     if find_spec("mypyc") is None or find_spec("setuptools") is None:
-        raise CannotBuild("mypyc is missing (to install it: pip install 'raftsim[compiled]')")
+        raise CannotBuild("mypyc isn't installed (to install it, run: pip install 'raftsim[compiled]')")
     compiler = _compiler()[0]
     if shutil.which(compiler) is None:
-        how = "xcode-select --install" if sys.platform == "darwin" else "Debian and Ubuntu: apt-get install gcc"
-        raise CannotBuild(f"the C compiler {compiler!r} is missing ({how})")
+        if sys.platform == "darwin":
+            install_hint = "to install it, run: xcode-select --install"
+        else:
+            install_hint = "on Debian and Ubuntu, run: apt-get install gcc"
+        raise CannotBuild(f"C compiler {compiler!r} not found ({install_hint})")
     if not Path(sysconfig.get_path("include"), "Python.h").exists():
-        raise CannotBuild("the header files of Python are missing (Debian and Ubuntu: apt-get install python3-dev)")
+        raise CannotBuild(
+            "Python's header files aren't installed (on Debian and Ubuntu, run: apt-get install python3-dev)"
+        )
 
 
 def _compiler() -> list[str]:
-    """The command of the C compiler, such as `ccache gcc`."""
+    """Return the C compiler command, such as `ccache gcc`, split into arguments."""
     return str(os.environ.get("CC") or sysconfig.get_config_var("CC") or "cc").split()
 
 
 def _has_gcc() -> bool:
-    """Whether the compiler is GCC. On some systems `gcc` is Clang, whose profiles need other tools."""
-    about = subprocess.run([*_compiler(), "--version"], capture_output=True, text=True, check=False)
-    return "Free Software Foundation" in about.stdout
+    """Return whether the compiler is GCC.
+
+    On some systems, `gcc` is really Clang, which needs different profiling tools.
+    """
+    version = subprocess.run([*_compiler(), "--version"], capture_output=True, text=True, check=False)
+    return "Free Software Foundation" in version.stdout
 
 
-def _copy_sources(work: Path) -> None:
+def _copy_sources(work_dir: Path) -> None:
     compiled = set(compiled_files())
     for path in needed_files():
-        copy = work / PACKAGE / path
+        copy = work_dir / PACKAGE / path
         copy.parent.mkdir(parents=True, exist_ok=True)
         source = (SOURCES / path).read_text(encoding="utf-8")
         if path in compiled:
@@ -99,36 +108,44 @@ def _copy_sources(work: Path) -> None:
         copy.write_text(source, encoding="utf-8")
 
 
-def _count(work: str, tell: Callable[[str], None]) -> Sequence[str]:
-    """Count how often each part runs. Returns the options that use the counts, none if the compiler cannot count."""
+def _collect_profile(work_dir: str, on_progress: Callable[[str], None]) -> Sequence[str]:
+    """Collect a profile and return the compiler options that use it.
+
+    Returns no options if the compiler can't produce an instrumented build.
+    """
     try:
-        _compile(work, "instrumented", _COUNTING, tell)
+        _compile(work_dir, "instrumented", _PROFILE_GENERATE, on_progress)
     except CannotBuild:
-        return ()  # if the reason is another one, the second build fails, too
-    tell("playing simulations")
-    instrumented = str(Path(work, "instrumented").resolve())
-    # In the folder of the whole package: only a part of it was copied.
+        return ()  # if profiling wasn't the problem, the second build will fail and report it
+    on_progress("running simulations")
+    instrumented = str(Path(work_dir, "instrumented").resolve())
+    # Run next to the full package, because the work directory only has part of it.
     _run([sys.executable, "-m", f"{PACKAGE}.compiled.training_run", instrumented], SOURCES.parent)
-    return _COUNTED
+    return _PROFILE_USE
 
 
-def _compile(work: str, folder: str, options: Sequence[str], tell: Callable[[str], None]) -> None:
-    """Run `extensions.py` with the copied sources. `options`: more of them for the C compiler."""
-    tell("checking types")
-    command = [sys.executable, "-m", f"{PACKAGE}.compiled.extensions", folder, *options]
+def _compile(work_dir: str, directory: str, options: Sequence[str], on_progress: Callable[[str], None]) -> None:
+    """Run `extensions.py` on the copied sources, passing `options` to the C compiler."""
+    on_progress("checking types")
+    command = [sys.executable, "-m", f"{PACKAGE}.compiled.extensions", directory, *options]
     command += [f"{PACKAGE}/{path}" for path in compiled_files()]
-    _run(command, work, lambda line: tell(f"{line} files compiled"))
+    _run(command, work_dir, lambda line: on_progress(f"{line} files compiled"))
 
 
-def _run(command: list[str], folder: str | Path, tell: Callable[[str], None] = lambda _: None) -> None:
-    """Run a part of the build in `folder`. `tell` gets its progress. Raises CannotBuild with the end of its output."""
+def _run(command: list[str], directory: str | Path, on_progress: Callable[[str], None] = lambda _: None) -> None:
+    """Run one build step in `directory`, reporting its progress to `on_progress`.
+
+    If the step fails, raises CannotBuild with the last lines of its output.
+    """
     output: list[str] = []
-    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+    with subprocess.Popen(
+        command, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ) as process:
         assert process.stdout is not None
         for line in process.stdout:
             if progress := _PROGRESS.fullmatch(line):
-                tell(f"{progress['done']} of {progress['total']}")
+                on_progress(f"{progress['done']} of {progress['total']}")
             else:
                 output.append(line)
     if process.returncode:
-        raise CannotBuild("the modules cannot be compiled:\n" + "".join(output[-_SHOWN:]).rstrip())
+        raise CannotBuild("compilation failed:\n" + "".join(output[-_ERROR_LINES:]).rstrip())

@@ -1,4 +1,4 @@
-"""Records a run of `raftsim test`, and writes the page that shows its failure."""
+"""Record a `raftsim test` run and write an HTML report of its failure."""
 
 from __future__ import annotations
 
@@ -7,69 +7,72 @@ from pathlib import Path
 from typing import Final, NamedTuple, TextIO
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.grader.grading import GraderResult
 from raftsim.grader.implementation import BadImplementation
-from raftsim.grader.judgement import Judgement
 from raftsim.grader.shortest_run import Recorded
-from raftsim.local_cluster.state_folder import state_folder, unwritable
+from raftsim.local_cluster.state_dir import state_dir, unwritable
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report import report_files
 from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, Run
 
-KEPT: Final = 60  # files of the last runs; three belong to each
+MAX_FILES: Final = 60  # number of files to keep from recent runs, at three files per run
 
 
-class Shown(NamedTuple):
-    """A recorded run, and the address of the page that shows it."""
+class ReportedRun(NamedTuple):
+    """A recorded run and the URL of its report."""
 
     run: Recorded
     page: str
 
 
-def record(judgement: Judgement, trace: str, output: TextIO | None) -> Shown:
-    """Record the run of the judgement, and write a page that shows it if it fails. Raises Failure."""
-    folder = _pages()
-    name = re.sub(r"\W+", "-", Path(judgement.subject.source).stem)
-    file = folder / f"{name}-{judgement.seed}.html"
-    path = trace or str(folder / f"{name}-{judgement.seed}.jsonl.gz")
+def record(result: GraderResult, trace: str, output: TextIO | None) -> ReportedRun:
+    """Record the run for this result, and write a report if it failed. Raises Failure."""
+    directory = _reports_directory()
+    name = re.sub(r"\W+", "-", Path(result.subject.source).stem)
+    file = directory / f"{name}-{result.seed}.html"
+    path = trace or str(directory / f"{name}-{result.seed}.jsonl.gz")
     with failing(BadImplementation):
-        run = judgement.record(path, output)
-    if judgement.failure is None:
-        return Shown(run, "")
-    _write_page(file, judgement, run, path)
-    return Shown(run, f"{file.as_uri()}#play=1&event={run.event}")
+        run = result.record(path, output)
+    if result.failure is None:
+        return ReportedRun(run, "")
+    _write_report(file, result, run, path)
+    return ReportedRun(run, f"{file.as_uri()}#play=1&event={run.event}")
 
 
-def _pages() -> Path:
-    """The folder with the pages and traces of the last runs. Raises Failure if it cannot be written."""
-    folder = state_folder() / "tests"
+def _reports_directory() -> Path:
+    """Return the directory for recent reports and traces, after deleting the oldest files.
+
+    Raises Failure if the directory isn't writable.
+    """
+    directory = state_dir() / "tests"
     try:
-        folder.mkdir(parents=True, exist_ok=True)
-        for old in sorted(folder.iterdir(), key=lambda file: file.stat().st_mtime)[:-KEPT]:
-            old.unlink()
+        directory.mkdir(parents=True, exist_ok=True)
+        for old_file in sorted(directory.iterdir(), key=lambda file: file.stat().st_mtime)[:-MAX_FILES]:
+            old_file.unlink()
     except OSError as error:
-        raise Failure(unwritable(folder, error), code=BAD_INPUT) from None
-    return folder
+        raise Failure(unwritable(directory, error), code=BAD_INPUT) from None
+    return directory
 
 
-def _write_page(file: Path, judgement: Judgement, run: Recorded, trace: str) -> None:
-    subject = judgement.subject
+def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -> None:
+    subject = result.subject
     violation = run.ending.violation
     assert violation is not None
     model, clients = read_trace(trace, violation, decode_command)
     facts = Facts(
         name=f"test of {subject.name}",
         file=subject.source,
-        about="The shortest run found that breaks the rule.",
+        about="The shortest run found that violates the invariant.",
         scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
         verdict="violated",
         word="FAIL",
         exit_code=1,
         reason=f"{violation.invariant}, {violation.sentence}",
         judge=violation.invariant,
-        seed=judgement.seed,
-        replay=subject.replay(judgement.seed),
+        seed=result.seed,
+        replay=subject.replay(result.seed),
         summary=f"{run.ending.events:,} events, {run.ending.virtual_s:.1f} virtual s",
     )
     report_files.write_report(str(file), [Run(facts, clients, model, recording(trace))])

@@ -1,8 +1,10 @@
-"""A simulated machine with an implementation of the user on it. See `sim/host.py`, which has raftsim's own server.
+"""A simulated machine that runs the user's implementation. `sim/host.py` is the equivalent for raftsim's own server.
 
-The output of a call takes effect in order, after the call. With a slow disk, time passes before each saved state, and
-inputs wait. A server may crash between two outputs of one call: then the later ones never happened, and it starts again
-from its last saved state. Messages are datagrams: there are no connections that could break.
+A call's outputs take effect in order after the call returns. On a slow disk, each save takes time, and inputs are
+queued until it finishes. A server can crash between two outputs of the same call. In that case, the remaining outputs
+are discarded, and the server restarts from its last saved state.
+
+Messages are datagrams, so there are no connections to break.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ from typing import Any, Final
 from raftsim.grader import contract, implementation
 from raftsim.grader.call_limit import CallTooLong
 from raftsim.grader.client_commands import KeyValueStore
-from raftsim.grader.cluster import Cluster
+from raftsim.grader.cluster import UserCluster
 from raftsim.grader.contract import Node, Output, Raft
 from raftsim.grader.message_forms import MessageForms, Sent
 from raftsim.grader.state_events import StateEvents
@@ -31,13 +33,13 @@ from raftsim.trace import events
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import Event
 
-LONG_CALL: Final = 100_000  # calls that take about as long as one that is ended because it takes too long
+TIMED_OUT_CALL_COST: Final = 100_000  # a call that times out takes about as long as this many normal calls
 
 
 class UserHost:
-    """`node` is None while the server is down."""
+    """The host for one of the user's servers. `node` is None while the server is down."""
 
-    def __init__(self, info: PeerInfo, name: str, cluster: Cluster) -> None:
+    def __init__(self, info: PeerInfo, name: str, cluster: UserCluster) -> None:
         self.info = info
         self.name = name
         self.id = info.id
@@ -46,33 +48,36 @@ class UserHost:
         self.node: Raft | None = None
         self.clock = SimClock(cluster.timeline, self.turn)
         self.saved: bytes | None = None
-        self.first_timer_s = 0.0  # the timer that it set at its first start
+        self.first_timer_s = 0.0  # duration of the timer that the server set on its first start
         self._cluster = cluster
         self._timeline = cluster.timeline
         self._network = cluster.network
         self._listeners = cluster.listeners
         self._rng = Random(f"{cluster.seed}/node/{name}")
-        self._calls: Node
+        self._api: Node
         self._state = StateEvents(self.id, cluster, self.emit)
         self._forms = MessageForms(cluster.commands.entry, cluster.user.numbering, cluster.user.facts)
         self._deadline = inf
-        self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []  # inputs of a paused server
-        self._clients: dict[int, tuple[int, PendingOutcome]] = {}  # by the id of the command; with the request's number
+        # Inputs queued while the server is paused or saving.
+        self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
+        # Maps each command ID to its request number and pending outcome.
+        self._clients: dict[int, tuple[int, PendingOutcome]] = {}
         self._requests = 0
         self._store = KeyValueStore()
         self._applied = 0
-        self._snapshot = 0  # the index of the last one
-        self._crash_after: float | None = None  # the share of the outputs of the next call that take effect
-        self._save_s = 0.0  # how long the disk takes for a state
-        self._saving: Iterator[None] | None = None  # the rest of a call that waits for the disk
-        self._received: Sent | None = None  # the message that is being handled
-        self.place = ""  # the line of the user's code behind the event that is being reported
+        self._snapshot = 0  # index of the last snapshot
+        # Fraction of the next saving call's outputs that take effect before a crash.
+        self._crash_after: float | None = None
+        self._save_s = 0.0  # how long the disk takes to save a state
+        self._saving: Iterator[None] | None = None  # the remainder of a call that's waiting for the disk
+        self._received: Sent | None = None  # the message being handled
+        self.place = ""  # the location in the user's code that caused the event being emitted
 
     def emit(self, kind: str, subject: object) -> None:
-        """Call the listeners with an event of this server."""
+        """Notify the listeners of an event on this server."""
         notify(self._listeners[kind], self._timeline.now, self.name, kind, subject)
 
-    # life and death
+    # Lifecycle
 
     def start(self) -> None:
         assert self.node is None, self.name
@@ -81,10 +86,10 @@ class UserHost:
         self._store = KeyValueStore()
         self._state.start()
         peers = tuple(id for id in self._cluster.members.voters if id != self.id)
-        self._calls = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
-        self._calls.observe(self._note, self._cluster.places.calling)
+        self._api = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
+        self._api.observe(self._note, self._cluster.places.current_location)
         saved = None if self.saved is None else contract.unpacked(self.saved)
-        self._call(self._make, self._calls, saved)
+        self._call(self._make, self._api, saved)
         if self.life == 1 and self._deadline < inf:
             self.first_timer_s = self._deadline - self.clock.now()
 
@@ -92,7 +97,7 @@ class UserHost:
         self.node = self._cluster.user.make(node, saved)
 
     def crash(self) -> None:
-        """Stop at once. Everything that was not saved is lost."""
+        """Stop immediately, losing any unsaved state."""
         self.node = None
         self.paused = False
         self.clock.cancel()
@@ -105,19 +110,22 @@ class UserHost:
         for _, pending in clients.values():
             pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
 
-    stop = crash  # an implementation has no way to stop in good order
+    stop = crash  # the contract has no graceful shutdown
 
-    def crash_in_call(self, share: float | None) -> None:
-        """Crash in the next call that saves, when this share of its output has taken effect; None: do not."""
-        self._crash_after = share
+    def crash_in_call(self, fraction: float | None) -> None:
+        """Crash during the next call that saves state, once this fraction of its outputs has taken effect.
+
+        Pass None to cancel the crash.
+        """
+        self._crash_after = fraction
 
     def slow_disk(self, save_s: float) -> None:
-        """Let the disk take so long for each state from now on, also after restarts."""
+        """Make every save take `save_s` seconds from now on, even after a restart."""
         if save_s != self._save_s:
             self._save_s = save_s
-            self._tell_fault("slow disk", self.name, repr(save_s))
+            self._report_fault("slow disk", self.name, repr(save_s))
 
-    def redraw(self, seed: str) -> None:
+    def reseed(self, seed: str) -> None:
         self._rng.seed(f"{seed}/node/{self.name}")
 
     def pause(self) -> None:
@@ -125,26 +133,26 @@ class UserHost:
         self.emit(events.PAUSE, None)
 
     def resume(self) -> None:
-        """Go on: all inputs that waited arrive at once."""
+        """Resume the server and deliver all of its queued inputs."""
         self.paused = False
         self.emit(events.RESUME, None)
-        self._handle_waiting()
+        self._drain_queue()
 
-    def _handle_waiting(self) -> None:
-        waiting, self._waiting = self._waiting, []
-        for act, args in waiting:
-            self._input(act, *args)
+    def _drain_queue(self) -> None:
+        queued, self._waiting = self._waiting, []
+        for handler, args in queued:
+            self._input(handler, *args)
 
     @property
-    def leads(self) -> int | None:
-        """The term in which this server leads, as far as it says so."""
+    def leader_term(self) -> int | None:
+        """The server's term if it considers itself the leader, or None otherwise."""
         return self._state.term if self.node is not None and self._state.role == LEADER else None
 
-    # inputs
+    # Inputs
 
     def deliver(self, message: Any) -> None:
         network = self._network
-        if (network.holds or network.clogs) and network.keeps(self, message):
+        if (network.holds or network.clogs) and network.delay_if_blocked(self, message):
             return
         if (message.src, self.id) in network.cuts:
             network.drop(self, message, CUT)
@@ -161,13 +169,13 @@ class UserHost:
         assert self.node is not None
         self.emit(events.DELIVER, message)
         self._network.delivered += 1
-        content = contract.unpacked(self._cluster.texts[id(message)][1])
+        content = contract.unpacked(self._cluster.payloads[id(message)][1])
         self._received = message
         self._call(self.node.receive, message.src, content)
         self._received = None
 
     def turn(self) -> None:
-        """The timer has run out, unless a later call has set it anew."""
+        """Fire the timer, unless a later call has reset it."""
         self._input(self._timeout)
 
     def _timeout(self) -> None:
@@ -176,7 +184,7 @@ class UserHost:
             self._call(self.node.timeout)
 
     def ask(self, pending: PendingOutcome) -> None:
-        """A client's request arrives."""
+        """Handle a client request."""
         if self.node is None:
             pending.answer(Outcome(REFUSED, reason=UNREACHABLE, detail=self.info.address))
         else:
@@ -191,37 +199,37 @@ class UserHost:
         self._clients[command["id"]] = number, pending
         self.emit(events.REQUEST, (number, request))
         if self._call(self.node.request, command) is False and self._clients.pop(command["id"], None) is not None:
-            self._end(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
+            self._respond(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
 
     def client_disconnected(self, pending: PendingOutcome) -> None:
-        """Does nothing: the answer goes nowhere."""
+        """Do nothing. The response will simply be discarded."""
 
     def run_external(self, act: Callable[[], None]) -> None:
         self._input(act)
 
-    def _input(self, act: Callable[..., None], *args: Any) -> None:
+    def _input(self, handler: Callable[..., None], *args: Any) -> None:
         if self.paused or self._saving is not None:
-            self._waiting.append((act, args))
+            self._waiting.append((handler, args))
         elif self.node is not None:
-            act(*args)
+            handler(*args)
 
-    # connections, which these servers do not have
+    # Connection events, which are ignored because these servers have no connections
 
     def deliver_to_life(self, addressed: tuple[Any, int]) -> None: ...
     def met(self, news: tuple[PeerInfo, int]) -> None: ...
     def lost(self, news: tuple[str, int]) -> None: ...
     def refused(self, news: tuple[str, int]) -> None: ...
 
-    # output
+    # Outputs
 
     def _call(self, method: Callable[..., object], *args: Any) -> object:
-        """Call the implementation and carry out its output. An exception stops the server."""
+        """Call the implementation and process its outputs. An exception crashes the server."""
         cluster = self._cluster
-        calls = self._calls
+        api = self._api
         cluster.count_call()
-        calls.now = self.clock.now()
-        calls.stall_s = cluster.stall_s
-        cluster.calling = self.name
+        api.now = self.clock.now()
+        api.stall_s = cluster.stall_s
+        cluster.running_server = self.name
         try:
             cluster.limit.begin()
             result = method(*args)
@@ -229,33 +237,33 @@ class UserHost:
         except (Exception, SystemExit, CallTooLong) as error:  # noqa: BLE001 - it is a finding
             cluster.limit.end()
             if isinstance(error, CallTooLong):
-                cluster.calls += LONG_CALL
-            cluster.tracebacks.append(implementation.own_traceback(error, cluster.user.file))
-            self.place = ""  # the traceback has it
+                cluster.calls += TIMED_OUT_CALL_COST
+            cluster.tracebacks.append(implementation.user_traceback(error, cluster.user.file))
+            self.place = ""  # the traceback already shows the location
             name = "__init__" if method == self._make else method.__name__
-            self.emit(events.ERROR, implementation.in_words(error, name))
+            self.emit(events.ERROR, implementation.describe_error(error, name))
             self.crash()
             return None
-        self._go_on(self._carry_out(calls.take_outputs()))
+        self._continue_call(self._process_outputs(api.take_outputs()))
         return result
 
-    def _go_on(self, call: Iterator[None]) -> None:
-        """Carry out the rest of a call, until it has to wait for the disk."""
+    def _continue_call(self, call: Iterator[None]) -> None:
+        """Process a call's remaining outputs, stopping if one has to wait for the disk."""
         for _ in call:
             self._saving = call
-            self._timeline.at(self._timeline.now + self._save_s, self._saved, call)
+            self._timeline.at(self._timeline.now + self._save_s, self._on_saved, call)
             return
-        every = self._cluster.snapshot_entries
-        if self.node is not None and 0 < every <= self._applied - self._snapshot:
+        snapshot_interval = self._cluster.snapshot_entries
+        if self.node is not None and 0 < snapshot_interval <= self._applied - self._snapshot:
             self._take_snapshot(self.node)
 
-    def _saved(self, call: Iterator[None]) -> None:
-        """The disk is ready, unless the server has crashed meanwhile."""
+    def _on_saved(self, call: Iterator[None]) -> None:
+        """Continue a call after its save completes, unless the server has crashed in the meantime."""
         if self._saving is call:
             self._saving = None
-            self._go_on(call)
+            self._continue_call(call)
             if not self.paused:
-                self._handle_waiting()
+                self._drain_queue()
 
     def _take_snapshot(self, node: Raft) -> None:
         index = self._snapshot = self._applied
@@ -264,16 +272,16 @@ class UserHost:
         if self.node is not None:
             self._state.has_snapshot(index, _digest(state))
 
-    def _carry_out(self, outputs: list[Output]) -> Iterator[None]:
-        """Let the outputs of a call happen, in order. A crash in between leaves out the later ones.
+    def _process_outputs(self, outputs: list[Output]) -> Iterator[None]:
+        """Process a call's outputs in order. If the server crashes partway through, the rest are discarded.
 
-        Yields before a state is saved if the disk is slow.
+        On a slow disk, this yields before each save.
         """
         cluster = self._cluster
         state = self._state
         facts = cluster.user.reader.read(self.node)
         if facts.role != LEADER:
-            self._tell_role(facts)
+            self._report_role(facts)
         saves = [output for output in outputs if output.kind == contract.SAVE]
         if not cluster.persists:
             self.place = saves[-1].place if saves else ""
@@ -281,7 +289,7 @@ class UserHost:
         end = len(outputs)
         if self._crash_after is not None and saves:
             end = int(self._crash_after * end)
-        told = False
+        progress_reported = False
         for output in outputs[:end]:
             if output.kind == contract.SET_TIMER:
                 self._deadline = self.clock.now() + output.value
@@ -294,38 +302,38 @@ class UserHost:
                 if cluster.persists:
                     state.saved(facts if output.facts is None else output.facts)
             else:
-                if not told:
-                    told = True
+                if not progress_reported:
+                    progress_reported = True
                     if output.kind == contract.RESTORE:
                         state.received(output.target)
-                    self._tell_progress(facts)
+                    self._report_progress(facts)
                     if saves and facts.role == LEADER and cluster.persists:
                         state.written(saves[-1].facts or facts)
                 self.place = output.place
-                _ACTS[output.kind](self, output)
+                _OUTPUT_HANDLERS[output.kind](self, output)
         if end < len(outputs):
-            self._tell_fault("crash in call", self.name, str(end), str(len(outputs)))
+            self._report_fault("crash in call", self.name, str(end), str(len(outputs)))
             self.crash()
-        elif not told:
-            self._tell_progress(facts)
+        elif not progress_reported:
+            self._report_progress(facts)
 
-    def _tell_fault(self, *words: str) -> None:
+    def _report_fault(self, *fields: str) -> None:
         for listener in self._listeners[events.FAULT]:
-            listener(Event(self._timeline.now, "", events.FAULT, words))
+            listener(Event(self._timeline.now, "", events.FAULT, fields))
 
-    def _tell_progress(self, facts: Facts) -> None:
-        """Report a new leader and a new commit index. Both can depend on what the same call has saved."""
-        self._tell_role(facts)
-        self.place = self._cluster.places.changed(self.node, COMMIT)
+    def _report_progress(self, facts: Facts) -> None:
+        """Report any change in role or commit index. Both can depend on state that the same call saved."""
+        self._report_role(facts)
+        self.place = self._cluster.places.last_change(self.node, COMMIT)
         self._state.committed(facts)
 
-    def _tell_role(self, facts: Facts) -> None:
-        self.place = self._cluster.places.changed(self.node, ROLE)
+    def _report_role(self, facts: Facts) -> None:
+        self.place = self._cluster.places.last_change(self.node, ROLE)
         self._state.changed(facts)
 
     def _send(self, output: Output) -> None:
         message: Sent = output.facts
-        self._cluster.texts[id(message)] = message, output.value
+        self._cluster.payloads[id(message)] = message, output.value
         self.emit(events.SEND, message)
         self._network.send(self, message)  # type: ignore[arg-type]
 
@@ -347,31 +355,32 @@ class UserHost:
         self._store.apply(index, command)
         waiting = self._clients.pop(command.get("id", 0), None) if isinstance(command, dict) else None
         if waiting is not None:
-            self._end(*waiting, Outcome(OK, self._store.result(index, command)))
+            self._respond(*waiting, Outcome(OK, self._store.result(index, command)))
 
-    def _end(self, number: int, pending: PendingOutcome, outcome: Outcome) -> None:
+    def _respond(self, number: int, pending: PendingOutcome, outcome: Outcome) -> None:
         self.emit(events.OUTCOME, (number, outcome))
         pending.answer(outcome)
 
     def _note(self, kind: str, peer: Any, value: Any) -> Facts | Sent | None:
-        """What events say of a state or a message."""
+        """Convert a saved state or a message to the form used in events."""
         if kind == contract.SAVE:
             return self._saved_facts(value)
         return self._forms.form(self.id, peer, value, self._received)
 
     def _saved_facts(self, state: Any) -> Facts | None:
-        """The facts in a saved state. What it does not say is as in memory."""
+        """Return the facts in a saved state. Anything that the state doesn't reveal is taken from memory."""
         user = self._cluster.user
         memory = user.reader.read(self.node)
         saved = user.reader.saved(state, None if self.node is None else memory)
-        if saved is None or self.node is None:  # it starts, and saves what it has read
+        if saved is None or self.node is None:  # the server is starting and is saving the state it just loaded
             return saved and saved._replace(log=None)
-        if saved.log is not None and memory.log is not None and len(memory.log) == len(saved.log) + user.unused:
-            saved = saved._replace(log=[*memory.log[: user.unused], *saved.log])  # it is saved without that element
+        if saved.log is not None and memory.log is not None and len(memory.log) == len(saved.log) + user.dummy_entries:
+            # The saved log omits the dummy first entry.
+            saved = saved._replace(log=[*memory.log[: user.dummy_entries], *saved.log])
         return saved if saved.first_index else saved._replace(first_index=memory.first_index)
 
 
-_ACTS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
+_OUTPUT_HANDLERS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
     contract.SEND: UserHost._send,
     contract.APPLY: UserHost._apply,
     contract.RESTORE: UserHost._restore,

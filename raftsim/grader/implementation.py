@@ -1,4 +1,4 @@
-"""Loads an implementation from a Python file or a command line, and detects which facts it exposes."""
+"""Load an implementation from a Python file or a command line, and detect which facts it exposes."""
 
 from __future__ import annotations
 
@@ -25,27 +25,31 @@ from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE, FactReader
 
 CLASS: Final = "Raft"
 METHODS: Final = ("receive", "timeout", "request")
-GUIDE: Final = "'raftsim guide write-your-own-raft' shows how to judge a Raft that you already have"
+GUIDE: Final = "Run 'raftsim guide write-your-own-raft' to learn how to test an existing Raft implementation."
 
 
 class BadImplementation(Exception):
-    """The file or its class cannot be used. The message says why."""
+    """Raised when an implementation can't be tested. The message explains why."""
 
 
 @dataclass(frozen=True)
 class Implementation:
-    """`make(node, saved)` starts a server. `facts`: those that `reader` finds in its object after the first start.
+    """A loaded implementation and what raftsim has learned about it.
 
-    `unused`: 1 if the first element of its log is none, as in logs that begin with index 0. `first_index`: as it is
-    before any snapshot. `hides_first_index`: it has no such attribute.
-    `file` is the path of its source, or "". `limit_s`: the seconds that a call may take; 0: no limit here.
-    `is_lab`: it is a solution of the MIT lab.
+    - `make(node, saved)` starts a server.
+    - `facts` are the facts that `reader` finds on the object after its first start.
+    - `dummy_entries` is 1 if the log starts with a placeholder at index 0, and 0 otherwise.
+    - `first_index` is the log's first index before any snapshot is taken.
+    - `hides_first_index` is true if the object has no attribute for the first index.
+    - `file` is the path of the source file, or "" if there isn't one.
+    - `limit_s` is the time limit for each call in seconds, or 0 if the limit is enforced elsewhere.
+    - `is_lab` is true for an MIT lab solution.
     """
 
     make: Callable[[Node, Any], Raft]
     reader: FactReader
     facts: frozenset[str]
-    unused: int
+    dummy_entries: int
     numbering: Numbering
     first_index: int
     hides_first_index: bool
@@ -54,38 +58,40 @@ class Implementation:
     is_lab: bool = False
 
     def has_code_in(self, path: str) -> bool:
-        """Whether this file is the user's: the source, or one that lies beside it."""
+        """Return whether `path` is part of the user's code, meaning that it's in the same directory as the source."""
         return bool(self.file) and os.path.dirname(path) == os.path.dirname(self.file)
 
 
 def load(source: str) -> Implementation:
-    """The class in `source`, a path such as `my_raft.py` or `my_raft.py:Other`. Raises BadImplementation."""
+    """Load the class specified by `source`, such as `my_raft.py` or `my_raft.py:Other`. Raises BadImplementation."""
     path, name = source, CLASS
     if not Path(path).is_file() and ":" in source:
         path, _, name = source.rpartition(":")
     if not Path(path).is_file():
-        raise BadImplementation(f"{path}: there is no such file")
-    file = str(Path(path).resolve())  # as tracebacks name it
-    module = _module(file)
-    made = getattr(module, name, None)
-    if not isinstance(made, type):
-        classes = [key for key, value in vars(module).items() if isinstance(value, type) and not _missing(value)]
-        hint = f"it has {', '.join(classes)}: raftsim test {path}:{classes[0]}" if classes else GUIDE
-        raise BadImplementation(f"{path}: there is no class {name}; {hint}")
-    if missing := _missing(made):
-        raise BadImplementation(f"{path}: the class {name} has no method {', '.join(missing)}; {GUIDE}")
-    return implementation(made, vars(module), file)
+        raise BadImplementation(f"{path}: no such file")
+    file = str(Path(path).resolve())  # the path as it appears in tracebacks
+    module = _import_module(file)
+    raft_class = getattr(module, name, None)
+    if not isinstance(raft_class, type):
+        classes = [
+            key for key, value in vars(module).items() if isinstance(value, type) and not _missing_methods(value)
+        ]
+        hint = f"Found {', '.join(classes)} instead. Try 'raftsim test {path}:{classes[0]}'." if classes else GUIDE
+        raise BadImplementation(f"{path}: class {name} not found. {hint}")
+    if missing := _missing_methods(raft_class):
+        raise BadImplementation(f"{path}: class {name} has no {' or '.join(missing)} method. {GUIDE}")
+    return implementation(raft_class, vars(module), file)
 
 
 def load_program(command: str) -> Implementation:
-    """The program that this command line starts, such as `node raft.js`. Raises BadImplementation."""
-    if system.IS_WINDOWS:  # it cannot wait for several pipes
+    """Load the program that a command line such as `node raft.js` starts. Raises BadImplementation."""
+    if system.IS_WINDOWS:  # Windows can't poll multiple pipes
         raise BadImplementation(f"{command}: {system.NEEDS_UNIX}")
     try:
         programs = Programs(shlex.split(command))
     except ValueError as error:
         raise BadImplementation(f"{command}: {error}") from None
-    return implementation(programs.start, limit_s=0)  # its process has limits of its own
+    return implementation(programs.start, limit_s=0)  # `Process` enforces its own time limits
 
 
 def implementation(
@@ -94,72 +100,74 @@ def implementation(
     file: str = "",
     limit_s: int = CALL_S,
 ) -> Implementation:
-    """Start one server to see its facts. Raises BadImplementation if that fails."""
+    """Start one server to find out which facts it exposes. Raises BadImplementation if it fails to start."""
     try:
         with redirect_stdout(StringIO()), CallLimit(limit_s) as limit:
             limit.begin()
             raft = make(Node("n1", ("n2", "n3"), Random(0)), None)
             limit.end()
     except (Exception, CallTooLong) as error:  # noqa: BLE001 - the user's code may raise anything
-        raise BadImplementation(own_traceback(error, file)) from None
+        raise BadImplementation(user_traceback(error, file)) from None
     reader = FactReader(constants or {})
-    shown = reader.read(raft)
-    values = {TERM: shown.term, ROLE: shown.role, COMMIT: shown.commit, LOG: shown.log}
+    initial = reader.read(raft)
+    values = {TERM: initial.term, ROLE: initial.role, COMMIT: initial.commit, LOG: initial.log}
     facts = {fact for fact, value in values.items() if value is not None} | (present(raft) & {VOTE})
     if callable(getattr(raft, SNAPSHOT, None)):
         facts.add(SNAPSHOT)
-    unused = int(shown.log is not None and len(shown.log) == 1)
+    dummy_entries = int(initial.log is not None and len(initial.log) == 1)
     return Implementation(
         make,
         reader,
         frozenset(facts),
-        unused=unused,
-        numbering=Numbering(1, 1) if shown.commit == -1 else Numbering(),
-        first_index=1 - unused if shown.first_index is None else shown.first_index,
-        hides_first_index=shown.first_index is None,
+        dummy_entries=dummy_entries,
+        numbering=Numbering(1, 1) if initial.commit == -1 else Numbering(),
+        first_index=1 - dummy_entries if initial.first_index is None else initial.first_index,
+        hides_first_index=initial.first_index is None,
         file=file,
         limit_s=limit_s,
     )
 
 
-def own_traceback(error: BaseException, file: str) -> str:
-    """The traceback of an exception, from the first to the last line of the user's code.
+def user_traceback(error: BaseException, file: str) -> str:
+    """Format an exception's traceback, trimmed to the user's code.
 
-    Of a program: the reason, and what it wrote to standard error.
+    For an external program, return the reason for the failure followed by the program's stderr output.
     """
     if isinstance(error, ProgramFailed):
         return f"{error}\n{error.printed}".rstrip()
     frames = traceback.extract_tb(error.__traceback__)
-    first = next((place for place, frame in enumerate(frames) if frame.filename == file), len(frames))
+    first = next((position for position, frame in enumerate(frames) if frame.filename == file), len(frames))
     while len(frames) > first + 1 and frames[-1].filename.startswith(PACKAGE):
         frames.pop()
     lines = traceback.format_list(frames[first:])
     if lines:
         lines.insert(0, "Traceback (most recent call last):\n")
-    *more, last = traceback.format_exception_only(error)
-    return "".join([*lines, *more, last.removeprefix(f"{type(error).__module__}.")]).rstrip()
+    *leading_lines, last = traceback.format_exception_only(error)
+    return "".join([*lines, *leading_lines, last.removeprefix(f"{type(error).__module__}.")]).rstrip()
 
 
-def in_words(error: BaseException, call: str) -> str:
-    """What went wrong in a call of an implementation, on one line."""
+def describe_error(error: BaseException, call: str) -> str:
+    """Describe an error from a call into the implementation, in one line."""
     if isinstance(error, CallTooLong):
-        return f"{call}: {error}"
+        return f"in {call}(): {error}"
     return str(error) if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {error}"
 
 
-def _missing(made: type) -> list[str]:
-    return [method for method in METHODS if not callable(getattr(made, method, None))]
+def _missing_methods(raft_class: type) -> list[str]:
+    return [method for method in METHODS if not callable(getattr(raft_class, method, None))]
 
 
-def _module(path: str) -> ModuleType:
-    """The module in this file. Its folder can be imported from, as if Python ran the file."""
+def _import_module(path: str) -> ModuleType:
+    """Import the module at `path`. Its directory is added to `sys.path`, just as if Python had run the file."""
     file = Path(path)
     spec = spec_from_file_location(f"{file.stem}_under_test", path)
     if spec is None or spec.loader is None:
-        raise BadImplementation(f"{file.name}: not a Python file; -exec tests a program in any language")
-    folder = str(file.parent)
-    if folder not in sys.path:
-        sys.path.insert(0, folder)
+        raise BadImplementation(
+            f"{file.name}: not a Python file. Use -exec to test a program written in another language."
+        )
+    directory = str(file.parent)
+    if directory not in sys.path:
+        sys.path.insert(0, directory)
     module = module_from_spec(spec)
     sys.modules[spec.name] = module
     try:
@@ -168,5 +176,5 @@ def _module(path: str) -> ModuleType:
             spec.loader.exec_module(module)
             limit.end()
     except (Exception, SystemExit, CallTooLong) as error:  # noqa: BLE001 - as above
-        raise BadImplementation(own_traceback(error, path)) from None
+        raise BadImplementation(user_traceback(error, path)) from None
     return module

@@ -1,10 +1,10 @@
-"""Builds a solution of the Raft lab of MIT 6.5840 (6.824) into a program that `program.py` can call.
+"""Build a solution to the MIT 6.5840 (6.824) Raft lab into a program that `program.py` can call.
 
-`go build -overlay` reads some files from other places, so the solution's folder and the installed Go stay as they are:
+The build uses `go build -overlay` to substitute files, so it doesn't modify the solution or the Go installation:
 
-- `go/*.go` runs the server in virtual time, in place of the lab's labrpc, persister and tester.
-- Copies of the solution's files have hooks before some statements, on the same lines.
-- Copies of six files of Go's runtime take all chance from the seed, so that a run repeats exactly.
+- `go/*.go` replaces the lab's labrpc, persister, and tester, and runs the server in virtual time.
+- Copies of the solution's files have hooks inserted before certain statements, without changing any line numbers.
+- Patched copies of six Go runtime files derive all randomness from the seed, so runs are exactly reproducible.
 """
 
 from __future__ import annotations
@@ -26,23 +26,27 @@ from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.program_process import Process, ProgramFailed
 
 GO: Final = (1, 25)
-GET_GO: Final = "Install Go 1.25 from go.dev/dl or by 'conda install -c conda-forge go=1.25', and put it first on PATH"
-MOST_FRAMES: Final = 12  # of a crash
+GET_GO: Final = (
+    "Install Go 1.25 from go.dev/dl or with 'conda install -c conda-forge go=1.25', and put it first on your PATH."
+)
+MAX_FRAMES: Final = 12  # maximum number of stack frames to show for a crash
 
-_OWN: Final = Path(__file__).with_name("go")
-# `go/*.go` takes the place of this package of Go's library. So it needs no module, and may use `internal/synctest`.
+_GO_SOURCES: Final = Path(__file__).with_name("go")
+# `go/*.go` replaces this standard library package. That way, it doesn't need a module and can import
+# `internal/synctest`.
 _PACKAGE: Final = "testing/synctest"
-_COPY: Final = "overlay-"  # before the name of a copy, by which the compiler names its errors
+_COPY: Final = "overlay-"  # filename prefix for the copies, which is stripped from compiler errors
 _OFFLINE: Final = {"GOTOOLCHAIN": "local", "GOPROXY": "off", "GOFLAGS": "-buildvcs=false", "GOWORK": "off"}
 _IDLE: Final = "var isIdleInSynctest = [len(waitReasonStrings)]bool{"
 _RUNTIME: Final = (
-    ("runtime/rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{})"),  # the hashes of maps
+    ("runtime/rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{})"),  # map hash seeds
     ("runtime/rand.go", "c := &mp.chacha8", "c := &oneRand"),
     ("runtime/select.go", "cheaprandn(", "randn("),
     ("runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"),
     ("runtime/time.go", "return time_now()", "return seededTime, 0, 0"),
-    ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),  # it ends time slices
-    # Virtual time goes on while a goroutine waits for a lock, and real time decides nothing about that lock.
+    # Sysmon preempts goroutines.
+    ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),
+    # Let virtual time advance while a goroutine waits for a lock, and keep real time from affecting who gets the lock.
     ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true,"),
     ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncRWMutexRLock: true,"),
     ("internal/sync/mutex.go", "starvationThresholdNs = 1e6", "starvationThresholdNs = 1e18"),
@@ -57,106 +61,124 @@ _HOOKS: Final = {
 
 
 def build(source: str, into: Path) -> tuple[str, str]:
-    """Build the solution in the folder `source`. Returns the command of a program in `into`.
+    """Build the solution in the `source` directory, and return the command that runs the program.
 
-    Raises BadImplementation.
+    The program is written to `into`. Raises BadImplementation.
     """
     if system.IS_WINDOWS:
         raise BadImplementation(f"-lab: {system.NEEDS_UNIX}")
-    folder = Path(source).resolve()
-    texts = _sources(folder)
-    code = b"\n".join(texts.values()).decode(errors="replace")
+    directory = Path(source).resolve()
+    sources = _sources(directory)
+    code = b"\n".join(sources.values()).decode(errors="replace")
     package = re.search(r"^\ufeff?package (\w+)", code, re.MULTILINE)
     imported = re.search(r'"(\S*)labrpc"', code)
     if not (package and imported and "func Make(" in code):
-        raise BadImplementation(f"{source}: this is no folder with the lab's raft.go, such as src/raft or src/raft1")
+        raise BadImplementation(
+            f"{source}: expected the directory that contains the lab's raft.go, such as src/raft or src/raft1"
+        )
     prefix = imported[1]
-    root = folder.parent
+    root = directory.parent
     goroot, version = _find_go()
-    files = _other_packages(root, prefix, code) | _solution(folder, texts, package[1], f'"{prefix}tester1"' in code)
-    main = f'import solution "{prefix}{folder.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
+    files = _other_packages(root, prefix, code) | _solution(
+        directory, sources, package[1], f'"{prefix}tester1"' in code
+    )
+    main = f'import solution "{prefix}{directory.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
     files[root / "raftsim_main" / "main.go"] = _stand_in("main", main)
     environment = {"GO111MODULE": "on"}
-    if prefix in ("", "../"):  # the lab of 2020 is no module
+    if prefix in ("", "../"):  # the 2020 lab doesn't use Go modules
         environment = {"GO111MODULE": "off", "GOPATH": str(into if prefix else root.parent)}
     else:
         files |= _module(root, b"".join(filter(None, files.values())).decode(errors="replace"))
     program = into / "server"
     overlay = _overlay(files | _runtime(goroot, version), into)
-    built = _go(["build", f"-overlay={overlay}", f"-o={program}", "./raftsim_main"], root, environment)
-    if built.returncode:
-        errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", built.stderr, flags=re.MULTILINE).rstrip()
-        if "# runtime" in built.stderr or f"# {_PACKAGE}" in built.stderr:
-            raise BadImplementation(f"{_unknown_go(version)}\n{errors}")
-        raise BadImplementation(f"{source} cannot be built with raftsim's own labrpc and persister:\n{errors}")
-    return str(program), str(folder)
+    build_result = _go(["build", f"-overlay={overlay}", f"-o={program}", "./raftsim_main"], root, environment)
+    if build_result.returncode:
+        errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", build_result.stderr, flags=re.MULTILINE).rstrip()
+        if "# runtime" in build_result.stderr or f"# {_PACKAGE}" in build_result.stderr:
+            raise BadImplementation(f"{_unsupported_go(version)}\n{errors}")
+        raise BadImplementation(f"can't build {source} with raftsim's versions of labrpc and the persister:\n{errors}")
+    return str(program), str(directory)
 
 
-def _sources(folder: Path) -> dict[Path, bytes]:
-    """The files of a package. Go ignores names that begin with "." or "_", such as the locks of editors."""
-    return {file: file.read_bytes() for file in sorted(folder.glob("[!._]*.go")) if not file.stem.endswith("_test")}
+def _sources(directory: Path) -> dict[Path, bytes]:
+    """Read a package's source files. Like Go, skip names that start with "." or "_", such as editor lock files."""
+    return {file: file.read_bytes() for file in sorted(directory.glob("[!._]*.go")) if not file.stem.endswith("_test")}
 
 
-def _go(arguments: list[str], folder: Path, more: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
-    # Go takes its folder's name from PWD, where a link would lead past the overlay.
-    env = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", "PWD": str(folder), **more}
-    return subprocess.run(["go", *arguments], cwd=folder, env=env, capture_output=True, errors="replace", check=False)
+def _go(arguments: list[str], directory: Path, extra_env: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
+    # Go gets its working directory from PWD. A symlink there would make it bypass the overlay.
+    env = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", "PWD": str(directory), **extra_env}
+    return subprocess.run(
+        ["go", *arguments], cwd=directory, env=env, capture_output=True, errors="replace", check=False
+    )
 
 
 def _find_go() -> tuple[Path, str]:
-    """The source of the installed Go, and its version."""
+    """Return the source directory and version of the installed Go toolchain."""
     if shutil.which("go") is None:
-        raise BadImplementation(f"-lab builds the solution with Go, and there is no command go. {GET_GO}")
-    found = _go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
-    goroot, _, version = found.stdout.strip().partition("\n")
+        raise BadImplementation(f"-lab needs Go to build the solution, but the 'go' command wasn't found. {GET_GO}")
+    go_env = _go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
+    goroot, _, version = go_env.stdout.strip().partition("\n")
     if tuple(map(int, re.findall(r"\d+", version)[:2])) < GO:
-        this = version or found.stderr.strip() or "this Go"
-        raise BadImplementation(f"-lab needs the virtual time of Go 1.25, which {this} does not have. {GET_GO}")
+        installed = version or go_env.stderr.strip() or "your Go version"
+        raise BadImplementation(
+            f"-lab needs the virtual time support in Go 1.25, which {installed} doesn't have. {GET_GO}"
+        )
     return Path(goroot) / "src", version
 
 
-def _unknown_go(version: str) -> str:
-    return f"raftsim does not know the runtime of {version}, so no run could be repeated or shortened. {GET_GO}"
+def _unsupported_go(version: str) -> str:
+    return (
+        f"raftsim doesn't support the {version} runtime, so it wouldn't be able to reproduce or shorten runs. {GET_GO}"
+    )
 
 
 def _runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
-    changed: dict[Path, bytes] = {}
+    patched: dict[Path, bytes] = {}
     for name, old, new in _RUNTIME:
         file = goroot / name
-        text = changed.get(file) or (file.read_bytes() if file.is_file() else b"")
+        text = patched.get(file) or (file.read_bytes() if file.is_file() else b"")
         if old.encode() not in text:
-            raise BadImplementation(_unknown_go(version))
-        changed[file] = text.replace(old.encode(), new.encode())
-    changed[goroot / "runtime" / "raftsim.go"] = (_OWN / "stand_ins" / "runtime.go").read_bytes()
-    own = {goroot / _PACKAGE / file.name: file.read_bytes() for file in _OWN.glob("*.go")}
-    return {**changed, **dict.fromkeys((goroot / _PACKAGE).glob("*.go")), **own}
+            raise BadImplementation(_unsupported_go(version))
+        patched[file] = text.replace(old.encode(), new.encode())
+    patched[goroot / "runtime" / "raftsim.go"] = (_GO_SOURCES / "stand_ins" / "runtime.go").read_bytes()
+    raftsim_files = {goroot / _PACKAGE / file.name: file.read_bytes() for file in _GO_SOURCES.glob("*.go")}
+    return {**patched, **dict.fromkeys((goroot / _PACKAGE).glob("*.go")), **raftsim_files}
 
 
 def _other_packages(root: Path, prefix: str, code: str) -> dict[Path, bytes]:
-    """The packages beside the solution import raftsim, too: it must set the seed and the output before they start."""
+    """Make the solution's sibling packages import raftsim.
+
+    This ensures that raftsim sets the seed and redirects stdout before those packages are initialized.
+    """
     names = re.findall(rf'"{re.escape(prefix)}(\w[\w/-]*)"', code)
-    texts = {file: text for name in names for file, text in _sources(root / name).items()}
-    first = rb'\g<0>; import _ "%b"' % _PACKAGE.encode()
-    return {file: re.sub(rb"(?m)^package \w+(?=\s*$)", first, text, count=1) for file, text in texts.items()}
+    sources = {file: text for name in names for file, text in _sources(root / name).items()}
+    with_import = rb'\g<0>; import _ "%b"' % _PACKAGE.encode()
+    return {file: re.sub(rb"(?m)^package \w+(?=\s*$)", with_import, text, count=1) for file, text in sources.items()}
 
 
-def _solution(folder: Path, texts: Mapping[Path, bytes], package: str, has_tester: bool) -> dict[Path, bytes | None]:
-    """The solution with hooks, and stand-ins for the lab's own files. None leaves a file out."""
+def _solution(
+    directory: Path, sources: Mapping[Path, bytes], package: str, has_tester: bool
+) -> dict[Path, bytes | None]:
+    """Return the solution's files with hooks inserted, plus replacements for the lab's own files.
+
+    A value of None excludes that file from the build.
+    """
     files: dict[Path, bytes | None] = {}
-    for file, text in texts.items():
+    for file, text in sources.items():
         hooked = text
         for statement, hook in _HOOKS.items():
             hooked = re.sub(rb"(?im)^[ \t]*(?=%b)" % statement, rb"\g<0>%b; " % hook, hooked)
         files[file] = hooked
-    labrpc = folder.with_name("labrpc")
-    tester = folder.with_name("tester1")
-    of_lab = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go", "persister.go")
-    files |= dict.fromkeys([*(folder / name for name in of_lab), *labrpc.glob("*.go"), *tester.glob("*.go")])
+    labrpc = directory.with_name("labrpc")
+    tester = directory.with_name("tester1")
+    lab_files = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go", "persister.go")
+    files |= dict.fromkeys([*(directory / name for name in lab_files), *labrpc.glob("*.go"), *tester.glob("*.go")])
     files[labrpc / "labrpc.go"] = _stand_in("labrpc", "type ClientEnd = raftsim.ClientEnd")
-    files[tester / "persister.go"] = (_OWN / "stand_ins" / "tester.go").read_bytes()
+    files[tester / "persister.go"] = (_GO_SOURCES / "stand_ins" / "tester.go").read_bytes()
     persister = "" if has_tester else "type Persister = raftsim.Persister"
     hooks = f"var raftsimAt, raftsimBeforeLock = raftsim.At, raftsim.BeforeLock\n{persister}"
-    return {**files, folder / "raftsim_hooks.go": _stand_in(package, hooks)}
+    return {**files, directory / "raftsim_hooks.go": _stand_in(package, hooks)}
 
 
 def _stand_in(package: str, declarations: str) -> bytes:
@@ -164,10 +186,15 @@ def _stand_in(package: str, declarations: str) -> bytes:
 
 
 def _module(root: Path, code: str) -> dict[Path, bytes]:
-    """A go.mod without requirements if the solution imports none: Go would download those of the lab's tester."""
-    file = next((path for folder in (root, *root.parents) if (path := folder / "go.mod").is_file()), None)
+    """Return a go.mod with no requirements, unless the solution imports one of them.
+
+    Otherwise, Go would download the modules that the lab's tester depends on.
+    """
+    file = next((path for directory in (root, *root.parents) if (path := directory / "go.mod").is_file()), None)
     if file is None:
-        raise BadImplementation(f"{root}: there is no go.mod; the solution needs the lab's whole folder src")
+        raise BadImplementation(
+            f"{root}: go.mod not found. The solution must be inside a complete copy of the lab's src directory."
+        )
     text = file.read_text(encoding="utf-8-sig", errors="replace")
     if any(f'"{module}' in code for module in re.findall(r"(\S+) v\d", text)):
         return {}
@@ -175,30 +202,35 @@ def _module(root: Path, code: str) -> dict[Path, bytes]:
 
 
 def _overlay(files: Mapping[Path, bytes | None], into: Path) -> Path:
-    """Write the files, and the list that tells Go their places."""
-    places = dict.fromkeys(map(str, files), "")
+    """Write the replacement files and the overlay file that maps the original paths to them."""
+    replacements = dict.fromkeys(map(str, files), "")
     for number, (file, text) in enumerate(files.items()):
         if text is not None:
             copy = into / f"{_COPY}{number}-{file.name}"
             copy.write_bytes(text)
-            places[str(file)] = str(copy)
+            replacements[str(file)] = str(copy)
     overlay = into / "overlay.json"
-    overlay.write_text(json.dumps({"Replace": places}), encoding="utf-8")
+    overlay.write_text(json.dumps({"Replace": replacements}), encoding="utf-8")
     return overlay
 
 
 class LabServer(Process):
-    """The program of `build`. Goroutines cannot be ended from outside, so a process has one life of its server."""
+    """A process that runs the program from `build`.
 
-    # One goroutine runs at a time, until it blocks. The garbage collector would change their order.
+    Goroutines can't be stopped from the outside, so each process runs only one incarnation of its server.
+    """
+
+    # Run one goroutine at a time, until it blocks. Disable the garbage collector, which would change the scheduling
+    # order.
     environment: ClassVar = {
-        **{name: value for name, value in os.environ.items() if not name.startswith("GO")},  # such as DEBUG
+        # Pass through variables such as DEBUG.
+        **{name: value for name, value in os.environ.items() if not name.startswith("GO")},
         "GOMAXPROCS": "1",
         "GOGC": "off",
         "GOMEMLIMIT": "1GiB",
-        "GODEBUG": "asynctimerchan=0,randseednop=1,randautoseed=1",  # whatever version go.mod names
+        "GODEBUG": "asynctimerchan=0,randseednop=1,randautoseed=1",  # regardless of the Go version in go.mod
     }
-    starts_again = False
+    is_reusable = False
 
     def __init__(self, command: Sequence[str]) -> None:
         super().__init__(command, first_s=2 * CALL_S)
@@ -209,24 +241,26 @@ class LabServer(Process):
             return super().ask(call)
         except ProgramFailed as failure:
             report = re.search(r"^(panic: .*|fatal error: .*|SIGABRT)", failure.printed, re.MULTILINE)
-            if report is None:  # log.Fatal, for example
+            if report is None:  # for example, after log.Fatal
                 raise
-            sys.stdout.write(failure.printed[: report.start()])  # the solution's last words
+            sys.stdout.write(failure.printed[: report.start()])  # whatever the solution printed before it crashed
             cause = str(failure) if report[0] == "SIGABRT" else report[0].removeprefix("fatal error: ")
             raise ProgramFailed(cause, _stacks(failure.printed[report.start() :], self._folder)) from None
 
-    def _why_late(self) -> str:
-        self._process.send_signal(signal.SIGABRT)  # Go prints its stacks
-        self._why_ended()
-        return f"{super()._why_late()}: virtual time stands still while a loop never sleeps or waits"
+    def _describe_timeout(self) -> str:
+        self._process.send_signal(signal.SIGABRT)  # makes Go print its goroutine stacks
+        self._describe_exit()
+        return (
+            f"{super()._describe_timeout()} (virtual time can't advance while a loop runs without sleeping or blocking)"
+        )
 
 
-def _stacks(report: str, folder: str) -> str:
-    """The lines of the solution on the stacks in Go's report of a crash, one goroutine in a line."""
+def _stacks(report: str, directory: str) -> str:
+    """Extract the solution's stack frames from a Go crash report, with one line per goroutine."""
     stacks: dict[str, None] = {}
     for state, stack in re.findall(r"^goroutine \d+ [^\[]*\[([^\],(]+).*\n((?:.+\n)+)", report, re.MULTILINE):
-        frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(folder)}/(\S+)", stack)
-        lines = ", called from ".join(f"{place} in {function}" for function, place in frames[:MOST_FRAMES])
+        frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(directory)}/(\S+)", stack)
+        lines = ", called from ".join(f"{location} in {function}" for function, location in frames[:MAX_FRAMES])
         if lines:
             stacks[f"goroutine [{state.strip()}]: {lines}"] = None
-    return "\n".join([*stacks][:MOST_FRAMES])
+    return "\n".join([*stacks][:MAX_FRAMES])

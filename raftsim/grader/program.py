@@ -1,7 +1,7 @@
-"""Adapts a program in any language to the Python `Raft` contract. Each call and each response is one line of JSON.
+"""Adapt a program written in any language to the Python `Raft` contract.
 
-Each server has one process. The process stays alive between runs, and the `start` call resets it.
-`docs/how-to/write-your-own-raft.md` describes all calls and responses.
+Each call and each response is one line of JSON. Every server has its own process, which stays alive between runs and is
+reset by the `start` call. `docs/how-to/write-your-own-raft.md` describes all the calls and responses.
 
     {"call":"receive","now":1.25,"sender":"n2","message":{"type":"RequestVote","term":3}}
     {"do":[["save",{"term":3}],["send","n2",{"type":"RequestVoteReply"}]],"state":{"term":3,"role":"follower"}}
@@ -18,15 +18,17 @@ from typing import Any, Final
 
 from raftsim.grader.program_process import Process, ProgramFailed
 
-ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1}  # and their arguments
-_SHOWN: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}  # and attributes
-_PARTS: Final = None  # the key of what was saved in parts; no object of JSON has this key
+# The number of arguments that each action takes.
+ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1}
+# Maps each key in a response's `state` to the attribute that exposes it.
+_STATE_ATTRIBUTES: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}
+_PARTS: Final = None  # the key for incrementally saved state, which can't collide with a key in a JSON object
 
 
 class Programs:
-    """One process for each server, kept between runs. `start` has the arguments of a class `Raft`.
+    """Manages one process per server and reuses it across runs. `start` has the same signature as a `Raft` class.
 
-    A fork of this process, as workers are, has processes of its own.
+    A forked process, such as a worker, starts its own set of processes.
     """
 
     def __init__(self, command: Sequence[str], make: Callable[[Sequence[str]], Process] = Process) -> None:
@@ -41,9 +43,9 @@ class Programs:
             for inherited in self._processes.values():
                 inherited.close_pipes()
             self._processes = {}
-            Finalize(None, self.close, exitpriority=0)  # at the end of this process, also if it is a worker
+            Finalize(None, self.close, exitpriority=0)  # runs when this process exits, even in a worker
         process = self._processes.get(node.id)
-        if process is not None and not process.starts_again:
+        if process is not None and not process.is_reusable:
             process.kill()
         if process is None or process.ended:
             process = self._processes[node.id] = self._make(self._command)
@@ -55,49 +57,54 @@ class Programs:
 
 
 class Log:
-    """A log that is told in parts. `first_index` is the index of the first entry in `entries`."""
+    """A log that's reported incrementally. `first_index` is the index of `entries[0]`."""
 
     def __init__(self, first_index: int = 1, entries: list[Any] | None = None) -> None:
         self.first_index = first_index
         self.entries = entries or []
 
     def replace(self, start: Any, entries: Any) -> None:
-        """Put these entries in the place of all from the index `start` on."""
-        entries = [] if entries is None else entries  # as Go writes an empty slice
+        """Replace all entries from index `start` onward."""
+        entries = [] if entries is None else entries  # Go encodes a nil slice as null
         if type(start) is not int or start < 1 or not isinstance(entries, list):
-            raise ProgramFailed(f"a part of the log is an index from 1 on and a list of entries, not {start!r:.80}")
-        kept = start - self.first_index
-        if 0 <= kept <= len(self.entries):
-            self.entries[kept:] = entries
-        elif entries or kept < 0:  # a snapshot has the entries between
+            raise ProgramFailed(
+                f"a log update must have a positive integer index and a list of entries, got index {start!r:.80}"
+            )
+        keep_count = start - self.first_index
+        if 0 <= keep_count <= len(self.entries):
+            self.entries[keep_count:] = entries
+        elif entries or keep_count < 0:  # a snapshot covers the entries in between
             self.first_index = start
             self.entries = entries
 
     def begin_after(self, index: int) -> None:
-        """A snapshot has the entries up to `index`."""
+        """Discard the entries up to and including `index`, which a snapshot covers."""
         if self.first_index <= index:
             del self.entries[: index + 1 - self.first_index]
             self.first_index = index + 1
 
     def padded(self) -> list[Any]:
-        """The log from index 1 on, with None for the entries before the first."""
+        """Return the log starting from index 1, with None for each entry before `first_index`."""
         return [None] * (self.first_index - 1) + self.entries
 
 
 class ProgramRaft:
-    """One life of a server. The state that the program shows becomes attributes, as in Python implementations."""
+    """One incarnation of a server that runs as an external program.
+
+    The state that the program reports is exposed as attributes, just as in a Python implementation.
+    """
 
     def __init__(self, process: Process, node: Any, saved: Any) -> None:
         self._process = process
         self._node = node
         self._saved = saved
-        self._saved_log: Log | None = None  # if the program saves it in parts
+        self._saved_log: Log | None = None  # only set if the program uses `save_log`
         self._log = Log()
-        self.places: dict[str, str] = {}  # the lines that last changed the role and the commit index
+        self.places: dict[str, str] = {}  # source locations that last changed the role and the commit index
         if isinstance(saved, dict) and _PARTS in saved:
             self._saved, parts = saved[_PARTS]
             self._saved_log = Log(*parts)
-        answer = self._call(
+        response = self._call(
             "start",
             id=node.id,
             peers=list(node.peers),
@@ -105,7 +112,7 @@ class ProgramRaft:
             saved=self._saved,
             saved_log=self._saved_log.padded() if self._saved_log else [],
         )
-        if answer.get("snapshots"):
+        if response.get("snapshots"):
             self.snapshot = lambda index, state: self._call("snapshot", index=index, state=state)
 
     def receive(self, sender: str, message: Any) -> None:
@@ -118,33 +125,36 @@ class ProgramRaft:
         return bool(self._call("request", command=command)["accepted"])
 
     def _call(self, name: str, **arguments: Any) -> Mapping[str, Any]:
-        """Raises ProgramFailed with the name of the call."""
+        """Send a call to the program and process its response.
+
+        Raises ProgramFailed, with the call's name in the message.
+        """
         if self._node.stall_s:
             arguments["stall"] = self._node.stall_s
         try:
-            answer, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
+            response, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
             if printed:
-                sys.stdout.write(printed)  # as if Python code had printed it
-            self._show(answer.get("state") or {})
-            actions = answer.get("do", 0)
+                sys.stdout.write(printed)  # treat it like output from Python code
+            self._update_state(response.get("state") or {})
+            actions = response.get("do", 0)
             if not isinstance(actions, list | None):
-                raise ProgramFailed('its answer must have "do", a list')
+                raise ProgramFailed('the response must include "do", a list of actions')
             for action in actions or []:
-                self._act(action)
-            if name == "request" and type(answer.get("accepted")) is not bool:
-                raise ProgramFailed('its answer must have "accepted", true or false')
+                self._perform(action)
+            if name == "request" and type(response.get("accepted")) is not bool:
+                raise ProgramFailed('the response must include "accepted", either true or false')
         except (ProgramFailed, TypeError, ValueError) as error:
-            raise ProgramFailed(f'the call "{name}": {error}', getattr(error, "printed", "")) from None
-        return answer
+            raise ProgramFailed(f'during the "{name}" call: {error}', getattr(error, "printed", "")) from None
+        return response
 
-    def _act(self, action: Any) -> None:
+    def _perform(self, action: Any) -> None:
         arguments: list[Any]
         name, *arguments = action if isinstance(action, list) and action else [""]
         count = ACTIONS.get(str(name), -2)
         has_place = len(arguments) == count + 1 and isinstance(arguments[-1], str)
         self._node.place = arguments.pop() if has_place else ""
         if len(arguments) != count:
-            raise ProgramFailed(f'"do" has an action {json.dumps(action)}, which raftsim does not know')
+            raise ProgramFailed(f'"do" contains an invalid action: {json.dumps(action)}')
         if name == "save":
             self._saved = arguments[0]
             self._save()
@@ -164,24 +174,25 @@ class ProgramRaft:
         if log is None:
             self._node.save(self._saved)
             return
-        shown = self._saved if isinstance(self._saved, dict) else {"data": self._saved}  # for the term and the vote
+        # Keep the term and the vote readable.
+        visible_state = self._saved if isinstance(self._saved, dict) else {"data": self._saved}
         parts = self._saved, (log.first_index, log.entries)
-        self._node.save({**shown, "log": log.entries, "first_index": log.first_index, _PARTS: parts})
+        self._node.save({**visible_state, "log": log.entries, "first_index": log.first_index, _PARTS: parts})
 
-    def _show(self, state: Any) -> None:
-        """Set the attributes that the rules read."""
+    def _update_state(self, state: Any) -> None:
+        """Update the attributes that the checkers read."""
         if not isinstance(state, dict):
-            raise ProgramFailed('"state" is an object')
-        for name, attribute in _SHOWN.items():
+            raise ProgramFailed('"state" must be an object')
+        for name, attribute in _STATE_ATTRIBUTES.items():
             if name in state:
                 setattr(self, attribute, state[name])
                 self.places[name] = str(state.get(f"{name}_at", ""))
         change = state.get("log")
         if change is not None:
             if not isinstance(change, dict):
-                raise ProgramFailed('"log" in "state" is an object with "from" and "entries"')
+                raise ProgramFailed('"log" in "state" must be an object with the keys "from" and "entries"')
             self._log.replace(change.get("from"), change.get("entries"))
-            if change["from"] > self._log.first_index + len(self._log.entries):  # nothing follows its snapshot
+            if change["from"] > self._log.first_index + len(self._log.entries):  # no entries after the snapshot
                 self._log.begin_after(change["from"] - 1)
             self.log = self._log.entries
 

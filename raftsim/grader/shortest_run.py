@@ -1,7 +1,8 @@
-"""Finds the shortest run in which an implementation still breaks the same rule, and explains it.
+"""Find the shortest run in which an implementation still violates the same invariant, and record it.
 
-Faults are left out one by one, and the network becomes calm if that changes nothing. The last run is recorded: its
-faults in words, the line of the user's code behind the failure, and the event in the trace.
+The search removes faults one at a time, and disables any message faults that aren't needed to reproduce the failure.
+The recording of the final run includes a description of its faults, the line of the user's code that caused the
+failure, and the corresponding trace event.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from typing import Any, Final, TextIO
 
 from raftsim import __version__
 from raftsim.check.ddmin import ddmin
-from raftsim.grader.cluster import Places
+from raftsim.grader.cluster import SourceLocator
 from raftsim.grader.contract import Raft
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import Implementation
@@ -33,19 +34,22 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
-MOST_CALLS: Final = 200_000  # of the user's code in one search; a usual run has less than a thousand
-MOST_CALLS_OF_LAB: Final = 50_000  # which take longer
-TRIES: Final = 4  # of a smaller plan
-LAST_PRINTED: Final = 10  # lines
-MOST_LINES: Final = 3  # of the calls that led to a place
+MAX_CALLS: Final = 200_000  # limit on calls into the user's code per search; a typical run makes fewer than 1,000
+MAX_LAB_CALLS: Final = 50_000  # calls into a lab solution are slower
+TRIES: Final = 4  # number of variants to try for each smaller plan
+LAST_PRINTED: Final = 10  # number of output lines to keep
+MAX_FRAMES: Final = 3  # maximum number of stack frames in a source location
 
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """A run. `steps`: its faults, each with its time in seconds. `event`: the number of the last one that matters.
+    """A recorded run.
 
-    `place` is the line of the user's code behind a violation, and the calls that led to it; `code` is its text. Both
-    are empty if they are not known. `printed`: the code's last lines, unless all of them went to an output.
+    `steps` lists the faults with their times in seconds. `event` is the number of the last relevant event.
+
+    `place` is the location in the user's code that caused the violation, including its callers, and `code` is the
+    source of that line. Both are empty if the location is unknown. `printed` holds the last lines that the code
+    printed. It's empty if the output was streamed instead.
     """
 
     ending: Ending
@@ -57,7 +61,7 @@ class Recorded:
 
 
 class Search:
-    """The search for the shortest run of `seed`. `progress` is called with the number of runs."""
+    """A search for the shortest failing run of `seed`. `progress` is called with the number of runs so far."""
 
     def __init__(self, user: Implementation, seed: int, options: Options, progress: Callable[[int], None]) -> None:
         self._user = user
@@ -66,35 +70,36 @@ class Search:
         self._progress = progress
         self.runs = 0
         self._calls = 0
-        self._found: Plan
+        self._best: Plan
 
     def shortest(self, plan: Plan, rule: str) -> Plan:
-        """The smallest part of `plan` that was found to break the same rule."""
-        self._found = plan
-        self._fails(plan, rule)  # leaves out the faults after the failure
-        if not self._fails(Plan(self._found.faults), rule):
-            for part in ("loss", "duplicate", "late", "echo", "stall"):
-                calmer = replace(self._found, **{part: getattr(Plan(()), part)})
-                if calmer != self._found:
-                    self._fails(calmer, rule)
-        ddmin(self._found.faults, lambda faults: self._fails(replace(self._found, faults=tuple(faults)), rule))
-        return self._found
+        """Return the smallest subset of `plan` found that still violates `rule`."""
+        self._best = plan
+        self._fails(plan, rule)  # drops the faults that come after the failure
+        if not self._fails(Plan(self._best.faults), rule):
+            for setting in ("loss", "duplicate", "late", "echo", "stall"):
+                simpler = replace(self._best, **{setting: getattr(Plan(()), setting)})
+                if simpler != self._best:
+                    self._fails(simpler, rule)
+        ddmin(self._best.faults, lambda faults: self._fails(replace(self._best, faults=tuple(faults)), rule))
+        return self._best
 
     def _fails(self, plan: Plan, rule: str) -> bool:
-        """Whether the rule is broken by this plan, which is then the one that was found.
+        """Return whether `plan` violates `rule`, and if so, keep it as the best plan so far.
 
-        Without a fault all random numbers after it have other uses, so the same failure may need another luck.
+        Removing a fault shifts all later random draws, so it may take a different variant to reproduce the same
+        failure.
         """
-        for luck in range(plan.luck, plan.luck + TRIES):
-            if self._calls >= (MOST_CALLS_OF_LAB if self._user.is_lab else MOST_CALLS):
+        for variant in range(plan.variant, plan.variant + TRIES):
+            if self._calls >= (MAX_LAB_CALLS if self._user.is_lab else MAX_CALLS):
                 return False
             self.runs += 1
             self._progress(self.runs)
-            tried = replace(plan, luck=luck)
-            ending = Run(self._user, self._seed, self._options, tried).play()
+            candidate = replace(plan, variant=variant)
+            ending = Run(self._user, self._seed, self._options, candidate).play()
             self._calls += ending.calls
             if ending.violation is not None and ending.violation.invariant == rule:
-                self._found = ending.plan
+                self._best = ending.plan
                 return True
         return False
 
@@ -108,20 +113,19 @@ def record(
     source: str = "",
     output: TextIO | None = None,
 ) -> Recorded:
-    """Play a run and write its trace. The user's code prints to `output`, with time and server.
+    """Simulate a run and write its trace.
 
-    `source` stands in the trace in place of the file of a scenario.
-
-    Raises OSError if the trace cannot be written.
+    Anything that the user's code prints goes to `output`, prefixed with the time and the server name. `source` is
+    recorded in the trace header instead of a scenario file. Raises OSError if the trace can't be written.
     """
     names = options.names(seed)
-    witness = _Witness()
-    places = _KnownPlaces(user)
+    observer = _FailureObserver()
+    places = _StackLocator(user)
     ids = {name: name for name in names}
     rules = [rule.name for rule in invariants(user.facts)]
     with TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)) as writer:
-        run = witness.run = Run(places.user, seed, options, plan, observers=[writer, witness.observe], places=places)
-        printed = _Prefixed(output, run)
+        run = observer.run = Run(places.user, seed, options, plan, observers=[writer, observer.observe], places=places)
+        printed = _PrefixedOutput(output, run)
         ending = run.play(printed)
         if ending.violation:
             verdict = "violated"
@@ -129,22 +133,22 @@ def record(
         else:
             verdict = "unknown" if ending.undecided else "pass"
             reason = ending.undecided
-        writer.end(verdict, reason, run.judges.judged)
-    line = re.match(r"(.*?):(\d+)", witness.place)
-    steps = [(record.time, sentence(record, Names(ids))) for record in highlights(witness.faults)]
+        writer.end(verdict, reason, run.judges.first_checked)
+    line = re.match(r"(.*?):(\d+)", observer.place)
+    steps = [(record.time, sentence(record, Names(ids))) for record in highlights(observer.faults)]
     steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]
     return Recorded(
         ending,
         (*steps,),
-        place=witness.place,
+        place=observer.place,
         code=linecache.getline(str(Path(user.file).with_name(line[1])), int(line[2])).strip() if line else "",
-        event=witness.event or witness.events,
+        event=observer.event or observer.events,
         printed=() if output else (*printed.last,),
     )
 
 
-class _Witness:
-    """Observes a run: its faults, and the event and the line of code at which a rule was broken."""
+class _FailureObserver:
+    """Observes a run to collect its faults, and the event and source location at which an invariant was violated."""
 
     def __init__(self) -> None:
         self.run: Run
@@ -154,7 +158,7 @@ class _Witness:
         self.place = ""
 
     def observe(self, event: Event) -> None:
-        """Called after the checkers have seen the event."""
+        """Handle an event after the checkers have seen it."""
         self.events += 1
         if self.event:
             return
@@ -167,14 +171,17 @@ class _Witness:
                 self.place = self.run.world.hosts[event.node].place
 
 
-class _KnownPlaces(Places):
-    """Finds places by the stack. `user` is the implementation with a class that notes each change of a fact."""
+class _StackLocator(SourceLocator):
+    """Finds source locations by inspecting the stack.
+
+    `user` is a copy of the implementation whose class is instrumented to record where each fact changes.
+    """
 
     def __init__(self, user: Implementation) -> None:
         self._changed: dict[tuple[int, str], str] = {}
-        self.user = replace(user, make=self._watched(user.make)) if isinstance(user.make, type) else user
+        self.user = replace(user, make=self._instrumented(user.make)) if isinstance(user.make, type) else user
 
-    def calling(self) -> str:
+    def current_location(self) -> str:
         frame: Any = sys._getframe(1)
         lines = []
         last = ""
@@ -185,38 +192,38 @@ class _KnownPlaces(Places):
                 lines.append(f"{file}{frame.f_lineno} in {frame.f_code.co_name}")
                 last = path
             frame = frame.f_back
-        return ", called from ".join(lines[:MOST_LINES])
+        return ", called from ".join(lines[:MAX_FRAMES])
 
-    def changed(self, node: Raft | None, fact: str) -> str:
+    def last_change(self, node: Raft | None, fact: str) -> str:
         return node.places.get(fact, "") if isinstance(node, ProgramRaft) else self._changed.get((id(node), fact), "")
 
-    def _watched(self, kind: Any) -> Any:
-        fact_of = {name: fact for fact, names in NAMES.items() for name in names}
+    def _instrumented(self, raft_class: Any) -> Any:
+        fact_by_attribute = {name: fact for fact, names in NAMES.items() for name in names}
 
-        def note(raft: object, name: str, value: object) -> None:
-            if name in fact_of:
-                self._changed[id(raft), fact_of[name]] = self.calling()
-            kind.__setattr__(raft, name, value)
+        def record_change(raft: object, name: str, value: object) -> None:
+            if name in fact_by_attribute:
+                self._changed[id(raft), fact_by_attribute[name]] = self.current_location()
+            raft_class.__setattr__(raft, name, value)
 
-        names = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
-        return type(kind.__name__, (kind,), {**names, "__setattr__": note})
+        names = {name: getattr(raft_class, name) for name in ("__module__", "__qualname__", "__doc__")}
+        return type(raft_class.__name__, (raft_class,), {**names, "__setattr__": record_change})
 
 
-class _Prefixed(StringIO):
-    """Writes each line with the time and the server that prints it, and keeps the `last` ones."""
+class _PrefixedOutput(StringIO):
+    """A stream that prefixes each line with the time and the server name. `last` holds the most recent lines."""
 
     def __init__(self, output: TextIO | None, run: Run) -> None:
         super().__init__()
         self._output = output
         self._run = run
-        self._begins = True
+        self._at_line_start = True
         self.last: deque[str] = deque(maxlen=LAST_PRINTED)
 
     def write(self, text: str) -> int:
         for line in text.splitlines(keepends=True):
-            prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.calling}  " if self._begins else ""
+            prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.running_server}  " if self._at_line_start else ""
             self.last.append((prefix or self.last.pop()) + line.rstrip("\n").expandtabs(4))
             if self._output is not None:
                 self._output.write(prefix + line)
-            self._begins = line.endswith("\n")
+            self._at_line_start = line.endswith("\n")
         return len(text)

@@ -1,4 +1,4 @@
-"""The kinds of Nomad objects that raftsim doesn't have, such as jobs, and what the API and the CLI say about them."""
+"""Describe the Nomad objects that raftsim doesn't support, such as jobs, and how the API and CLI respond to them."""
 
 from __future__ import annotations
 
@@ -11,18 +11,22 @@ _READ_COMMANDS: Final = ("", "get", "info", "inspect", "list", "policy", "status
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Absent:
-    """A kind of Nomad object that raftsim doesn't have. Paths are under /v1/, and a trailing slash means a subtree."""
+class AbsentKind:
+    """A kind of Nomad object that raftsim doesn't support.
+
+    Paths are relative to /v1/. A path with a trailing slash matches its whole subtree.
+    """
 
     name: str
-    commands: tuple[str, ...] = ()  # the first words of Nomad's commands for these objects
+    commands: tuple[str, ...] = ()  # prefixes of the Nomad commands that work with these objects
     list_paths: tuple[str, ...] = ()
     item_paths: tuple[str, ...] = ()
-    singular: str = ""  # what Nomad's errors call one object
-    empty_message: str = ""  # what Nomad's command prints for an empty list
-    not_found_message: str = ""  # what it prints for an unknown name, which replaces {}
-    built_in: Mapping[str, str] = field(default_factory=dict)  # descriptions of the objects that every cluster has
-    index: int = 0  # the index of the last change, as an empty Nomad cluster reports it
+    singular: str = ""  # the singular noun that Nomad uses in error messages
+    empty_message: str = ""  # what the Nomad command prints when the list is empty
+    not_found_message: str = ""  # what the Nomad command prints for an unknown name, with {} as the placeholder
+    # Descriptions of the objects that every Nomad cluster has, keyed by name.
+    built_in: Mapping[str, str] = field(default_factory=dict)
+    index: int = 0  # the index that an empty Nomad cluster reports for the last change
     has_uuids: bool = False  # objects are identified by UUID, so Nomad validates the `prefix` parameter
     list_accepts_writes: bool = False  # Nomad accepts methods other than GET at `list_paths`
     enterprise: bool = False  # only Nomad Enterprise has these objects
@@ -33,15 +37,15 @@ class Absent:
 
 
 class CommandResult(NamedTuple):
-    """What the CLI prints for a Nomad command that raftsim doesn't have."""
+    """The CLI's output for a Nomad command that raftsim doesn't support."""
 
     message: str
     exit_code: int
-    only_on_raftsim: bool  # the message describes raftsim's servers, and may be wrong for a real Nomad cluster
+    only_on_raftsim: bool  # the message is true of raftsim, but may be wrong for a real Nomad cluster
 
 
 ABSENT: Final = (
-    Absent(
+    AbsentKind(
         name="jobs",
         commands=("job", "run", "plan", "stop", "start", "init", "inspect", "validate", "action"),
         list_paths=("jobs", "jobs/statuses"),
@@ -51,7 +55,7 @@ ABSENT: Final = (
         not_found_message='No job(s) with prefix or ID "{}" found',
         list_accepts_writes=True,
     ),
-    Absent(
+    AbsentKind(
         name="evaluations",
         commands=("eval",),
         list_paths=("evaluations",),
@@ -61,7 +65,7 @@ ABSENT: Final = (
         not_found_message='No evaluation(s) with prefix or id "{}" found',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="deployments",
         commands=("deployment",),
         list_paths=("deployments",),
@@ -71,7 +75,7 @@ ABSENT: Final = (
         not_found_message='Error retrieving deployment: Deployment ID "{}" matched no deployments',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="allocations",
         commands=("alloc", "exec", "logs", "fs"),
         list_paths=("allocations",),
@@ -80,7 +84,7 @@ ABSENT: Final = (
         not_found_message='No allocation(s) with prefix or id "{}" found',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="services",
         commands=("service",),
         list_paths=("services",),
@@ -90,7 +94,7 @@ ABSENT: Final = (
         not_found_message='Error listing service registrations: No service registrations with prefix "{}" found',
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="plugins",
         commands=("plugin",),
         list_paths=("plugins",),
@@ -99,7 +103,7 @@ ABSENT: Final = (
         empty_message="Container Storage Interface\nNo CSI plugins",
         not_found_message='Error listing plugins: no plugins with prefix or ID "{}" found',
     ),
-    Absent(
+    AbsentKind(
         name="volumes",
         commands=("volume",),
         list_paths=("volumes",),
@@ -108,7 +112,7 @@ ABSENT: Final = (
         empty_message="Dynamic Host Volumes\nNo dynamic host volumes\n\nContainer Storage Interface\nNo CSI volumes",
         not_found_message='Error listing volumes: no volumes with prefix or ID "{}" found',
     ),
-    Absent(
+    AbsentKind(
         name="node pools",
         commands=("node pool",),
         list_paths=("node/pools",),
@@ -118,7 +122,7 @@ ABSENT: Final = (
         built_in={"all": "Node pool with all nodes in the cluster.", "default": "Default node pool."},
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="client nodes",
         commands=("node", "client-config", "operator client-state"),
         list_paths=("nodes",),
@@ -128,7 +132,7 @@ ABSENT: Final = (
         not_found_message='No node(s) with prefix "{}" found',
         has_uuids=True,
     ),
-    Absent(
+    AbsentKind(
         name="scaling policies",
         commands=("scaling",),
         list_paths=("scaling/policies",),
@@ -137,7 +141,7 @@ ABSENT: Final = (
         empty_message="No policies found",
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="auth methods",
         commands=("acl auth-method",),
         list_paths=("acl/auth-methods",),
@@ -146,7 +150,7 @@ ABSENT: Final = (
         empty_message="No ACL auth methods found",
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="binding rules",
         commands=("acl binding-rule",),
         list_paths=("acl/binding-rules",),
@@ -155,21 +159,21 @@ ABSENT: Final = (
         empty_message="No ACL binding rules found",
         index=1,
     ),
-    Absent(
+    AbsentKind(
         name="auth methods",
         commands=("login", "logout"),
         not_found_message="Must specify an auth method name, no default found",
     ),
-    Absent(name="schedulers", item_paths=("agent/schedulers", "agent/schedulers/config")),
-    Absent(name="debug archives", commands=("operator debug",)),
-    Absent(name="profiles of Go", item_paths=("agent/pprof/",)),
-    Absent(name="job files", commands=("fmt",)),
-    Absent(
+    AbsentKind(name="schedulers", item_paths=("agent/schedulers", "agent/schedulers/config")),
+    AbsentKind(name="debug archives", commands=("operator debug",)),
+    AbsentKind(name="Go profiles", item_paths=("agent/pprof/",)),
+    AbsentKind(name="job files", commands=("fmt",)),
+    AbsentKind(
         name="workload identities",
         commands=("setup",),
         item_paths=("operator/upgrade-check/",),
     ),
-    Absent(
+    AbsentKind(
         name="Nomad Enterprise features",
         enterprise=True,
         commands=("quota", "sentinel", "recommendation", "operator utilization"),
@@ -187,7 +191,7 @@ ABSENT: Final = (
             "operator/utilization",
         ),
     ),
-    Absent(
+    AbsentKind(
         name="Nomad Enterprise features",
         enterprise=True,
         commands=("license",),
@@ -197,7 +201,7 @@ ABSENT: Final = (
 
 
 def nomad_command(words: Sequence[str]) -> CommandResult | None:
-    """Return the result of a Nomad command that raftsim doesn't have, or None if Nomad doesn't have it either."""
+    """Return the result of an unsupported Nomad command, or None if `words` isn't a Nomad command."""
     line = " ".join(words)
     for kind in ABSENT:
         for command in kind.commands:
@@ -206,7 +210,7 @@ def nomad_command(words: Sequence[str]) -> CommandResult | None:
     return None
 
 
-def _result(kind: Absent, rest: list[str]) -> CommandResult:
+def _result(kind: AbsentKind, rest: list[str]) -> CommandResult:
     arguments = [word for word in rest if not word.startswith("-")]
     names = [word for word in arguments if word not in _READ_COMMANDS]
     if not names and kind.built_in:
@@ -218,4 +222,6 @@ def _result(kind: Absent, rest: list[str]) -> CommandResult:
     if kind.not_found_message and len(names) <= 1 and only_reads:
         name = names[0] if names else ""
         return CommandResult(kind.not_found_message.format(name), exit_code=1, only_on_raftsim=True)
-    return CommandResult(f"{kind.reason}. See what there is: raftsim help", exit_code=1, only_on_raftsim=False)
+    return CommandResult(
+        f"{kind.reason}. Run 'raftsim help' to list the available commands.", exit_code=1, only_on_raftsim=False
+    )

@@ -1,4 +1,4 @@
-"""The permissions that an endpoint can require of an ACL token. The table in `routes.py` assigns one to each route."""
+"""Define the permissions that endpoints require of an ACL token. `routes.py` assigns a requirement to each route."""
 
 from __future__ import annotations
 
@@ -17,30 +17,33 @@ from raftsim.machine.acl_policy import DESTROY, READ, SNAPSHOT_SAVE, WRITE
 
 SELF: Final = "self"
 
-Allows = Callable[[Access, HttpRequest], bool]
+AccessCheck = Callable[[Access, HttpRequest], bool]
 
 DENIED: Final = (403, "Permission denied")
-_NO_JWT: Final = "failed to parse signed token: it has not the form of a token"
+_MALFORMED_JWT: Final = "failed to parse signed token: malformed token"
 _EXPIRED: Final = "ACL token expired"
-_SELF_PROBLEM: Final = (500, f"ACL token not found or invalid workload identity: {_NO_JWT}")
+_AGENT_SELF_ERROR: Final = (500, f"ACL token not found or invalid workload identity: {_MALFORMED_JWT}")
 
 
 @dataclass(frozen=True, slots=True)
 class Requirement:
-    """`allows` None: no token is needed. `first`: the token is checked before all other parts of the request.
+    """The authorization rules for an endpoint.
 
-    `lenient`: a bad token counts as none. `malformed`, `expired`: status and text of the error for such a token.
+    `allows` decides whether a token may make the request. If it's None, no token is needed. With `first`, the token is
+    checked before anything else in the request. With `lenient`, an invalid token is treated as no token.
+
+    `malformed` and `expired` are the status code and error message to return for a malformed or expired token.
     """
 
-    allows: Allows | None
+    allows: AccessCheck | None
     first: bool = False
     lenient: bool = False
     malformed: tuple[int, str] = DENIED
     expired: tuple[int, str] = DENIED
 
 
-def by_method(otherwise: Allows, **methods: Allows) -> Requirement:
-    """A requirement for each HTTP method; `otherwise` for all other methods."""
+def by_method(otherwise: AccessCheck, **methods: AccessCheck) -> Requirement:
+    """Return a requirement that uses a separate check for each of `methods`, and `otherwise` for any other method."""
 
     def allows(access: Access, request: HttpRequest) -> bool:
         check = methods.get(request.method, otherwise)
@@ -53,15 +56,15 @@ def _management(access: Access, _: HttpRequest) -> bool:
     return access.management
 
 
-def _anybody(_: Access, __: HttpRequest) -> bool:
+def _anyone(_: Access, __: HttpRequest) -> bool:
     return True
 
 
-def _agent(level: str) -> Allows:
+def _agent(level: str) -> AccessCheck:
     return lambda access, _: access.agent(level)
 
 
-def _operator(level: str) -> Allows:
+def _operator(level: str) -> AccessCheck:
     return lambda access, _: access.operator(level)
 
 
@@ -79,19 +82,28 @@ def _own_token(access: Access, request: HttpRequest) -> bool:
 
 
 def _own_policy(access: Access, request: HttpRequest) -> bool:
-    """`self` is the list of the token's policies, and everyone may read the policy for requests without a token."""
+    """Return whether the token may read the requested policy.
+
+    Besides its own policies, any token may read `self`, which lists those policies, and the anonymous policy, which
+    applies to requests without a token.
+    """
     name = request.path.removeprefix("/v1/acl/policy/")
     return access.management or name in (SELF, ANONYMOUS) or name in access.policies
 
 
-def _variable(capability: str) -> Allows:
-    """When writing, the namespace in the body has priority over the one in the query."""
+def _variable(capability: str) -> AccessCheck:
+    """Return a check for `capability` on the requested variable.
+
+    For writes, the namespace in the body takes precedence over the one in the query string.
+    """
 
     def allows(access: Access, request: HttpRequest) -> bool:
-        space = namespace(request.query)
+        variable_namespace = namespace(request.query)
         if request.method in ("PUT", "POST"):
-            space = decode_body(request, "structs.VariableDecrypted").get("namespace") or space
-        return access.variable(space, request.path.removeprefix("/v1/var/"), capability)
+            variable_namespace = (
+                decode_body(request, "structs.VariableDecrypted").get("namespace") or variable_namespace
+            )
+        return access.variable(variable_namespace, request.path.removeprefix("/v1/var/"), capability)
 
     return allows
 
@@ -101,7 +113,7 @@ def _namespace(access: Access, request: HttpRequest) -> bool:
 
 
 def _events(access: Access, request: HttpRequest) -> bool:
-    """Every requested topic must be allowed; all topics together need a management token."""
+    """Return whether the token may read every requested topic. Subscribing to `*` requires a management token."""
     topics = [topic.partition(":")[0] for topic in request.query.get("topic", ["*"])]
     allowed: Mapping[str, bool] = {
         "Node": access.node(READ),
@@ -112,17 +124,19 @@ def _events(access: Access, request: HttpRequest) -> bool:
 
 
 NO_TOKEN: Final = Requirement(None)
-ANY_TOKEN: Final = Requirement(_anybody)  # any valid token or none: the endpoint shows only what that may see
+# Accepts any valid token, or none. The endpoint returns only what the caller is allowed to see.
+ANY_TOKEN: Final = Requirement(_anyone)
 MANAGEMENT_ONLY: Final = Requirement(_management)
-OWN_ROLE: Final = by_method(_management, GET=_anybody)  # a token sees its own roles
+OWN_ROLE: Final = by_method(_management, GET=_anyone)  # a token can read its own roles
 OWN_POLICY: Final = by_method(_management, GET=_own_policy)
-OWN_TOKEN: Final = Requirement(by_method(_management, GET=_own_token).allows, malformed=(500, _NO_JWT))
-TOKEN_SELF: Final = Requirement(_anybody, malformed=(500, _NO_JWT), expired=(500, _EXPIRED))
+OWN_TOKEN: Final = Requirement(by_method(_management, GET=_own_token).allows, malformed=(500, _MALFORMED_JWT))
+TOKEN_SELF: Final = Requirement(_anyone, malformed=(500, _MALFORMED_JWT), expired=(500, _EXPIRED))
 AGENT: Final = by_method(_agent(WRITE), GET=_agent(READ))
 AGENT_READ: Final = Requirement(_agent(READ))
-AGENT_SELF: Final = Requirement(_agent(READ), malformed=_SELF_PROBLEM)
-FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _NO_JWT), expired=(403, _EXPIRED))
-JOIN: Final = Requirement(_anybody, first=True, lenient=True)  # without the right it only adds a warning
+AGENT_SELF: Final = Requirement(_agent(READ), malformed=_AGENT_SELF_ERROR)
+FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _MALFORMED_JWT), expired=(403, _EXPIRED))
+# A caller without permission can still join, but gets a warning.
+JOIN: Final = Requirement(_anyone, first=True, lenient=True)
 NODE_READ: Final = Requirement(_node_read)
 OPERATOR: Final = by_method(_operator(WRITE), GET=_operator(READ))
 FAULTS: Final = Requirement(_operator(WRITE), first=True)

@@ -1,12 +1,13 @@
-"""Parses the `filter` parameter of list endpoints: a subset of go-bexpr over strings, numbers, and booleans.
+"""Parse the `filter` parameter of list endpoints, a subset of go-bexpr for strings, numbers, and booleans.
 
     expression = comparison | "not" expression | expression ("and" | "or") expression | "(" expression ")"
     comparison = field ("==" | "!=" | ["not"] ("contains" | "matches")) value | value ["not"] "in" field
                | field "is" ["not"] "empty"
 
-A value is "quoted", `quoted` or a bare word. After `matches` it is a regular expression. Python's take time without
-bound, so only those are accepted that try few ways to match a text.
-https://developer.hashicorp.com/nomad/api-docs#filtering
+A value is "quoted", `quoted`, or a bare word. The value after `matches` is a regular expression. Python's regular
+expressions can take unbounded time, so only patterns with limited backtracking are accepted.
+
+See https://developer.hashicorp.com/nomad/api-docs#filtering
 """
 
 from __future__ import annotations
@@ -19,14 +20,17 @@ from raftsim.http.errors import ErrorAfterAuthorization
 from raftsim.http.go_values import parse_bool, parse_uint, quote
 
 MAX_CHARS: Final = 2048
-MAX_DEPTH: Final = 32  # of parentheses and nots
-MAX_BRANCHES: Final = 3  # in a regular expression: repetitions and alternatives
+MAX_DEPTH: Final = 32  # nesting depth of parentheses and `not`
+MAX_BRANCHES: Final = 3  # the number of repetitions and alternatives in a regular expression
 
-Test = Callable[[Mapping[str, Any]], bool]
+Predicate = Callable[[Mapping[str, Any]], bool]
 
 
 class Fields(NamedTuple):
-    """The fields that an expression may use. `texts` are texts or lists of texts. `prefix` may precede each name."""
+    """The fields that an expression can refer to.
+
+    Fields in `texts` hold strings or lists of strings. Any field name can optionally start with `prefix`.
+    """
 
     texts: tuple[str, ...]
     numbers: tuple[str, ...]
@@ -37,15 +41,18 @@ class Fields(NamedTuple):
 VARIABLE: Final = Fields(
     texts=("Namespace", "Path"),
     numbers=("CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime"),
-    prefix="VariableMetadata.",  # Nomad wants it, earlier releases had only the bare names
+    prefix="VariableMetadata.",  # Nomad requires the prefix, but earlier raftsim releases accepted only bare names
 )
 _TOKEN: Final = re.compile(r'\s*(?:(==|!=|[()])|"([^"\\]*)"|`([^`]*)`|([\w/.~-]+))', re.ASCII)
 _KIND_OF_GROUP: Final = {1: "mark", 2: "quoted", 3: "quoted", 4: "word"}
 _END: Final = ("", "end")
 
 
-def request_filter(text: str, fields: Fields = VARIABLE) -> Test:
-    """The test for the parameter `filter` of a request; without one every record passes. Raises HttpError."""
+def request_filter(text: str, fields: Fields = VARIABLE) -> Predicate:
+    """Compile a request's `filter` parameter into a predicate. An empty filter matches every record.
+
+    Raises HttpError if the filter is invalid.
+    """
     if not text:
         return lambda _: True
     try:
@@ -55,158 +62,159 @@ def request_filter(text: str, fields: Fields = VARIABLE) -> Test:
         raise ErrorAfterAuthorization(400, problem) from None
 
 
-def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
-    """Compile `text` to a test for records with these fields.
+def parse_filter(text: str, fields: Fields = VARIABLE) -> Predicate:
+    """Compile `text` into a predicate for records with the given fields.
 
-    Raises ValueError with a message for the user. The test raises KeyError if a record lacks a field.
+    Raises ValueError with a user-facing message if the expression is invalid. The predicate raises KeyError if a record
+    is missing a field.
     """
     if len(text) > MAX_CHARS:
         raise ValueError(f"the expression is longer than {MAX_CHARS} characters")
     parser = _Parser(text, fields)
-    test = parser.either(0)
+    predicate = parser.parse_or(0)
     if parser.next != _END:
-        raise parser.unexpected("and, or, or the end")
-    return test
+        raise parser.unexpected('"and", "or", or the end of the expression')
+    return predicate
 
 
 class _Parser:
-    """A token is its text and its kind: "mark", "quoted", "word" or "end"."""
+    """A recursive descent parser. Each token is a (text, kind) pair, where kind is mark, quoted, word, or end."""
 
     def __init__(self, text: str, fields: Fields) -> None:
         self._text = text
         self._fields = fields
         self._position = 0
         self.next = _END
-        self._take()
+        self._advance()
 
-    def unexpected(self, wanted: str) -> ValueError:
-        found = "the end" if self.next == _END else quote(self.next[0])
-        return ValueError(f"expected {wanted}, found {found}")
+    def unexpected(self, expected: str) -> ValueError:
+        actual = "the end of the expression" if self.next == _END else quote(self.next[0])
+        return ValueError(f"expected {expected}, found {actual}")
 
-    def either(self, depth: int) -> Test:
-        tests = [self._both(depth)]
-        while self._skip("or"):
-            tests.append(self._both(depth))
-        if len(tests) == 1:
-            return tests[0]
-        return lambda record: any(test(record) for test in tests)
+    def parse_or(self, depth: int) -> Predicate:
+        predicates = [self._parse_and(depth)]
+        while self._accept("or"):
+            predicates.append(self._parse_and(depth))
+        if len(predicates) == 1:
+            return predicates[0]
+        return lambda record: any(predicate(record) for predicate in predicates)
 
-    def _both(self, depth: int) -> Test:
-        tests = [self._operand(depth)]
-        while self._skip("and"):
-            tests.append(self._operand(depth))
-        if len(tests) == 1:
-            return tests[0]
-        return lambda record: all(test(record) for test in tests)
+    def _parse_and(self, depth: int) -> Predicate:
+        predicates = [self._operand(depth)]
+        while self._accept("and"):
+            predicates.append(self._operand(depth))
+        if len(predicates) == 1:
+            return predicates[0]
+        return lambda record: all(predicate(record) for predicate in predicates)
 
-    def _operand(self, depth: int) -> Test:
+    def _operand(self, depth: int) -> Predicate:
         if depth > MAX_DEPTH:
-            raise ValueError(f"the expression is nested deeper than {MAX_DEPTH}")
-        if self._skip("not"):
+            raise ValueError(f"the expression is nested more than {MAX_DEPTH} levels deep")
+        if self._accept("not"):
             return _negated(self._operand(depth + 1))
-        if self._skip("(", "mark"):
-            test = self.either(depth + 1)
-            if not self._skip(")", "mark"):
+        if self._accept("(", "mark"):
+            predicate = self.parse_or(depth + 1)
+            if not self._accept(")", "mark"):
                 raise self.unexpected('")"')
-            return test
+            return predicate
         return self._comparison()
 
-    def _comparison(self) -> Test:
+    def _comparison(self) -> Predicate:
         first = self._value("a field or a value")
-        if self._skip("==", "mark"):
+        if self._accept("==", "mark"):
             return self._equals(first, self._value("a value"))
-        if self._skip("!=", "mark"):
+        if self._accept("!=", "mark"):
             return _negated(self._equals(first, self._value("a value")))
-        if self._skip("is"):
-            negated = self._skip("not")
-            if not self._skip("empty"):
-                raise self.unexpected("empty")
-            return _negated(self._is_empty(first), yes=negated)
-        negated = self._skip("not")
-        if self._skip("contains"):
-            return _negated(self._contains(first, self._value("a value")), yes=negated)
-        if self._skip("in"):
-            return _negated(self._contains(self._value("a field"), first), yes=negated)
-        if self._skip("matches"):
-            return _negated(self._matches(first, self._value("a regular expression")), yes=negated)
-        raise self.unexpected("==, !=, contains, matches, in or is")
+        if self._accept("is"):
+            negated = self._accept("not")
+            if not self._accept("empty"):
+                raise self.unexpected('"empty"')
+            return _negated(self._is_empty(first), negate=negated)
+        negated = self._accept("not")
+        if self._accept("contains"):
+            return _negated(self._contains(first, self._value("a value")), negate=negated)
+        if self._accept("in"):
+            return _negated(self._contains(self._value("a field"), first), negate=negated)
+        if self._accept("matches"):
+            return _negated(self._matches(first, self._value("a regular expression")), negate=negated)
+        raise self.unexpected('"==", "!=", "contains", "matches", "in", or "is"')
 
-    def _value(self, wanted: str) -> str:
+    def _value(self, expected: str) -> str:
         text, kind = self.next
         if kind not in ("quoted", "word"):
-            raise self.unexpected(wanted)
-        self._take()
+            raise self.unexpected(expected)
+        self._advance()
         return text.removeprefix(self._fields.prefix) if kind == "word" else text
 
-    def _skip(self, text: str, kind: str = "word") -> bool:
+    def _accept(self, text: str, kind: str = "word") -> bool:
         if self.next != (text, kind):
             return False
-        self._take()
+        self._advance()
         return True
 
-    def _take(self) -> None:
+    def _advance(self) -> None:
         token = _TOKEN.match(self._text, self._position)
         if token:
             self._position = token.end()
             group = token.lastindex or 1
             self.next = (token[group], _KIND_OF_GROUP[group])
         elif rest := self._text[self._position :].strip():
-            raise ValueError(f"cannot read {quote(rest[:20])}")
+            raise ValueError(f"invalid syntax at {quote(rest[:20])}")
         else:
             self.next = _END
 
-    def _equals(self, field: str, value: str) -> Test:
+    def _equals(self, field: str, value: str) -> Predicate:
         if field in self._fields.texts:
             return lambda record: bool(record[field] == value)
         if field in self._fields.booleans:
             flag = parse_bool(value)
             if flag is None:
-                raise ValueError(f"{field} is true or false, and {quote(value)} is neither")
+                raise ValueError(f"{field} must be true or false, got {quote(value)}")
             return lambda record: record[field] is flag
         if field not in self._fields.numbers:
-            raise self._no_field(field)
+            raise self._unknown_field(field)
         number = parse_uint(value)
         if isinstance(number, str):
-            raise ValueError(f"{field} is a number, and {quote(value)} is none")
+            raise ValueError(f"{field} must be a number, got {quote(value)}")
         return lambda record: bool(record[field] == number)
 
-    def _contains(self, field: str, value: str) -> Test:
+    def _contains(self, field: str, value: str) -> Predicate:
         self._check_text(field)
         return lambda record: value in record[field]
 
-    def _matches(self, field: str, text: str) -> Test:
+    def _matches(self, field: str, text: str) -> Predicate:
         self._check_text(field)
         if re.search(r"\)[*+?{]", text) or len(re.findall(r"[*+?{|]", text)) > MAX_BRANCHES:
-            few = f"at most {MAX_BRANCHES} of * + ? {{ |, none of them after a group"
-            raise ValueError(f"the expression {quote(text)} may take too long: it can have {few}")
+            advice = f"use at most {MAX_BRANCHES} of the operators * + ? {{ |, and don't repeat a group"
+            raise ValueError(f"the regular expression {quote(text)} could be too slow: {advice}")
         try:
             search = re.compile(text).search
         except (re.error, OverflowError, RecursionError) as error:
-            raise ValueError(f"{quote(text)} is no regular expression: {error}") from None
+            raise ValueError(f"invalid regular expression {quote(text)}: {error}") from None
         return lambda record: any(search(value) for value in _texts(record[field]))
 
-    def _is_empty(self, field: str) -> Test:
+    def _is_empty(self, field: str) -> Predicate:
         self._check_text(field)
         return lambda record: not record[field]
 
     def _check_text(self, field: str) -> None:
         if field in self._fields.numbers:
-            raise ValueError(f"{field} is a number: only == and != are for it")
+            raise ValueError(f"{field} is a number, so it supports only == and !=")
         if field in self._fields.booleans:
-            raise ValueError(f"{field} is true or false: only == and != are for it")
+            raise ValueError(f"{field} is a boolean, so it supports only == and !=")
         if field not in self._fields.texts:
-            raise self._no_field(field)
+            raise self._unknown_field(field)
 
-    def _no_field(self, field: str) -> ValueError:
-        known = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
-        return ValueError(f"there is no field {quote(field)}: use one of {', '.join(known)}")
+    def _unknown_field(self, field: str) -> ValueError:
+        field_names = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
+        return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(field_names)})")
 
 
 def _texts(value: str | list[str]) -> list[str]:
     return [value] if isinstance(value, str) else value
 
 
-def _negated(test: Test, *, yes: bool = True) -> Test:
-    if not yes:
-        return test
-    return lambda record: not test(record)
+def _negated(predicate: Predicate, *, negate: bool = True) -> Predicate:
+    if not negate:
+        return predicate
+    return lambda record: not predicate(record)

@@ -1,4 +1,4 @@
-"""Lets a handler send requests to the Raft node, written as a generator: `outcome = yield request`."""
+"""Support handlers written as generators, which query the Raft node with `outcome = yield request`."""
 
 from __future__ import annotations
 
@@ -7,58 +7,61 @@ from dataclasses import dataclass
 from functools import partial, wraps
 from typing import Any
 
-from raftsim.http.outcome_errors import failure
-from raftsim.http.request_response import Answer, NodeRequest
+from raftsim.http.outcome_errors import failure_response
+from raftsim.http.request_response import HandlerResult, NodeRequest
 from raftsim.server import requests
 from raftsim.server.requests import OK, Outcome, Request
 
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """A request whose handler gets every outcome, failures too."""
+    """Wraps a request so that the handler receives its outcome even if it fails."""
 
     request: Request
 
 
 @dataclass(frozen=True, slots=True)
-class Newer:
-    """A request that earlier releases do not know, and the one to send while the cluster has such servers."""
+class WithFallback:
+    """A request that earlier releases don't support, with a fallback to send while any server is still running one."""
 
     request: Request
     older: Request
 
 
-Steps = Generator[Request | Attempt | Newer, Outcome, Answer]
+Steps = Generator[Request | Attempt | WithFallback, Outcome, HandlerResult]
 
 
-def asks(handler: Callable[..., Steps]) -> Callable[..., Answer]:
-    """Lets a handler ask the node with `outcome = yield request`, as often as it needs, and return its response."""
+def node_handler(handler: Callable[..., Steps]) -> Callable[..., HandlerResult]:
+    """Turn a generator function into a handler.
+
+    The generator can query the node any number of times with `outcome = yield request`, and then returns its response.
+    """
 
     @wraps(handler)
-    def begin(*args: Any) -> Answer:
+    def start(*args: Any) -> HandlerResult:
         return _next(handler(*args), None)
 
-    return begin
+    return start
 
 
-def _next(steps: Steps, outcome: Outcome | None) -> Answer:
+def _next(steps: Steps, outcome: Outcome | None) -> HandlerResult:
     try:
-        asked = steps.send(outcome)  # type: ignore[arg-type]  # None begins a generator
-    except StopIteration as end:
-        answer: Answer = end.value
-        return answer
+        request = steps.send(outcome)  # type: ignore[arg-type]  # None starts the generator
+    except StopIteration as stop:
+        result: HandlerResult = stop.value
+        return result
     resume = partial(_next, steps)
-    if isinstance(asked, Attempt):
-        return NodeRequest(asked.request, resume, renders_failures=True)
-    if isinstance(asked, Newer):
-        return NodeRequest(asked.request, resume, older=asked.older)
-    return NodeRequest(asked, resume)
+    if isinstance(request, Attempt):
+        return NodeRequest(request.request, resume, renders_failures=True)
+    if isinstance(request, WithFallback):
+        return NodeRequest(request.request, resume, older=request.older)
+    return NodeRequest(request, resume)
 
 
-def rendered(asked: NodeRequest, outcome: Outcome) -> Answer:
-    """The next answer to an HTTP request after the node answered with `outcome`."""
-    if asked.older is not None and outcome.reason == requests.TOO_OLD:
-        return NodeRequest(asked.older, asked.render)
-    if asked.renders_failures or outcome.kind == OK:
-        return asked.render(outcome)
-    return failure(outcome)
+def render_outcome(pending: NodeRequest, outcome: Outcome) -> HandlerResult:
+    """Resume a handler with the node's `outcome`, and return its next result."""
+    if pending.older is not None and outcome.reason == requests.TOO_OLD:
+        return NodeRequest(pending.older, pending.render)
+    if pending.renders_failures or outcome.kind == OK:
+        return pending.render(outcome)
+    return failure_response(outcome)

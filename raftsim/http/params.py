@@ -1,6 +1,6 @@
-"""Checks the parameters that most endpoints share, and builds the consistency headers of reads.
+"""Validate the parameters that most endpoints share, and build the consistency headers for reads.
 
-These are the method, `region`, `namespace`, `cas`, and the read parameters such as `stale` and `per_page`.
+This covers the HTTP method, `region`, `namespace`, `cas`, and read parameters such as `stale` and `per_page`.
 """
 
 from __future__ import annotations
@@ -26,18 +26,25 @@ def namespace(query: Query) -> str:
     return query.first("namespace") or "default"
 
 
-def is_own_region(query: Query, facts: ServerInfo) -> bool:
-    return query.first("region") in ("", facts.region)
+def is_own_region(query: Query, info: ServerInfo) -> bool:
+    return query.first("region") in ("", info.region)
 
 
-def check_region(query: Query, facts: ServerInfo) -> None:
-    """Call it after all other checks of parameters and before the node is asked: Nomad reports errors in this order."""
-    if not is_own_region(query, facts):
+def check_region(query: Query, info: ServerInfo) -> None:
+    """Raise HttpError if the request is for another region.
+
+    To report errors in the same order as Nomad, call this after validating the other parameters and before querying the
+    node.
+    """
+    if not is_own_region(query, info):
         raise HttpError(500, NO_PATH_TO_REGION)
 
 
 def check_and_set(query: Query, problem: str = "Error parsing cas value") -> int | None:
-    """The `cas` parameter: a change needs this present index. None without one. Raises HttpError 400."""
+    """Return the `cas` parameter, or None if it's missing. A write succeeds only if the current index matches it.
+
+    Raises HttpError 400 if the value is invalid.
+    """
     if "cas" not in query:
         return None
     text = query.first("cas")
@@ -47,7 +54,8 @@ def check_and_set(query: Query, problem: str = "Error parsing cas value") -> int
     return cas
 
 
-NEVER_MS: Final = ((1 << 63) - 1) // 1_000_000  # the longest time in Go: this server never heard of a leader
+# Go's maximum duration, which is reported if this server has never heard from a leader.
+NEVER_MS: Final = ((1 << 63) - 1) // 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,13 +64,13 @@ class ReadParams:
     prefix: str
     filter: str
     next_token: str
-    per_page: int  # 0 or less: everything
-    index: int  # the client has seen the state of this index; 0: do not wait
-    wait_s: float  # for a newer state; 0 or less: blocking_queries.MAX_WAIT_S
+    per_page: int  # 0 or less means no limit
+    index: int  # the latest index that the client has seen; 0 means don't block
+    wait_s: float  # how long to wait for a newer state; 0 or less means blocking_queries.MAX_WAIT_S
 
 
 def read_params(query: Query) -> ReadParams:
-    """Raises HttpError 400, for the first mistake in the order of Nomad's checks."""
+    """Parse the read parameters. Raises HttpError 400 for the first invalid one, in the order Nomad checks them."""
     stale = _stale(query)
     per_page = parse_int(query.first("per_page") or "0", bits=32)
     if isinstance(per_page, str):
@@ -84,25 +92,28 @@ def read_params(query: Query) -> ReadParams:
     )
 
 
-def regional_params(request: HttpRequest, facts: ServerInfo) -> ReadParams:
-    """`read_params` and then `check_region`, for an endpoint with no other check between them."""
+def regional_params(request: HttpRequest, info: ServerInfo) -> ReadParams:
+    """Call `read_params` and then `check_region`, for endpoints that have nothing to check in between."""
     params = read_params(request.query)
-    check_region(request.query, facts)
+    check_region(request.query, info)
     return params
 
 
-def consistency_headers(index: int, params: ReadParams, facts: ServerInfo) -> dict[str, str]:
-    """A read that is not stale was confirmed by the leader, so its last contact is 0 ms ago."""
-    known = True
+def consistency_headers(index: int, params: ReadParams, info: ServerInfo) -> dict[str, str]:
+    """Return the consistency headers for a read.
+
+    The leader confirms every non-stale read, so those reads report a last contact of 0 ms.
+    """
+    known_leader = True
     contact_ms = 0
     if params.stale:
-        status = facts.node.status()
-        known = status["leader"] is not None
+        status = info.node.status()
+        known_leader = status["leader"] is not None
         seconds = status["last_contact_s"]
         contact_ms = NEVER_MS if seconds is None else int(seconds * 1000)
     return {
         "X-Nomad-Index": str(index),
-        "X-Nomad-Knownleader": "true" if known else "false",
+        "X-Nomad-Knownleader": "true" if known_leader else "false",
         "X-Nomad-Lastcontact": str(contact_ms),
     }
 

@@ -1,7 +1,7 @@
-"""Forwards a request with a `region` parameter to a server in that region.
+"""Forward a request with a `region` parameter to a server in that region.
 
-The header `Via` says that a request was forwarded, so no server forwards it again. Otherwise, the request would
-loop when the servers disagree about their regions.
+Forwarded requests carry a `Via` header and are never forwarded a second time. Otherwise, a request could loop when
+servers disagree about which region they're in.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections.abc import AsyncGenerator
 from typing import TYPE_CHECKING, Final
 
 from raftsim.http.errors import HttpError
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead
 from raftsim.http.server_interface import OtherRegion, ServerInfo
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from aiohttp import ClientResponse, ClientSession
 
 CONNECT_S: Final = 5.0
-_FORWARDED_PREFIXES: Final = (  # all others are about the agent that is asked
+_FORWARDED_PREFIXES: Final = (  # all other paths refer to the agent that receives the request
     "/v1/acl/",
     "/v1/agent/health",
     "/v1/agent/monitor",
@@ -33,7 +33,7 @@ _FORWARDED_PREFIXES: Final = (  # all others are about the agent that is asked
 )
 _VIA: Final = "1.1 raftsim"
 _ENDLESS: Final = ("/v1/agent/monitor", "/v1/event/stream")
-# Headers about one connection or its encoding, and those that each server adds itself.
+# Drop headers that apply to a single connection or its encoding, and headers that each server adds itself.
 _DROPPED_REQUEST_HEADERS: Final = {
     "accept-encoding",
     "connection",
@@ -56,17 +56,19 @@ _DROPPED_RESPONSE_HEADERS: Final = {
 }
 
 
-def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | None:
-    """The response of another region that this server knows; None if the request is not for one."""
+def forwarded(request: HttpRequest, info: ServerInfo) -> BackgroundResponse | None:
+    """Forward a request to another known region and return its response, or None if no forwarding applies."""
     region = request.query.first("region")
-    if region in ("", facts.region) or not request.raw_path.startswith(_FORWARDED_PREFIXES):
+    if region in ("", info.region) or not request.raw_path.startswith(_FORWARDED_PREFIXES):
         return None
-    if _VIA in request.headers.get("via", ""):  # it was forwarded already
+    if _VIA in request.headers.get("via", ""):  # already forwarded
         return None
-    other = facts.regions.get(region)
-    if other is None:
+    other_region = info.regions.get(region)
+    if other_region is None:
         return None
-    return BackgroundResponse(lambda _: _forward(request, other), stale=True, endless=request.raw_path in _ENDLESS)
+    return BackgroundResponse(
+        lambda _: _forward(request, other_region), stale=True, endless=request.raw_path in _ENDLESS
+    )
 
 
 async def _forward(
@@ -78,16 +80,16 @@ async def _forward(
     async with ClientSession(timeout=timeout) as session:
         try:
             response = await _first_response(session, request, region)
-            whole = response.status != 200 or "Content-Length" in response.headers
-            body = await response.read() if whole else b""
-        except ClientError:  # the connection was lost after the request was sent, so a write may have been done
-            yield failure(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
+            is_buffered = response.status != 200 or "Content-Length" in response.headers
+            body = await response.read() if is_buffered else b""
+        except ClientError:  # The connection was lost after the request was sent, so a write may have taken effect.
+            yield failure_response(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
             return
         async with response:
             headers = {
-                name: text for name, text in response.headers.items() if name.lower() not in _DROPPED_RESPONSE_HEADERS
+                name: value for name, value in response.headers.items() if name.lower() not in _DROPPED_RESPONSE_HEADERS
             }
-            if whole:
+            if is_buffered:
                 yield HttpResponse(response.status, headers, body)
                 return
             yield ResponseHead(headers)
@@ -96,15 +98,15 @@ async def _forward(
 
 
 async def _first_response(session: ClientSession, request: HttpRequest, region: OtherRegion) -> ClientResponse:
-    """The response of the first server that accepts a connection. Raises HttpError if there is none."""
+    """Return the response from the first server that accepts a connection. Raises HttpError if none does."""
     from aiohttp import ClientConnectorError, ConnectionTimeoutError
     from yarl import URL
 
-    headers = {name: text for name, text in request.headers.items() if name.lower() not in _DROPPED_REQUEST_HEADERS}
+    headers = {name: value for name, value in request.headers.items() if name.lower() not in _DROPPED_REQUEST_HEADERS}
     headers["Via"] = ", ".join(filter(None, (request.headers.get("via"), _VIA)))
-    reasons = []
+    errors = []
     for url in region.urls:
-        secured = url.startswith("https:")
+        uses_tls = url.startswith("https:")
         try:
             return await session.request(
                 request.method,
@@ -112,9 +114,9 @@ async def _first_response(session: ClientSession, request: HttpRequest, region: 
                 headers=headers,
                 data=request.upload.pieces() if request.upload else request.body or None,
                 allow_redirects=False,
-                ssl=region.tls() if secured else True,
-                server_hostname=region.server_name if secured else None,
+                ssl=region.tls() if uses_tls else True,
+                server_hostname=region.server_name if uses_tls else None,
             )
         except (ClientConnectorError, ConnectionTimeoutError) as error:
-            reasons.append(str(error))
-    raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(reasons)}")
+            errors.append(str(error))
+    raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(errors)}")

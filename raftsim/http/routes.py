@@ -1,4 +1,4 @@
-"""The table that maps each path to its handler, and the matching rules, which follow Go's ServeMux."""
+"""Map each path to its handler, using the same matching rules as Go's ServeMux."""
 
 from __future__ import annotations
 
@@ -41,16 +41,17 @@ from raftsim.http.errors import HttpError
 from raftsim.http.params import require_method
 from raftsim.http.query import unescape
 from raftsim.http.region_forwarding import forwarded
-from raftsim.http.request_response import Answer, Handler, HttpRequest, HttpResponse, text_response
+from raftsim.http.request_response import Handler, HandlerResult, HttpRequest, HttpResponse, text_response
 from raftsim.http.server_interface import ServerInfo
 
 Segments = tuple[str | None, ...]
 
 
 class Route(NamedTuple):
-    """An endpoint. `methods` are separated by spaces, and any other method gets status 405.
+    """An endpoint. `methods` is a space-separated list, and any other method gets a 405 response.
 
-    If `methods` is empty, the handler checks the method itself, because Nomad's errors differ between endpoints.
+    If `methods` is empty, the handler checks the method itself, because Nomad's error differs from endpoint to
+    endpoint.
     """
 
     methods: str
@@ -58,34 +59,35 @@ class Route(NamedTuple):
     handler: Handler
 
 
-ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
-    variables.PREFIX: Route("", needs.VARIABLE, variables.one_variable),  # the first subtree is found soonest
+ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its whole subtree
+    # Subtrees are tried in order, so the first one matches fastest.
+    variables.PREFIX: Route("", needs.VARIABLE, variables.handle_variable),
     "/v1/vars": Route("GET", needs.ANY_TOKEN, variables.list_variables),
-    "/ui/": Route("GET HEAD", needs.NO_TOKEN, cluster_page.page),  # the requests of the page have a token
+    "/ui/": Route("GET HEAD", needs.NO_TOKEN, cluster_page.page),  # the page's own API requests carry a token
     "/.well-known/jwks.json": Route("GET", needs.NO_TOKEN, keyring.signing_keys),
     "/v1/acl/bootstrap": Route("PUT POST", needs.NO_TOKEN, acl_bootstrap.bootstrap),
     "/v1/acl/policies": Route("GET", needs.ANY_TOKEN, acl_policies.list_policies),
-    acl_policies.PREFIX: Route("", needs.OWN_POLICY, acl_policies.one_policy),
+    acl_policies.PREFIX: Route("", needs.OWN_POLICY, acl_policies.handle_policy),
     "/v1/acl/role": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_roles.create_role),
-    acl_roles.ROLE_PREFIX: Route("", needs.OWN_ROLE, acl_roles.one_role),
+    acl_roles.ROLE_PREFIX: Route("", needs.OWN_ROLE, acl_roles.handle_role),
     "/v1/acl/roles": Route("GET", needs.ANY_TOKEN, acl_roles.list_roles),
     "/v1/acl/token": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_tokens.create),
-    acl_tokens.PREFIX: Route("", needs.OWN_TOKEN, acl_tokens.one_token),
+    acl_tokens.PREFIX: Route("", needs.OWN_TOKEN, acl_tokens.handle_token),
     "/v1/acl/token/onetime": Route("PUT POST", needs.ANY_TOKEN, acl_one_time_tokens.create_one_time),
     "/v1/acl/token/onetime/exchange": Route("PUT POST", needs.NO_TOKEN, acl_one_time_tokens.exchange),
-    "/v1/acl/token/self": Route("GET", needs.TOKEN_SELF, acl_tokens.own),
+    "/v1/acl/token/self": Route("GET", needs.TOKEN_SELF, acl_tokens.token_self),
     "/v1/acl/tokens": Route("GET", needs.MANAGEMENT_ONLY, acl_tokens.list_tokens),
     "/v1/agent/force-leave": Route("PUT POST", needs.FORCE_LEAVE, agent_join.force_leave),
     "/v1/agent/health": Route("GET", needs.NO_TOKEN, agent.health),
     "/v1/agent/join": Route("PUT POST", needs.JOIN, agent_join.join),
     "/v1/agent/members": Route("GET", needs.NODE_READ, agent.members),
     "/v1/agent/monitor": Route("", needs.AGENT_READ, log_monitor.monitor),
-    "/v1/agent/self": Route("GET", needs.AGENT_SELF, agent.about_self),
+    "/v1/agent/self": Route("GET", needs.AGENT_SELF, agent.agent_self),
     "/v1/agent/servers": Route("GET PUT POST", needs.AGENT, agent.servers),
     "/v1/event/stream": Route("GET", needs.EVENTS, event_stream.event_stream),
     "/v1/metrics": Route("GET", needs.NO_TOKEN, metrics.metrics),
-    "/v1/namespace": Route("PUT POST", needs.MANAGEMENT_ONLY, namespaces.one_namespace),
-    namespaces.NAMESPACE: Route("GET PUT POST DELETE", needs.NAMESPACE, namespaces.one_namespace),
+    "/v1/namespace": Route("PUT POST", needs.MANAGEMENT_ONLY, namespaces.handle_namespace),
+    namespaces.NAMESPACE: Route("GET PUT POST DELETE", needs.NAMESPACE, namespaces.handle_namespace),
     "/v1/namespaces": Route("GET", needs.ANY_TOKEN, namespaces.list_namespaces),
     "/v1/operator/autopilot/configuration": Route("", needs.OPERATOR, operator_autopilot.autopilot),
     "/v1/operator/autopilot/health": Route("", needs.OPERATOR, operator_autopilot.health),
@@ -99,35 +101,35 @@ ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
     "/v1/raftsim/fault": Route("GET PUT", needs.FAULTS, faults.fault),
     "/v1/raftsim/fault/link": Route("GET PUT", needs.FAULTS, faults.link_fault),
     "/v1/raftsim/members": Route("GET PUT", needs.MANAGEMENT_ONLY, membership.members),
-    # These two are needed before the first token exists. They contain no secrets and no variables.
+    # These two are needed before the first token exists. Neither exposes any secrets or variables.
     "/v1/raftsim/openapi.json": Route("GET", needs.NO_TOKEN, openapi.openapi),
     "/v1/raftsim/status": Route("GET", needs.NO_TOKEN, status.status),
     "/v1/regions": Route("GET", needs.NO_TOKEN, status.regions),
     "/v1/status/leader": Route("GET", needs.NO_TOKEN, status.leader),
     "/v1/status/peers": Route("GET", needs.NO_TOKEN, status.peers),
-    "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.nothing_to_do),
-    "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.nothing_to_do),
+    "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.no_op),
+    "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.no_op),
     **{
         path: Route("", needs.NODE_READ if path == "/v1/nodes" else needs.MANAGEMENT_ONLY, handler)
         for path, handler in nomad_stubs.absent_routes()
     },
 }
-# Methods that pages of other sites may use (CORS).
+# The methods that are allowed in cross-origin requests (CORS).
 _CORS_METHODS: Final = {"/v1/vars": ("HEAD", "GET"), variables.PREFIX: ("HEAD", "GET", "PUT", "DELETE")}
 
 
 def _segments(path: str) -> Segments:
-    """Each segment is decoded alone, so an encoded slash never separates segments."""
+    """Split a path and decode each segment separately, so that an encoded slash never acts as a separator."""
     return tuple(unescape(segment) for segment in path.split("/"))
 
 
 def _wrapped_handler(path: str, route: Route) -> Handler:
-    """The handler of `route` with the check of the method, authorization and CORS headers."""
+    """Wrap the route's handler with method checking, authorization, and CORS headers."""
     methods = route.methods.split()
 
-    def checked(request: HttpRequest, facts: ServerInfo) -> Answer:
+    def checked(request: HttpRequest, info: ServerInfo) -> HandlerResult:
         require_method(request, *methods)
-        return route.handler(request, facts)
+        return route.handler(request, info)
 
     handler = guarded(route.requirement, checked if methods else route.handler)
     return with_cors(handler, *_CORS_METHODS[path]) if path in _CORS_METHODS else handler
@@ -143,8 +145,8 @@ _EXACT: Final = {_segments(path): handler for path, handler in _GUARDED_EXACT.it
 _SUBTREES: Final = {_segments(prefix.removesuffix("/")): handler for prefix, handler in _GUARDED_SUBTREES}
 
 
-def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
-    """Find the handler of `request` and call it."""
+def handle(request: HttpRequest, info: ServerInfo) -> HandlerResult:
+    """Find and call the handler for `request`."""
     handler = _match_plain_path(request.raw_path)
     if handler is None:
         if request.path == "/":
@@ -159,21 +161,21 @@ def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
     if handler is None:
         return HttpResponse(404)
     try:
-        if request.query and (response := forwarded(request, facts)):
+        if request.query and (response := forwarded(request, info)):
             return response
-        return handler(request, facts)
+        return handler(request, info)
     except HttpError as error:
         return text_response(error.status, error.text)
 
 
 def upload_limit(method: str, target: str) -> int:
-    """The maximum size of an uploaded body, which the handler reads while it arrives; 0: the request is no upload."""
-    uploads = method in snapshot.UPLOADS and target.partition("?")[0] == snapshot.PATH
-    return snapshot.MAX_UPLOAD_BYTES if uploads else 0
+    """Return the maximum body size for an upload that the handler streams, or 0 if the request isn't an upload."""
+    is_upload = method in snapshot.UPLOADS and target.partition("?")[0] == snapshot.PATH
+    return snapshot.MAX_UPLOAD_BYTES if is_upload else 0
 
 
 def _match_plain_path(path: str) -> Handler | None:
-    """The fast way for the usual path, which is clean and not encoded. None: the path needs a closer look."""
+    """Quickly look up the handler for a clean, unencoded path. Returns None if a full lookup is needed."""
     if "//" in path or "/." in path or "%" in path:
         return None
     handler = _GUARDED_EXACT.get(path)
@@ -186,7 +188,7 @@ def _match_plain_path(path: str) -> Handler | None:
 
 
 def clean_path(path: str) -> str:
-    """`path` without empty, `.` and `..` segments; a slash at the end stays."""
+    """Remove empty segments from `path`, and resolve `.` and `..`. A trailing slash is preserved."""
     clean: list[str] = []
     for segment in path.split("/"):
         if segment == "..":

@@ -1,4 +1,7 @@
-"""The inputs of a recommendation: the cluster, and the latencies of its messages and writes, as text or measured."""
+"""The inputs for a timeout recommendation: the cluster's size, and its message and write latencies.
+
+Latencies are either parsed from command-line options or measured on a running cluster.
+"""
 
 from __future__ import annotations
 
@@ -9,19 +12,19 @@ from typing import Any, Final
 from raftsim.agent.config_values import parse_duration
 from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
 
-MOST_S: Final = 1.0  # of one message or write: a slower one is a fault, and not to be planned for
-LONGEST_PAUSE_S: Final = 60.0
+MAX_LATENCY_S: Final = 1.0  # a message or write that's slower than this is a fault, not something to plan for
+MAX_PAUSE_S: Final = 60.0
 SERVERS: Final = range(2, 26)
-ENOUGH: Final = 20  # round trips that are enough to measure a network
+MIN_SAMPLES: Final = 20  # minimum number of round trips needed to measure a network
 
 
 class NoAdvice(ValueError):
-    """There is no recommendation for these inputs; the message says why, in one sentence."""
+    """Raised when no recommendation is possible for the inputs. The message explains why in one sentence."""
 
 
 @dataclass(frozen=True, slots=True)
 class Latency:
-    """The latency of one way. `fast_s` and `slow_s` are the limits of its usual values."""
+    """A one-way latency distribution. `fast_s` and `slow_s` bound its typical values."""
 
     delay: Delay
     mean_s: float
@@ -30,10 +33,12 @@ class Latency:
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
-    """`failed` servers are down, the leader among them. A leader that is silent for `pause_s` shall keep its role.
+class Requirements:
+    """The cluster and conditions to recommend timeouts for.
 
-    `write_s`: the shortest and the longest usual time of a durable write. Raises NoAdvice for an impossible cluster.
+    `failed` is the number of servers that are down, including the leader. A leader must be able to pause for `pause_s`
+    without losing leadership. `write_s` is the typical range of durable write latencies. Raises NoAdvice if the values
+    are invalid.
     """
 
     servers: int
@@ -44,103 +49,109 @@ class Wanted:
 
     def __post_init__(self) -> None:
         if self.servers not in SERVERS:
-            raise NoAdvice(f"advice is for {SERVERS[0]} to {SERVERS[-1]} servers, not for {self.servers}")
+            raise NoAdvice(f"the cluster must have {SERVERS[0]} to {SERVERS[-1]} servers, got {self.servers}")
         if self.failed < 1:
-            raise NoAdvice("at least one server has failed, or there is no election")
+            raise NoAdvice(f"at least one server must fail to trigger an election, got {self.failed}")
         if 2 * (self.servers - self.failed) <= self.servers:
-            raise NoAdvice(f"with {self.failed} of {self.servers} servers failed, nobody can be elected")
-        if not 0 <= self.pause_s <= LONGEST_PAUSE_S:
-            raise NoAdvice(f"the pause must be from 0 to {LONGEST_PAUSE_S:g} s")
+            raise NoAdvice(f"no leader can be elected with {self.failed} of {self.servers} servers down")
+        if not 0 <= self.pause_s <= MAX_PAUSE_S:
+            raise NoAdvice(f"the pause must be between 0 and {MAX_PAUSE_S:g} s, got {self.pause_s:g} s")
 
 
 def parse_latency(text: str) -> Latency:
-    """`2ms`, `1ms..4ms` (uniform) or `p50=2ms,p99=9ms` (a long tail). Raises NoAdvice."""
+    """Parse a latency such as `2ms`, `1ms..4ms` (uniform), or `p50=2ms,p99=9ms` (long tail). Raises NoAdvice."""
     if text.startswith("p50="):
         median, comma, p99 = text.removeprefix("p50=").partition(",p99=")
         if not comma:
-            raise NoAdvice(f"a latency with p50 needs a p99 too, as in p50=2ms,p99=9ms, got {text!r}")
+            raise NoAdvice(f"a latency with p50 also needs p99, as in p50=2ms,p99=9ms, got {text!r}")
         return long_tail(_duration("latency", median), _duration("latency", p99))
     fast_s, slow_s = parse_span("latency", text)
     if fast_s <= 0:
-        raise NoAdvice("a latency must be more than nothing")
+        raise NoAdvice(f"the latency must be greater than zero, got {text!r}")
     return Latency(Uniform(fast_s, slow_s), (fast_s + slow_s) / 2, fast_s, slow_s)
 
 
-def parse_span(what: str, text: str) -> tuple[float, float]:
-    """`2ms` or `1ms..4ms`, in seconds. Raises NoAdvice."""
+def parse_span(option: str, text: str) -> tuple[float, float]:
+    """Parse `2ms` or `1ms..4ms` into a range in seconds. Raises NoAdvice.
+
+    `option` is the name of the command-line option, for use in error messages.
+    """
     first, dots, last = text.partition("..")
-    least_s = _duration(what, first)
-    most_s = _duration(what, last) if dots else least_s
-    if least_s > most_s:
-        raise NoAdvice(f"the {what} {text} ends before it begins")
-    return least_s, most_s
+    min_s = _duration(option, first)
+    max_s = _duration(option, last) if dots else min_s
+    if min_s > max_s:
+        raise NoAdvice(f"the -{option} range must have its lower bound first, got {text!r}")
+    return min_s, max_s
 
 
 def parse_pause(text: str) -> float:
-    """Seconds. Raises NoAdvice."""
+    """Parse a pause duration into seconds. Raises NoAdvice."""
     try:
         return parse_duration(text)
     except ValueError as error:
-        raise NoAdvice(f"the pause is {error}") from None
+        raise NoAdvice(f"the -pause value is {error}") from None
 
 
 def long_tail(median_s: float, p99_s: float) -> Latency:
-    """Raises NoAdvice."""
-    if not 0 < median_s <= p99_s <= MOST_S:
-        raise NoAdvice(f"a latency needs 0 < p50 <= p99 <= {MOST_S:g} s")
+    """Create a long-tailed latency from its median and 99th percentile. Raises NoAdvice if they're out of range."""
+    if not 0 < median_s <= p99_s <= MAX_LATENCY_S:
+        raise NoAdvice(f"the latency must satisfy 0 < p50 <= p99 <= {MAX_LATENCY_S:g} s")
     deviation = log(p99_s / median_s) / Z99
     return Latency(LongTail(median_s, p99_s), median_s * exp(deviation**2 / 2), median_s**2 / p99_s, p99_s)
 
 
-def _duration(what: str, text: str) -> float:
+def _duration(option: str, text: str) -> float:
     try:
         seconds = parse_duration(text)
     except ValueError as error:
-        raise NoAdvice(f"the {what} is {error}") from None
-    if seconds > MOST_S:
-        raise NoAdvice(f"a {what} of more than {MOST_S:g} s is no {what} to plan for")
+        raise NoAdvice(f"the -{option} value is {error}") from None
+    if seconds > MAX_LATENCY_S:
+        raise NoAdvice(f"the -{option} value can't be more than {MAX_LATENCY_S:g} s, got {text!r}")
     return seconds
 
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """The measurements of a leader. `samples`: round trips to the slowest follower; `longest_s`: the longest of all
-    times.
+    """The latencies that a leader has measured.
+
+    `samples` is the highest number of round trips measured to any one follower. `longest_s` is the longest round trip
+    or disk sync.
     """
 
     server: str
     voters: int
     samples: int
-    latency: Latency | None  # None: too few samples
+    latency: Latency | None  # None if there are too few samples
     write_s: tuple[float, float]
     longest_s: float
 
 
-def measured(status: dict[str, Any]) -> Measured:
-    """Read the measurements in a leader's status. One way is half of a round trip to the slowest follower that answers.
+def read_measurements(status: dict[str, Any]) -> Measured:
+    """Extract the measurements from a leader's status.
 
-    Raises KeyError or TypeError for a value that is no status, NoAdvice when the measurements are of no use.
+    The one-way latency is half the round trip to the slowest responsive follower. Raises KeyError or TypeError if
+    `status` is malformed, and NoAdvice if the measurements are unusable.
     """
     trips = [_seconds(times) for times in status["measured"]["round_trips"] if times["count"]]
-    enough = [times for times in trips if times["count"] >= ENOUGH]
+    well_sampled = [times for times in trips if times["count"] >= MIN_SAMPLES]
     latency = None
-    if enough:
-        slowest = max(enough, key=lambda times: times["p99"])
+    if well_sampled:
+        slowest = max(well_sampled, key=lambda times: times["p99"])
         tail = long_tail(slowest["median"] / 2, slowest["p99"] / 2)
         latency = replace(tail, fast_s=slowest["min"] / 2)
     write_s = (0.0, 0.0)
-    kinds = trips
+    all_times = trips
     if status["measured"]["syncs"]["count"]:
         syncs = _seconds(status["measured"]["syncs"])
-        write_s = syncs["min"], 2 * syncs["median"] - syncs["min"]  # around the median
-        kinds = [*trips, syncs]
+        write_s = syncs["min"], 2 * syncs["median"] - syncs["min"]  # centered on the median
+        all_times = [*trips, syncs]
     return Measured(
         server=status["name"],
         voters=sum(server["voter"] for server in status["configuration"]["servers"]),
         samples=round(max((times["count"] for times in trips), default=0)),
         latency=latency,
         write_s=write_s,
-        longest_s=max((times["max"] for times in kinds), default=0.0),
+        longest_s=max((times["max"] for times in all_times), default=0.0),
     )
 
 

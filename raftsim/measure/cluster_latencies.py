@@ -1,4 +1,4 @@
-"""Queries the leader of a running cluster for the latencies it has measured."""
+"""Query the leader of a running cluster for the latencies it has measured."""
 
 from __future__ import annotations
 
@@ -8,32 +8,32 @@ from typing import Final
 
 from raftsim.api_client.client import ApiError, Client, record, reported
 from raftsim.measure.advice_inputs import (
-    ENOUGH,
+    MIN_SAMPLES,
     Measured,
-    measured,
+    read_measurements,
 )
 
 PATIENCE_S: Final = 15.0
-LOOK_AGAIN_S: Final = 0.2
+POLL_INTERVAL_S: Final = 0.2
 
 
 def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
-    """The latencies that the leader has measured. Waits until it has enough samples. Raises Failure."""
+    """Return the leader's measured latencies, waiting until it has enough samples. Raises Failure."""
     end = time.monotonic() + PATIENCE_S
     with reported("Error measuring the cluster"):
         while True:
             try:
-                leader = measured(record(client.read("/v1/raftsim/status", leader="true")))
+                leader = read_measurements(record(client.read("/v1/raftsim/status", leader="true")))
             except (KeyError, TypeError) as error:
-                raise ApiError(f"the answer is not the status of a raftsim server: {error!r}") from error
+                raise ApiError(f"the response isn't a raftsim server status: {error!r}") from error
             if leader.voters == 1:
-                raise ApiError(f"{leader.server} is the only server with a vote: it needs no election timeouts")
+                raise ApiError(f"{leader.server} is the only voter, so there are no election timeouts to tune")
             if leader.latency is not None:
                 return leader
             if time.monotonic() > end:
                 raise ApiError(
-                    f"the leader, {leader.server}, has measured {leader.samples} round trips;"
-                    f" {ENOUGH} to one follower are needed"
+                    f"not enough samples: the leader, {leader.server}, has measured {leader.samples} of the "
+                    f"{MIN_SAMPLES} round trips needed to a single follower"
                 )
-            show(f"{leader.server} has measured {leader.samples} of {ENOUGH} round trips")
-            time.sleep(LOOK_AGAIN_S)
+            show(f"{leader.server} has measured {leader.samples} of {MIN_SAMPLES} round trips")
+            time.sleep(POLL_INTERVAL_S)

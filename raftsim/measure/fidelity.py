@@ -1,7 +1,7 @@
-"""Compares the simulator with real servers: runs a scenario on both, and measures outages, elections and messages.
+"""Compare the simulator with live servers by running a scenario on both and measuring outages, elections, and messages.
 
-Both clusters have the same network, disks and clients. Real processes also need CPU time, which the simulator does not
-model: it matters little beside message delays of some milliseconds, but a lot on a busy machine.
+Both clusters use the same network, disk, and client settings. Live processes also use CPU time, which the simulator
+doesn't model. That's negligible next to message delays of a few milliseconds, but it matters a lot on a busy machine.
 """
 
 from __future__ import annotations
@@ -29,16 +29,20 @@ from raftsim.trace.events import DELIVER, Event
 if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
 
-GROUP: Final = "fidelity"  # the name of the group of clients
-NETWORK: Final = Network(NetworkModel(Uniform(0.004, 0.006)), given=("delay",))  # for scenarios that set no network
+GROUP: Final = "fidelity"  # name of the client group
+# The default for scenarios that don't configure a network.
+NETWORK: Final = Network(NetworkModel(Uniform(0.004, 0.006)), given=("delay",))
 DISKS: Final = Disks(given=("sync",))
-MOMENT_S: Final = 1.0
+SETTLE_S: Final = 1.0
 CLIENTS: Final = ClientGroup(GROUP, count=8, mix=Mix("fidelity/", gets=0, cas=0, deletes=0), rate=100.0)
 
 
 @dataclass(frozen=True, slots=True)
 class Figures:
-    """The measurements of one run: the longest time between two responses, the leaders seen, messages per response."""
+    """The measurements from one run.
+
+    These are the longest gap between responses, the number of leaders seen, and the number of messages per response.
+    """
 
     outage_s: float
     elections: float
@@ -47,52 +51,53 @@ class Figures:
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The passed runs of one scenario, simulated and live."""
+    """The passing simulated and live runs of one scenario."""
 
     name: str
     simulated: tuple[Figures, ...]
     live: tuple[Figures, ...]
-    failures: tuple[str, ...]  # reasons of the runs that did not pass
+    failures: tuple[str, ...]  # the reason for each run that didn't pass
 
     def medians(self, figure: str) -> tuple[float, float]:
-        """The medians of the simulated and of the live runs. `figure` is a field of Figures."""
+        """Return the simulated and live medians of `figure`, which is the name of a Figures field."""
         simulated = [getattr(figures, figure) for figures in self.simulated]
         live = [getattr(figures, figure) for figures in self.live]
         return median(simulated), median(live)
 
     def ratio(self, figure: str) -> float:
-        """The greater median divided by the smaller one."""
-        least, most = sorted(self.medians(figure))
-        if least:
-            return most / least
-        return 1.0 if most == least else float("inf")
+        """Return the larger median divided by the smaller one."""
+        smaller, larger = sorted(self.medians(figure))
+        if smaller:
+            return larger / smaller
+        return 1.0 if larger == smaller else float("inf")
 
 
 class NotCompared(Exception):
-    """No simulated or no live run has passed; the message gives the last reason."""
+    """Raised when all the simulated runs or all the live runs failed. The message gives the last failure's reason."""
 
 
-def compare(scenario: Scenario, seeds: Sequence[int], slack: float, tell: Callable[[str], None]) -> Comparison:
-    """Run the scenario with each seed, simulated and live.
+def compare(scenario: Scenario, seeds: Sequence[int], slack: float, progress: Callable[[str], None]) -> Comparison:
+    """Run the scenario with each seed, both simulated and live.
 
-    `tell` receives a line before each live run. Raises NotCompared.
+    `progress` is called with a status message before each live run. Raises NotCompared.
     """
-    alike = measurable(scenario)
+    comparable = measurable(scenario)
     failures: list[str] = []
-    simulated = _passed((_simulated(alike, seed) for seed in seeds), failures)
+    simulated = _passed((_simulated(comparable, seed) for seed in seeds), failures)
     live = []
     for number, seed in enumerate(seeds, 1):
-        tell(f"{scenario.name}: live run {number} of {len(seeds)}")
-        live += _passed([_live(alike, seed, slack)], failures)
+        progress(f"{scenario.name}: live run {number} of {len(seeds)}")
+        live += _passed([_live(comparable, seed, slack)], failures)
     if not simulated or not live:
         raise NotCompared(f"{scenario.name}: {failures[-1]}")
     return Comparison(scenario.name, tuple(simulated), tuple(live), tuple(failures))
 
 
 def measurable(scenario: Scenario) -> Scenario:
-    """The scenario with a network, disks and clients that are the same in both runs.
+    """Return a copy of the scenario that uses the same network, disks, and clients in both modes.
 
-    The clients write all the time, so the logs are hardly ever equal: `until: {converged: true}` becomes a short pause.
+    The clients write continuously, so the logs are almost never identical. `until: {converged: true}` is therefore
+    replaced with a short wait.
     """
     return replace(
         scenario,
@@ -108,20 +113,21 @@ def _without_converging(action: Action) -> Action:
         return action
     others = tuple(clause for clause in action.condition.clauses if not isinstance(clause, Converged))
     if not others:
-        return Run(MOMENT_S, ())
+        return Run(SETTLE_S, ())
     return replace(action, condition=replace(action.condition, clauses=others))
 
 
 def longest_outage(history: Iterable[Operation]) -> float:
-    """The longest time between two responses.
+    """Return the longest gap between two responses.
 
-    Clients stop while a scenario checks a history, and continue under new names, so each shift is measured by itself.
+    Clients stop while a scenario checks a history and then resume under new names, so each period is measured
+    separately.
     """
-    answers: dict[str, list[float]] = {}
+    response_times: dict[str, list[float]] = {}
     for operation in history:
         if operation.returned is not None:
-            answers.setdefault(operation.process.rpartition("-")[0], []).append(operation.returned)
-    gaps = (after - before for times in answers.values() for before, after in pairwise(sorted(times)))
+            response_times.setdefault(operation.process.rpartition("-")[0], []).append(operation.returned)
+    gaps = (after - before for times in response_times.values() for before, after in pairwise(sorted(times)))
     return max(gaps, default=0.0)
 
 
@@ -150,9 +156,9 @@ def _passed(runs: Iterable[tuple[Report, int]], failures: list[str]) -> list[Fig
     figures = []
     for report, messages in runs:
         history = report.histories.get(GROUP, [])
-        answers = sum(operation.returned is not None for operation in history)
-        if report.verdict != PASS or not answers:
-            failures.append(report.reason or "clients had no answer")
+        responses = sum(operation.returned is not None for operation in history)
+        if report.verdict != PASS or not responses:
+            failures.append(report.reason or "the clients received no responses")
         else:
-            figures.append(Figures(longest_outage(history), report.elections, messages / answers))
+            figures.append(Figures(longest_outage(history), report.elections, messages / responses))
     return figures

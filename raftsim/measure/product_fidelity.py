@@ -1,4 +1,4 @@
-"""Runs a scenario on a product's real servers and on simulated servers that model them, and summarizes each run."""
+"""Run a scenario on a product's live servers and on simulated servers that model them, and summarize each run."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from functools import partial
 from typing import Final
 
 from raftsim.measure.fidelity import CLIENTS, GROUP, longest_outage
-from raftsim.scenario.language.load import drawn
+from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.live.on_product import as_simulated, slack_of
 from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.runner import Tell, play_live, run
@@ -22,12 +22,16 @@ from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Look
 from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
 from raftsim.server.faults.message_match import Comparison as NumberComparison
 
-FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # a write costs the products far more CPU time
+FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # real products use far more CPU time per write
 
 
 @dataclass(frozen=True, slots=True)
-class Course:
-    """One run. `leaders`: in their order. `lost`: whether an acknowledged write is lost, None if unchecked."""
+class RunSummary:
+    """A summary of one run.
+
+    `leaders` lists the leaders in order. `lost` is whether an acknowledged write was lost, or None if that wasn't
+    checked.
+    """
 
     verdict: str
     reason: str
@@ -37,77 +41,91 @@ class Course:
 
 
 @dataclass(frozen=True, slots=True)
-class _Whole:
-    """Stands for `converged`, since the logs are hardly ever equal while clients write."""
+class _AllCaughtUp:
+    """A substitute for `converged`, because the logs are almost never identical while clients are writing."""
 
-    def holds(self, view: View) -> bool:
+    def holds(self, view: ObservedState) -> bool:
         leader = view.leader() or ""
-        return OneLeader(()).holds(view) and view.is_whole() and {*view.members(leader)} <= {leader, *view.followers()}
+        return (
+            OneLeader(()).holds(view)
+            and view.all_caught_up()
+            and {*view.members(leader)} <= {leader, *view.followers()}
+        )
 
 
-def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course]:
-    """The simulated and the real run of a scenario on its product. Clients write all the time."""
-    scenario = replace(drawn(scenario, seed), varies={}, on=scenario.on)
+def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, RunSummary]:
+    """Run a scenario in the simulator and on its product, with clients writing continuously. Return both summaries."""
+    scenario = replace(resolve_vary(scenario, seed), varies={}, on=scenario.on)
     checks = [check for condition in scenario.expect for check in condition.final_checks]
     expect = scenario.expect
     if not any(isinstance(check, Durable) for check in checks):
         expect = (*expect, Condition("{acked: present}", 0, (), final_checks=(Durable(),)))
-    # A pause counts between two answers, so the clients get some before the first step and after the last.
-    answered = Condition("{the clients have answers}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),))
-    served = Step(0, GROUP, Until(answered, DEFAULT_WITHIN_S, None))
-    alike = replace(
+    # Downtime is measured between two responses, so wait for a few responses before the first step and after the last.
+    has_responses = Condition(
+        "{the clients have received responses}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),)
+    )
+    wait_for_responses = Step(0, GROUP, Until(has_responses, DEFAULT_WITHIN_S, None))
+    comparable = replace(
         scenario,
-        steps=(served, *(replace(step, action=_whole_for_converged(step.action)) for step in scenario.steps), served),
+        steps=(
+            wait_for_responses,
+            *(replace(step, action=_replace_converged(step.action)) for step in scenario.steps),
+            wait_for_responses,
+        ),
         clients=(*scenario.clients, FEW_CLIENTS),
         expect=expect,
     )
-    model = as_simulated(alike)
+    model = as_simulated(comparable)
     target = SimTarget(model, seed, digested=False)
     target.slack = slack * slack_of(scenario.on)
-    return _course(partial(run, model, target, seed)), _course(partial(play_live, alike, seed, slack))
+    return _summarize(partial(run, model, target, seed)), _summarize(partial(play_live, comparable, seed, slack))
 
 
-def _whole_for_converged(action: Action) -> Action:
+def _replace_converged(action: Action) -> Action:
     if not isinstance(action, Until):
         return action
-    clauses = tuple(_Whole() if isinstance(clause, Converged) else clause for clause in action.condition.clauses)
+    clauses = tuple(_AllCaughtUp() if isinstance(clause, Converged) else clause for clause in action.condition.clauses)
     return replace(action, condition=replace(action.condition, clauses=clauses))
 
 
-def _course(play: Callable[[Tell, Look], Report]) -> Course:
+def _summarize(play: Callable[[Tell, Look], Report]) -> RunSummary:
     leaders: list[str] = []
 
-    def look(_now_s: float, _line: int, view: View) -> None:
+    def observe(_now_s: float, _line: int, view: ObservedState) -> None:
         if (leader := view.leader()) and [leader] != leaders[-1:]:
             leaders.append(leader)
 
-    report = play(lambda _: None, look)
+    report = play(lambda _: None, observe)
     lost = None
     if report.judge == DURABILITY:
         lost = True
     elif report.verdict == PASS:
         lost = False
     pause_s = longest_outage(report.histories.get(GROUP, []))
-    return Course(report.verdict, report.problem, tuple(leaders), pause_s, lost)
+    return RunSummary(report.verdict, report.problem, tuple(leaders), pause_s, lost)
 
 
 @dataclass(frozen=True, slots=True)
 class ProductComparison:
-    """`courses` has the runs by world, "simulated" or "real". `failures` has the world and seed of each failed one."""
+    """The results of comparing a product with its model.
 
-    courses: dict[str, list[Course]]
-    failures: list[tuple[str, int, Course]]
+    `runs` holds the runs for each mode, "simulated" or "real". `failures` holds each failed run with its mode and
+    seed.
+    """
+
+    runs: dict[str, list[RunSummary]]
+    failures: list[tuple[str, int, RunSummary]]
 
 
 def compare_with_product(
     scenario: Scenario, seeds: Sequence[int], slack: float, show_progress: Callable[[str], None]
 ) -> ProductComparison:
-    """Run a scenario with each seed, on simulated servers and on its product's real servers."""
+    """Run a scenario with each seed, both in the simulator and on its product's live servers."""
     comparison = ProductComparison({"simulated": [], "real": []}, [])
     for number, seed in enumerate(seeds, 1):
         show_progress(f"{scenario.name} on {scenario.cluster.product.name}: run {number} of {len(seeds)}")
-        for world, course in zip(comparison.courses, courses(scenario, seed, slack), strict=True):
-            comparison.courses[world].append(course)
-            if course.reason:
-                comparison.failures.append((world, seed, course))
+        for mode, summary in zip(comparison.runs, run_both(scenario, seed, slack), strict=True):
+            comparison.runs[mode].append(summary)
+            if summary.reason:
+                comparison.failures.append((mode, seed, summary))
     return comparison

@@ -1,7 +1,8 @@
-"""Compares ranges of election timeouts: failover time, split votes, and tolerated pauses.
+"""Compare election timeout ranges by failover time, split vote rate, and the longest pause they tolerate.
 
-Rule of thumb (dissertation 9.3): a range of 10 to 20 times the latency. Short timeouts replace a leader soon, but
-elections split, and a pause of a server or of the network already looks like its death; long ones the other way round.
+The rule of thumb (dissertation 9.3) is a range of 10 to 20 times the latency. Short timeouts replace a failed leader
+quickly, but they cause more split votes and make a brief server or network pause look like a failure. Long timeouts
+have the opposite tradeoff.
 """
 
 from __future__ import annotations
@@ -16,18 +17,20 @@ from random import Random
 from statistics import fmean, pstdev
 from typing import Final
 
-from raftsim.measure.advice_inputs import NoAdvice, Wanted
+from raftsim.measure.advice_inputs import NoAdvice, Requirements
 from raftsim.measure.published.election_formula import Timing
 from raftsim.measure.published.election_trial import Election, elect
 from raftsim.measure.published.experiment_result import curve
 
-SPLIT: Final = 0.2  # the largest acceptable share of split votes
-TIMES_LATENCY: Final = 10
-HEARTBEATS: Final = 5  # in the shortest election timeout
-SHORTEST: Final = 3  # times the time it takes to hear of a candidate: with less, elections may split for ever
-BEFORE: Final = 4  # rows before the recommended one
-AFTER: Final = 2  # rows after it
-AGREES: Final = 0.1  # the tolerated difference from the closed form, beside chance
+MAX_SPLIT_RATE: Final = 0.2  # the highest acceptable split vote rate
+LATENCY_FACTOR: Final = 10
+HEARTBEATS: Final = 5  # number of heartbeats per minimum election timeout
+# The shortest timeout to simulate, as a multiple of the time it takes to hear from a candidate. With anything shorter,
+# elections may split indefinitely.
+MIN_WINDOWS: Final = 3
+ROWS_BEFORE: Final = 4  # number of rows to show before the recommended one
+ROWS_AFTER: Final = 2  # number of rows to show after it
+TOLERANCE: Final = 0.1  # allowed relative difference from the closed form, on top of sampling error
 SIGMAS: Final = 3.5
 STEPS_S: Final = tuple(step * 10.0**power for power in range(-3, 4) for step in (1, 1.5, 2, 3, 5, 7))
 BATCH: Final = 50
@@ -35,10 +38,10 @@ BATCH: Final = 50
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """Election timeouts from `timeout_s` to twice as much, and their effects.
+    """The results for election timeouts ranging from `timeout_s` to twice that.
 
-    Failover: from the leader's death until all others have heard of the next one; `simulated_s`, `p99_s` and
-    `simulated_split` were measured in simulated failovers.
+    Failover time is measured from the leader's crash until all the other servers have heard from the new leader.
+    `simulated_s`, `p99_s`, and `simulated_split` come from simulated failovers.
     """
 
     timeout_s: float
@@ -47,8 +50,8 @@ class Row:
     failover_s: float
     simulated_s: float
     p99_s: float
-    pause_s: float  # the longest silence after which a leader still leads
-    chance: float  # the tolerated random error of the simulated mean, as a share
+    pause_s: float  # the longest that a leader can pause without losing leadership
+    sampling_error: float  # allowed sampling error, as a fraction of the simulated mean
 
     @property
     def heartbeat_s(self) -> float:
@@ -56,55 +59,56 @@ class Row:
 
     @property
     def agrees(self) -> bool:
-        """Whether simulation and closed form agree about the failover."""
-        return abs(self.simulated_s / self.failover_s - 1) <= AGREES + self.chance
+        """Whether the simulated failover time agrees with the closed form."""
+        return abs(self.simulated_s / self.failover_s - 1) <= TOLERANCE + self.sampling_error
 
 
-def timing(wanted: Wanted, timeout_s: float) -> Timing:
+def timing(requirements: Requirements, timeout_s: float) -> Timing:
     return Timing(
-        servers=wanted.servers,
-        failed=wanted.failed,
+        servers=requirements.servers,
+        failed=requirements.failed,
         timeout_min_s=timeout_s,
         timeout_max_s=2 * timeout_s,
-        latency_s=wanted.latency.mean_s,
-        write_s=fmean(wanted.write_s),
+        latency_s=requirements.latency.mean_s,
+        write_s=fmean(requirements.write_s),
         pre_vote=True,
     )
 
 
-def pause_s(wanted: Wanted, timeout_s: float) -> float:
-    """The longest silence of a leader that causes no election.
+def pause_s(requirements: Requirements, timeout_s: float) -> float:
+    """Return the longest that a leader can pause without triggering an election.
 
-    A heartbeat interval has passed when it begins, and the first heartbeat after it may travel slowly.
+    In the worst case, the pause starts a full interval after the last heartbeat, and the next heartbeat is slow to
+    arrive.
     """
-    spread_s = wanted.latency.slow_s - wanted.latency.fast_s
+    spread_s = requirements.latency.slow_s - requirements.latency.fast_s
     return max(0.0, timeout_s - timeout_s / HEARTBEATS - spread_s)
 
 
-def objection(wanted: Wanted, timeout_s: float, split: float) -> str:
-    """The reason why these timeouts are too short; "" if they are not."""
-    tolerated_s = pause_s(wanted, timeout_s)
-    if timeout_s < TIMES_LATENCY * wanted.latency.mean_s:
-        return f"the range is less than {TIMES_LATENCY} times the latency"
-    if split > SPLIT:
-        return f"{split:.0%} of the elections split"
-    if tolerated_s < wanted.pause_s:
-        return f"a leader may fall silent for {1000 * tolerated_s:.3g} ms only"
+def objection(requirements: Requirements, timeout_s: float, split: float) -> str:
+    """Explain why these timeouts are too short, or return "" if they're long enough."""
+    tolerated_s = pause_s(requirements, timeout_s)
+    if timeout_s < LATENCY_FACTOR * requirements.latency.mean_s:
+        return f"the range is less than {LATENCY_FACTOR} times the latency"
+    if split > MAX_SPLIT_RATE:
+        return f"{split:.0%} of elections end in a split vote"
+    if tolerated_s < requirements.pause_s:
+        return f"a leader can only pause for {1000 * tolerated_s:.3g} ms"
     return ""
 
 
-def elections_s(wanted: Wanted, timeout_s: float, seeds: Sequence[int]) -> list[tuple[float, bool]]:
-    """Simulate failovers. For each: the time from the leader's death on, and whether an election split."""
+def elections_s(requirements: Requirements, timeout_s: float, seeds: Sequence[int]) -> list[tuple[float, bool]]:
+    """Simulate one failover per seed. For each, return the time since the leader crashed and whether a vote split."""
     election = Election(
-        servers=wanted.servers,
-        failed=wanted.failed,
+        servers=requirements.servers,
+        failed=requirements.failed,
         unequal=False,
         timeout_min_s=timeout_s,
         timeout_max_s=2 * timeout_s,
-        delay=wanted.latency.delay,
-        write_min_s=wanted.write_s[0],
-        write_max_s=wanted.write_s[1],
-        synchronised=True,
+        delay=requirements.latency.delay,
+        write_min_s=requirements.write_s[0],
+        write_max_s=requirements.write_s[1],
+        synchronized=True,
         heard=True,
         pre_vote=True,
     )
@@ -116,13 +120,13 @@ def elections_s(wanted: Wanted, timeout_s: float, seeds: Sequence[int]) -> list[
     return elections
 
 
-def row(wanted: Wanted, timeout_s: float, trials: int, seed: int, executor: Executor) -> Row:
+def row(requirements: Requirements, timeout_s: float, trials: int, seed: int, executor: Executor) -> Row:
     batches = [range(first, min(first + BATCH, seed + trials)) for first in range(seed, seed + trials, BATCH)]
-    results = executor.map(partial(elections_s, wanted, timeout_s), batches)
+    results = executor.map(partial(elections_s, requirements, timeout_s), batches)
     outcomes = [outcome for result in results for outcome in result]
-    times_s = [took_s for took_s, _ in outcomes]
-    theory = timing(wanted, timeout_s)
-    travel_s = 2 * wanted.latency.mean_s  # the last heartbeat there, and the first of the new leader
+    times_s = [duration_s for duration_s, _ in outcomes]
+    theory = timing(requirements, timeout_s)
+    travel_s = 2 * requirements.latency.mean_s  # the old leader's last heartbeat plus the new leader's first one
     mean_s = fmean(times_s)
     return Row(
         timeout_s=timeout_s,
@@ -131,58 +135,67 @@ def row(wanted: Wanted, timeout_s: float, trials: int, seed: int, executor: Exec
         failover_s=theory.election_s + travel_s - timeout_s / HEARTBEATS / 2,
         simulated_s=mean_s,
         p99_s=curve(times_s).at(0.99),
-        pause_s=pause_s(wanted, timeout_s),
-        chance=SIGMAS * pstdev(times_s) / sqrt(trials) / mean_s,
+        pause_s=pause_s(requirements, timeout_s),
+        sampling_error=SIGMAS * pstdev(times_s) / sqrt(trials) / mean_s,
     )
 
 
 @dataclass(frozen=True, slots=True)
 class Advice:
-    """`rows` by their timeouts; `best` is the shortest one without an objection."""
+    """A recommendation. `rows` are sorted by timeout, and `best` is the shortest one that meets every requirement."""
 
-    wanted: Wanted
+    wanted: Requirements
     trials: int
     rows: tuple[Row, ...]
     best: Row
 
     @property
     def reason(self) -> str:
-        """The reason for `best`, in a sentence."""
-        text = f"the shortest timeouts with a range of {TIMES_LATENCY} times the latency"
-        text += f" and at most {SPLIT:.0%} of the elections split"
+        """An explanation of why `best` is recommended."""
+        text = f"these are the shortest timeouts that span at least {LATENCY_FACTOR} times the latency"
+        text += f" and keep the split vote rate at or below {MAX_SPLIT_RATE:.0%}"
         if self.wanted.pause_s:
-            text += f", with which a leader may fall silent for {1000 * self.wanted.pause_s:.3g} ms"
-        place = self.rows.index(self.best)
-        if place == 0:
+            text += f", while letting a leader pause for {1000 * self.wanted.pause_s:.3g} ms"
+        position = self.rows.index(self.best)
+        if position == 0:
             return text
-        shorter = self.rows[place - 1]
-        why = objection(self.wanted, shorter.timeout_s, max(shorter.split, shorter.simulated_split))
-        return f"{text}; with the next shorter ones {why}"
+        shorter = self.rows[position - 1]
+        problem = objection(self.wanted, shorter.timeout_s, max(shorter.split, shorter.simulated_split))
+        return f"{text}. With the next shorter timeouts, {problem}"
 
 
-def advise(wanted: Wanted, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]) -> Advice:
-    """Simulate `trials` failovers for each row; `progress` is called with the row's shortest timeout first.
+def advise(
+    requirements: Requirements, trials: int, seed: int, executor: Executor, progress: Callable[[float], None]
+) -> Advice:
+    """Recommend timeouts, simulating `trials` failovers for each row.
 
-    Raises NoAdvice when no timeouts are long enough.
+    `progress` is called with each row's minimum timeout before that row is simulated. Raises NoAdvice if no timeouts
+    are long enough.
     """
 
     def simulated(step_s: float) -> Row:
         progress(step_s)
-        return row(wanted, step_s, trials, seed, executor)
+        return row(requirements, step_s, trials, seed, executor)
 
-    least_s = SHORTEST * timing(wanted, inf).window_s
+    min_timeout_s = MIN_WINDOWS * timing(requirements, inf).window_s
     first = next(
-        (place for place, step_s in enumerate(STEPS_S) if not objection(wanted, step_s, timing(wanted, step_s).split)),
+        (
+            position
+            for position, step_s in enumerate(STEPS_S)
+            if not objection(requirements, step_s, timing(requirements, step_s).split)
+        ),
         len(STEPS_S),
     )
-    rows = [simulated(step_s) for step_s in STEPS_S[max(bisect_left(STEPS_S, least_s), first - BEFORE) : first]]
+    rows = [
+        simulated(step_s) for step_s in STEPS_S[max(bisect_left(STEPS_S, min_timeout_s), first - ROWS_BEFORE) : first]
+    ]
     best: Row | None = None
     for step_s in STEPS_S[first:]:
         rows.append(simulated(step_s))
-        if best is None and not objection(wanted, step_s, max(rows[-1].split, rows[-1].simulated_split)):
+        if best is None and not objection(requirements, step_s, max(rows[-1].split, rows[-1].simulated_split)):
             best = rows[-1]
-        if best is not None and len(rows) > rows.index(best) + AFTER:
+        if best is not None and len(rows) > rows.index(best) + ROWS_AFTER:
             break
     if best is None:
-        raise NoAdvice("no election timeouts are long enough for that")
-    return Advice(wanted, trials, tuple(rows), best)
+        raise NoAdvice("no election timeouts are long enough to meet these requirements")
+    return Advice(requirements, trials, tuple(rows), best)

@@ -1,7 +1,8 @@
-"""The server's side of the client protocol: passes one client's requests to the node and sends the responses.
+"""The server side of the client protocol, which passes a client's requests to the node and sends back the responses.
 
-Requests go to the node as they arrive, many in one turn. Responses are sent together at the end of each iteration of
-the event loop. A client with too many pending requests is slowed down by TCP: the server stops reading from it.
+Requests go to the node as they arrive, so a single turn can handle many of them. Responses are batched and sent at the
+end of each event loop iteration. If a client has too many pending requests, the server stops reading from it, and TCP
+applies backpressure.
 """
 
 from __future__ import annotations
@@ -18,16 +19,17 @@ from raftsim.server.requests import REFUSED, TOO_LARGE, UNKNOWN, Command, Outcom
 
 
 class ClientLink:
-    """The connection with one client. The listener calls its methods for each event of the connection."""
+    """The server's connection to one client. The inbound connection calls its methods as events occur."""
 
     def __init__(self, transport: asyncio.Transport, port: RpcPort) -> None:
         self._transport = transport
         self._service = port.service
         self._limits = port.limits
         self._time_slices = port.time_slices
-        self._waiting: dict[int, Callable[[Outcome], None]] = {}  # callbacks for the outcomes, by request number
-        self._encoding: dict[int, asyncio.Task[None]] = {}  # answers with lists, by request number
-        self._answers: list[bytes] = []  # frames to send at the end of this iteration of the loop
+        self._waiting: dict[int, Callable[[Outcome], None]] = {}  # outcome callbacks, keyed by request number
+        # Tasks that are encoding list responses, keyed by request number.
+        self._encoding: dict[int, asyncio.Task[None]] = {}
+        self._answers: list[bytes] = []  # frames to send at the end of this event loop iteration
         self._congested = False
         self._closed = False
 
@@ -36,13 +38,18 @@ class ClientLink:
         return not self._waiting and not self._answers
 
     def greet(self, payload: bytes, cluster_id: str, server_id: str) -> None:
-        """Answer the hello. Raises ProtocolViolation for a client of another cluster, after telling it the reason."""
+        """Respond to the client's hello.
+
+        If the client expects a different cluster, send it the reason and raise ProtocolViolation.
+        """
         try:
             hello = client_protocol.decode_hello(payload)
             if not isinstance(hello, ClientHello):
-                raise ProtocolViolation("a server's answer where a client's hello was expected")
+                raise ProtocolViolation("expected a client hello, got a server's handshake response")
             if hello.cluster_id not in {"", cluster_id}:
-                raise ProtocolViolation(f"it looks for cluster {hello.cluster_id!r}, this is {cluster_id!r}")
+                raise ProtocolViolation(
+                    f"the client expects cluster {hello.cluster_id!r}, but the server belongs to cluster {cluster_id!r}"
+                )
         except ProtocolViolation as violation:
             self._transport.write(client_protocol.encode_hello(Dismissal(str(violation))))
             raise
@@ -54,19 +61,19 @@ class ClientLink:
         """Pass a request to the node. Raises ProtocolViolation."""
         number, request = client_protocol.decode_request(payload)
         if number in self._waiting:
-            raise ProtocolViolation(f"request {number} is on its way already")
-        done = self._waiting[number] = partial(self._answer, number, isinstance(request, Command))
+            raise ProtocolViolation(f"request {number} is already in progress")
+        on_outcome = self._waiting[number] = partial(self._answer, number, isinstance(request, Command))
         if len(self._waiting) == self._limits.max_client_requests:
             self._transport.pause_reading()
-        self._service.client_request(request, done)
+        self._service.client_request(request, on_outcome)
 
-    def congested(self, *, yes: bool) -> None:
-        """Stop reading requests while the client does not read its responses."""
-        self._congested = yes
-        self._read_on()
+    def set_congested(self, *, congested: bool) -> None:
+        """Stop reading requests while the client isn't reading its responses."""
+        self._congested = congested
+        self._update_reading()
 
     def closed(self) -> None:
-        """The connection has ended. The node may still carry out requests of this client."""
+        """Clean up after the connection closes. The node may still execute this client's pending requests."""
         self._closed = True
         self._answers.clear()
         for task in self._encoding.values():
@@ -74,26 +81,29 @@ class ClientLink:
         if self._waiting:
             self._service.clients_gone(set(self._waiting.values()))
 
-    def _answer(self, number: int, changes: bool, outcome: Outcome) -> None:
+    def _answer(self, number: int, is_write: bool, outcome: Outcome) -> None:
         if self._closed or number not in self._waiting or number in self._encoding:
             return
-        answer = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
+        response = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
         if client_protocol.has_list(outcome.value):
-            self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(answer))
+            self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(response))
         else:
-            self._send(answer, encode_answer(answer), changes=changes)
+            self._send(response, encode_answer(response), is_write=is_write)
 
-    async def _encode(self, answer: Answer) -> None:
-        frame = await self._time_slices.run(client_protocol.encode_list(answer))
-        del self._encoding[answer.number]
-        self._send(answer, frame, changes=False)
+    async def _encode(self, response: Answer) -> None:
+        frame = await self._time_slices.run(client_protocol.encode_list(response))
+        del self._encoding[response.number]
+        self._send(response, frame, is_write=False)
 
-    def _send(self, answer: Answer, frame: bytes, *, changes: bool) -> None:
-        """Send the frame with the others of this iteration. `changes`: the request may have changed something."""
-        del self._waiting[answer.number]
+    def _send(self, response: Answer, frame: bytes, *, is_write: bool) -> None:
+        """Queue the frame to be sent at the end of this iteration.
+
+        Set `is_write` if the request may have changed state.
+        """
+        del self._waiting[response.number]
         if len(frame) > self._limits.max_frame_bytes:
-            instead = Outcome(UNKNOWN if changes else REFUSED, reason=TOO_LARGE, detail=len(frame))
-            frame = encode_answer(Answer(answer.number, instead, answer.leader_address))
+            too_large = Outcome(UNKNOWN if is_write else REFUSED, reason=TOO_LARGE, detail=len(frame))
+            frame = encode_answer(Answer(response.number, too_large, response.leader_address))
         if not self._answers:
             asyncio.get_running_loop().call_soon(self._flush)
         self._answers.append(frame)
@@ -103,9 +113,9 @@ class ClientLink:
             return
         self._transport.write(b"".join(self._answers))
         self._answers.clear()
-        self._read_on()
+        self._update_reading()
 
-    def _read_on(self) -> None:
+    def _update_reading(self) -> None:
         if self._closed or self._transport.is_closing():
             return
         if self._congested or len(self._waiting) >= self._limits.max_client_requests:

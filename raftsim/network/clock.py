@@ -1,4 +1,4 @@
-"""The node's clock on the event loop, and a variant that can be set wrong to inject clock faults."""
+"""The node's clock, driven by the event loop, and a variant that can be skewed to inject clock faults."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ import math
 import time  # not its functions by name: browsers import this module, and lack `thread_time`
 from collections.abc import Callable
 
-from raftsim.server.faults.clock_model import TRUE, ClockModel
+from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 
 
 class LoopClock:
-    """Implements `server.ports.Clock`. Create it in a running loop; it does nothing before `start`.
+    """Implements `server.ports.Clock`. Create it inside a running event loop. It does nothing until `start` is called.
 
-    The time comes from `time.monotonic`, because event loops may cache theirs for a whole iteration.
+    The time comes from `time.monotonic`, because an event loop may cache its own time for a whole iteration.
     """
 
     def __init__(self) -> None:
@@ -25,7 +25,7 @@ class LoopClock:
         self._soon: asyncio.Handle | None = None
 
     def start(self, turn: Callable[[], None]) -> None:
-        """From now on call `turn` whenever it is due."""
+        """Start calling `turn` whenever a turn is due."""
         self._turn = turn
 
     def stop(self) -> None:
@@ -41,8 +41,8 @@ class LoopClock:
 
     def wake_at(self, deadline: float) -> None:
         self._deadline = deadline
-        # Almost every turn moves the deadline. A timer that fires too early is set again; that costs less than a new
-        # timer for every turn.
+        # Almost every turn moves the deadline. Letting the timer fire early and rearming it is cheaper than creating a
+        # new timer on every turn.
         if deadline < self._timer_due:
             self._cancel_timer()
             self._set_timer()
@@ -56,7 +56,7 @@ class LoopClock:
         if self._turn is not None:
             self._turn()
 
-    def _ring(self) -> None:
+    def _on_timer(self) -> None:
         self._timer = None
         self._timer_due = math.inf
         if self._deadline <= self.now():
@@ -67,10 +67,10 @@ class LoopClock:
     def _set_timer(self) -> None:
         if self._turn is not None and self._deadline < math.inf:
             self._timer_due = self._deadline
-            self._timer = self._loop.call_later(max(0.0, self._seconds_to(self._deadline)), self._ring)
+            self._timer = self._loop.call_later(max(0.0, self._seconds_to(self._deadline)), self._on_timer)
 
     def _seconds_to(self, deadline: float) -> float:
-        """Real seconds until this clock shows `deadline`."""
+        """Return the number of real seconds until this clock reaches `deadline`."""
         return deadline - self.now()
 
     def _cancel_timer(self) -> None:
@@ -81,24 +81,24 @@ class LoopClock:
 
 
 class FaultyClock(LoopClock):
-    """A clock that can be set wrong and run at a wrong rate."""
+    """A clock that can jump and run at the wrong rate."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._dial = TRUE
+        self._model = TRUE_CLOCK
 
-    def set(self, dial: ClockModel) -> None:
-        """From now on show the time of `dial`, which converts from `time.monotonic`."""
-        self._dial = dial
+    def set(self, model: ClockModel) -> None:
+        """Switch to `model`, which maps `time.monotonic` to the time that this clock reports."""
+        self._model = model
         self._cancel_timer()
         self._set_timer()
 
     def now(self) -> float:
-        return self._dial.shows(time.monotonic())
+        return self._model.reading_at(time.monotonic())
 
     def wall_ns(self) -> int:
-        true = time.monotonic()
-        return time.time_ns() + round((self._dial.shows(true) - true) * 1e9)
+        true_time = time.monotonic()
+        return time.time_ns() + round((self._model.reading_at(true_time) - true_time) * 1e9)
 
     def _seconds_to(self, deadline: float) -> float:
-        return self._dial.true_time(deadline) - time.monotonic()
+        return self._model.true_time(deadline) - time.monotonic()

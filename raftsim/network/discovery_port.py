@@ -1,6 +1,6 @@
-"""The RPC port of a server that has no cluster yet: it finds other servers and responds to them.
+"""The RPC port of a server that doesn't have a cluster yet. It searches for other servers and responds to them.
 
-`server/discovery.py` has the protocol.
+The protocol is described in `server/discovery.py`.
 """
 
 from __future__ import annotations
@@ -17,36 +17,42 @@ from raftsim.network import listening
 from raftsim.network.addresses import has_name
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.discovery_request import addresses_of, ask_server
-from raftsim.network.peer_streams import FrameReader, demand_certificate
+from raftsim.network.peer_streams import FrameReader, require_certificate
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.ports import TlsPorts
-from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey, KeyMismatch, Question
-from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_knock, encode_knock, is_knock
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey, KeyChallenge, KeyMismatch
+from raftsim.network.wire.discovery_messages import (
+    Answer,
+    DiscoveryRequest,
+    decode_discovery_request,
+    encode_discovery,
+    is_discovery_message,
+)
 from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.network.wire.handshake import read_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView
 from raftsim.server.regions import Regions
 
-ROUND_S: Final = 1.0  # interval between questions to known servers; news is sent at once
-MAX_QUESTIONS: Final = 64  # concurrent questions; more are refused
-_QUESTION_S: Final = 5.0  # from the connection to the end of the answer
+ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
+MAX_QUESTIONS: Final = 64  # maximum concurrent incoming requests, beyond which connections are dropped
+_REQUEST_TIMEOUT_S: Final = 5.0  # time allowed from accepting a connection to finishing the response
 _logger: Final = logging.getLogger("raftsim.rpc")
 
 
 class DiscoveryPort:
-    """Runs the discovery of a cluster.
+    """Runs cluster discovery.
 
-    `retry_interval_s`: interval between tries at addresses that have not answered yet. `tell` gets a message at each
-    try. `regions` learns of the servers of other regions.
+    `retry_interval_s` is the interval between attempts to reach addresses that haven't responded yet. `on_progress` is
+    called with status messages after each attempt. Servers from other regions are reported to `regions`.
     """
 
     def __init__(
         self,
-        assembly: Assembly,
+        assembly: Discovery,
         retry_interval_s: float,
-        tell: Callable[[str], None],
+        on_progress: Callable[[str], None],
         tls: TlsPorts | None = None,
         regions: Regions | None = None,
         key: ClusterKey = NO_KEY,
@@ -55,30 +61,30 @@ class DiscoveryPort:
         self._regions = regions
         self._api_url = regions.mine.url if regions else ""
         self._retry_interval_s = retry_interval_s
-        self._tell = tell
+        self._on_progress = on_progress
         self._tls = tls
         self._key = key
         self._warnings = ConnectionWarnings(_logger)
         self._next_try = -inf
         self._tries = 0
         self._out_of_tries_at = inf
-        self._news = asyncio.Event()
+        self._view_changed = asyncio.Event()
         self._decided = asyncio.Event()
         self._answering: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
-        self._over = False
+        self._stopped = False
 
-    async def run(self, place: tuple[str, int], max_tries: int) -> Decision | None:
-        """Listen at `place` until there is a decision, and return it. Raises OSError.
+    async def run(self, bind_address: tuple[str, int], max_tries: int) -> Decision | None:
+        """Listen on `bind_address` until discovery reaches a decision, and return the decision. Raises OSError.
 
-        Returns None after `max_tries` tries (0: no limit) and the assembly's grace period.
+        Returns None after `max_tries` attempts plus the assembly's grace period. A `max_tries` of 0 means no limit.
         """
-        server = await listening.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
+        server = await listening.listen(self._connect, *bind_address, self._tls, self._warnings.warn, self._api_url)
         try:
-            while self._assembly.decision is None and not self._gives_up(max_tries):
+            while self._assembly.decision is None and not self._should_give_up(max_tries):
                 await self._round_until_decided()
             return self._assembly.decision
         finally:
-            self._over = True
+            self._stopped = True
             listening.stop_listening(server)
             for task, writer in self._answering.items():
                 task.cancel()
@@ -86,7 +92,7 @@ class DiscoveryPort:
             await asyncio.gather(*self._answering, return_exceptions=True)
             await server.wait_closed()
 
-    def _gives_up(self, max_tries: int) -> bool:
+    def _should_give_up(self, max_tries: int) -> bool:
         if not 0 < max_tries <= self._tries:
             return False
         now = asyncio.get_running_loop().time()
@@ -95,43 +101,43 @@ class DiscoveryPort:
 
     async def _round_until_decided(self) -> None:
         """Run one round, but don't wait for slow or paused servers once there's a decision."""
-        running = asyncio.create_task(self._round())
+        round_task = asyncio.create_task(self._round())
         decided = asyncio.create_task(self._decided.wait())
         try:
-            await asyncio.wait((running, decided), return_when=asyncio.FIRST_COMPLETED)
-            if running.done():
-                running.result()
+            await asyncio.wait((round_task, decided), return_when=asyncio.FIRST_COMPLETED)
+            if round_task.done():
+                round_task.result()
         finally:
-            running.cancel()
+            round_task.cancel()
             decided.cancel()
-            await asyncio.gather(running, decided, return_exceptions=True)
+            await asyncio.gather(round_task, decided, return_exceptions=True)
 
     async def _round(self) -> None:
         assembly = self._assembly
         loop = asyncio.get_running_loop()
-        self._news.clear()
-        trying = loop.time() >= self._next_try
-        if trying:
-            self._next_try = inf  # a member that dials this server during the round resets it
-        to_try = assembly.to_try if trying else ()
+        self._view_changed.clear()
+        retry_due = loop.time() >= self._next_try
+        if retry_due:
+            self._next_try = inf  # reset if a member dials this server during the round
+        to_try = assembly.to_try if retry_due else ()
         resolved = await asyncio.gather(*map(self._resolve, to_try))
         addresses = sorted(set(assembly.others).union(*resolved))
         problems = await asyncio.gather(*map(self._ask, addresses))
-        if trying:
+        if retry_due:
             self._tries += 1
             self._next_try = min(self._next_try, loop.time() + self._retry_interval_s)
         if assembly.decision is not None:
             return
-        if trying:
-            for text in (*filter(None, problems), assembly.waits_for):
-                self._tell(text)
+        if retry_due:
+            for message in (*filter(None, problems), assembly.waits_for):
+                self._on_progress(message)
         wait_s = ROUND_S if assembly.others else self._next_try - loop.time()
         with suppress(TimeoutError):
             async with asyncio.timeout(max(wait_s, 0)):
-                await self._news.wait()
+                await self._view_changed.wait()
 
     async def _resolve(self, address: str) -> list[str]:
-        """The addresses to ask for one on the list."""
+        """Resolve a configured address to the addresses that should be queried."""
         try:
             addresses = await addresses_of(address)
         except (OSError, ValueError) as error:
@@ -142,42 +148,43 @@ class DiscoveryPort:
         return addresses
 
     async def meet(self, address: str) -> str:
-        """Ask a server for an operator. Returns the reason why the two cannot be in one cluster, "" if they can.
+        """Query a server on behalf of an operator.
 
-        Raises what `ask_server` raises.
+        Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
+        exceptions as `ask_server`.
         """
-        answer = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
-        self._hear(answer.view, address)
-        return self._assembly.obstacle_at(answer.view.info.name)
+        response = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
+        self._record_view(response.view, address)
+        return self._assembly.ineligible_reason_for(response.view.info.name)
 
     async def _ask(self, address: str) -> str:
-        """Ask a server. Returns the reason if the two cannot talk."""
+        """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
         try:
             await self.meet(address)
-        except (ProtocolViolation, TlsError) as error:  # the operator must correct the address or a configuration
-            self._warnings.tell(address, str(error))
+        except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
+            self._warnings.warn(address, str(error))
             self._assembly.rejections[address] = str(error)
             return f"{address}: {error}"
         except OSError as error:
-            _logger.debug("cannot ask %s: %s", address, error or type(error).__name__)
+            _logger.debug("can't query %s: %s", address, error or type(error).__name__)
         self._assembly.rejections.pop(address, None)
         return ""
 
-    def _hear(self, view: View, asked: str) -> None:
+    def _record_view(self, view: DiscoveryView, queried_address: str) -> None:
         if self._regions is not None:
-            self._regions.hear(view.regional, time.monotonic())
-        before = self._assembly.view
-        self._assembly.hear(view, asked)
+            self._regions.merge(view.regional, time.monotonic())
+        old_view = self._assembly.view
+        self._assembly.receive_view(view, queried_address)
         if self._assembly.decision is not None:
             self._decided.set()
-        elif self._assembly.view != before:
-            self._news.set()
+        elif self._assembly.view != old_view:
+            self._view_changed.set()
 
     def _connect(self) -> asyncio.Protocol:
         return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._admit)
 
     def _admit(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self._over or len(self._answering) >= MAX_QUESTIONS:
+        if self._stopped or len(self._answering) >= MAX_QUESTIONS:
             writer.transport.abort()
             return
         task = asyncio.get_running_loop().create_task(self._serve(reader, writer))
@@ -186,37 +193,40 @@ class DiscoveryPort:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            async with asyncio.timeout(_QUESTION_S):
+            async with asyncio.timeout(_REQUEST_TIMEOUT_S):
                 await self._answer(FrameReader(reader, MAX_FIRST_BYTES), writer)
                 writer.close()
                 await writer.wait_closed()
         except KeyMismatch as mismatch:
-            self._warnings.tell("{}:{}".format(*writer.get_extra_info("peername")), str(mismatch))
+            self._warnings.warn("{}:{}".format(*writer.get_extra_info("peername")), str(mismatch))
         except ForeignProtocol as foreign:
             host, port = writer.get_extra_info("peername")[:2]
-            self._warnings.tell(f"{host}:{port}", foreign.at_rpc_port(self._api_url))
+            self._warnings.warn(f"{host}:{port}", foreign.at_rpc_port(self._api_url))
             writer.write(foreign.response(self._api_url))
         except (OSError, ProtocolViolation) as error:
-            _logger.debug("a stranger was turned away: %s", error or type(error).__name__)
+            _logger.debug("rejected an unidentified connection: %s", error or type(error).__name__)
         finally:
             writer.transport.abort()
 
     async def _answer(self, frames: FrameReader, writer: asyncio.StreamWriter) -> None:
-        """Answer a question, or note the address of a server that sent a Hello. Raises ProtocolViolation."""
+        """Respond to a discovery request, or record the address of a server that sent a Hello.
+
+        Raises ProtocolViolation.
+        """
         payload = await frames.expect()
-        if is_knock(payload):
-            question = decode_knock(payload)
-            demand_certificate(writer.transport, self._tls, writer.write, question.view.region)
-            exchange = Question(self._key, payload, question.nonce, writer.write)
+        if is_discovery_message(payload):
+            request = decode_discovery_request(payload)
+            require_certificate(writer.transport, self._tls, writer.write, request.view.region)
+            exchange = KeyChallenge(self._key, payload, request.nonce, writer.write)
             if exchange.challenge:
                 writer.write(exchange.challenge)
                 exchange.check(await frames.expect())
-            self._hear(question.view, "")
-            writer.write(exchange.proved(encode_knock(Answer(self._assembly.view))))
+            self._record_view(request.view, "")
+            writer.write(exchange.with_proof(encode_discovery(Answer(self._assembly.view))))
             return
-        demand_certificate(writer.transport, self._tls, writer.write)
+        require_certificate(writer.transport, self._tls, writer.write)
         address = read_hello(payload).info.address
         if address not in self._assembly.missing:
-            self._assembly.hear_of(address)
+            self._assembly.dialed_by_member(address)
             self._next_try = -inf
-            self._news.set()
+            self._view_changed.set()

@@ -1,8 +1,8 @@
-"""Parses and applies the faults of a live server: link, disk, and clock faults, and slow applying of entries.
+"""Parses and applies a live server's faults: link, disk, and clock faults, and delays in applying entries.
 
-Only servers that were started with `-faults` have them. Requests are plain data, from HTTP or from faults.json. Each
-part in a request replaces the former value of that part. Times are those of `time.monotonic`, which all processes of
-a machine share, so a server can be restarted with the same faults.
+Faults are only available on servers that were started with `-faults`. Requests are plain data that comes from the HTTP
+API or from faults.json. Each section in a request replaces that section's previous value. Times use `time.monotonic`,
+which is shared by all processes on a machine, so a server can be restarted with the same faults.
 """
 
 from __future__ import annotations
@@ -17,21 +17,24 @@ from raftsim.network.disk_faults import DiskFaults
 from raftsim.network.link_faults import Hold, LinkFaults
 from raftsim.raft.messages import Message
 from raftsim.server.faults import fault_json
-from raftsim.server.faults.clock_model import TRUE, ClockModel
-from raftsim.server.faults.fault_json import mapping_of, number_of, texts_of
+from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
+from raftsim.server.faults.fault_json import expect_mapping, expect_number, expect_strings
 from raftsim.server.faults.file_faults import MUTATING
 from raftsim.trace.events import APPLY, DELIVER
 
 RELEASES: Final = ("deliver", "drop", "duplicate")
 MAX_HOLDS: Final = 100
-MAX_APPLY_S: Final = 10.0  # the server is blocked meanwhile
+MAX_APPLY_S: Final = 10.0  # the server is blocked for the duration
 _ERRORS: Final = {name: getattr(errno, name) for name in ("EIO", "ENOSPC", "EROFS")}
 
-Wish = Callable[[], object]  # a checked change that is not applied yet
+PendingChange = Callable[[], object]  # a validated change that hasn't been applied yet
 
 
 class Faults:
-    """The faults of one server. Create it in a running loop. `acts` has the handlers for the server's observer."""
+    """The faults on one server. Create it inside a running event loop.
+
+    `acts` holds the event handlers for the server's observer.
+    """
 
     def __init__(self) -> None:
         self.links = LinkFaults()
@@ -39,19 +42,19 @@ class Faults:
         self.clock = FaultyClock()
         self.acts: Final[Mapping[str, Callable[[Any], None]]] = {APPLY: self._applied, DELIVER: self._delivered}
         self._apply_s = 0.0
-        self._felt_slow = 0
+        self._slow_applies = 0
         self._messages = 0
 
-    def change(self, wishes: Mapping[str, Any]) -> None:
-        """Apply `wishes`. Raises ValueError for an invalid part, and then changes nothing."""
-        given = mapping_of(wishes, tuple(self._readers))
-        validated = [self._readers[part](value) for part, value in given.items()]
-        for wish in validated:
-            wish()
+    def change(self, request: Mapping[str, Any]) -> None:
+        """Apply a fault request. If any section is invalid, raise ValueError without changing anything."""
+        sections = expect_mapping(request, tuple(self._parsers))
+        validated = [self._parsers[section](value) for section, value in sections.items()]
+        for apply in validated:
+            apply()
 
     def report(self) -> dict[str, Any]:
-        """The effects of the faults so far, as plain data."""
-        links = [[*link, sign, count] for (link, sign), count in sorted(self.links.felt.items()) if count]
+        """Return the effects that the faults have had so far, as plain data."""
+        links = [[*link, sign, count] for (link, sign), count in sorted(self.links.effect_count.items()) if count]
         return {
             "links": links,
             "holds": {
@@ -61,15 +64,15 @@ class Faults:
                 }
                 for name, hold in self.links.holds.items()
             },
-            "disk": {fault: count for fault, count in sorted(self.disk.felt.items()) if count},
-            "applied_slowly": self._felt_slow,
+            "disk": {fault: count for fault, count in sorted(self.disk.effect_count.items()) if count},
+            "applied_slowly": self._slow_applies,
             "messages": self._messages,
         }
 
-    # parsers, one for each part of a request
+    # Parsers for each section of a request
 
     @property
-    def _readers(self) -> dict[str, Callable[[Any], Wish]]:
+    def _parsers(self) -> dict[str, Callable[[Any], PendingChange]]:
         return {
             "links": self._links,
             "holds": self._holds,
@@ -79,84 +82,93 @@ class Faults:
             "apply_s": self._apply,
         }
 
-    def _links(self, value: Any) -> Wish:
-        """`{"cuts": [[src, dst], ...], "clogs": [[src, dst, until], ...], "models": {peer: model}}`"""
-        given = mapping_of(value, ("cuts", "clogs", "models"))
-        cuts = frozenset(_link(pair) for pair in _lists(given.get("cuts", []), 2))
-        clogs = {_link(clog[:2]): number_of(clog[2]) for clog in _lists(given.get("clogs", []), 3)}
-        models = {peer: fault_json.model_of(model) for peer, model in _object(given.get("models", {})).items()}
+    def _links(self, value: Any) -> PendingChange:
+        """Parse `{"cuts": [[src, dst], ...], "clogs": [[src, dst, until], ...], "models": {peer: model}}`."""
+        fields = expect_mapping(value, ("cuts", "clogs", "models"))
+        cuts = frozenset(_link(pair) for pair in _lists(fields.get("cuts", []), 2))
+        clogs = {_link(clog[:2]): expect_number(clog[2]) for clog in _lists(fields.get("clogs", []), 3)}
+        models = {peer: fault_json.parse_model(model) for peer, model in _object(fields.get("models", {})).items()}
 
-        def wish() -> None:
+        def apply() -> None:
             self.links.cuts = cuts
             self.links.clogs = clogs
             self.links.models = models
 
-        return wish
+        return apply
 
-    def _holds(self, value: Any) -> Wish:
-        """`{"h": {"match": {...}, "limit": 3}}`; existing holds with these names go on, all others end."""
-        wanted = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
-        if len(wanted) > MAX_HOLDS:
-            raise ValueError(f"at most {MAX_HOLDS} holds")
-        new_holds = {name: _hold(spec) for name, spec in wanted.items()}
+    def _holds(self, value: Any) -> PendingChange:
+        """Parse `{"h": {"match": {...}, "limit": 3}}`.
 
-        def wish() -> None:
+        Existing holds are kept if they're listed, and removed otherwise.
+        """
+        specs = {name: expect_mapping(spec, ("match", "limit")) for name, spec in _object(value).items()}
+        if len(specs) > MAX_HOLDS:
+            raise ValueError(f"too many holds (the limit is {MAX_HOLDS})")
+        new_holds = {name: _hold(spec) for name, spec in specs.items()}
+
+        def apply() -> None:
             existing = self.links.holds
             self.links.holds = {name: existing.get(name, hold) for name, hold in new_holds.items()}
 
-        return wish
+        return apply
 
-    def _release(self, value: Any) -> Wish:
-        """`{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`"""
-        given = mapping_of(value, ("hold", "verb", "numbers"))
-        name = given.get("hold")
-        verb = given.get("verb")
-        numbers = given.get("numbers")
+    def _release(self, value: Any) -> PendingChange:
+        """Parse `{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`."""
+        fields = expect_mapping(value, ("hold", "verb", "numbers"))
+        name = fields.get("hold")
+        verb = fields.get("verb")
+        numbers = fields.get("numbers")
         if name not in self.links.holds or verb not in RELEASES or not isinstance(numbers, list):
-            raise ValueError(f"expected a hold there is, a verb ({', '.join(RELEASES)}) and the numbers of messages")
-        wanted = [int(number_of(number)) for number in numbers]
-        return lambda: self.links.release(name, verb, wanted)
+            raise ValueError(
+                f"expected an existing hold, a verb ({', '.join(RELEASES)}), and a list of message numbers"
+            )
+        message_numbers = [int(expect_number(number)) for number in numbers]
+        return lambda: self.links.release(name, verb, message_numbers)
 
-    def _disk(self, value: Any) -> Wish:
-        """`{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`"""
-        given = mapping_of(value, ("sync", "slow", "failing", "room", "stalled_until"))
-        sync = fault_json.delay_of(given["sync"]) if "sync" in given else None
-        failing = _object(given.get("failing", {}))
-        if not failing.keys() <= set(MUTATING) or not set(texts_of(list(failing.values()))) <= _ERRORS.keys():
-            raise ValueError(f"operations ({', '.join(MUTATING)}) fail with {', '.join(_ERRORS)}")
-        slow = number_of(given.get("slow", 0))
-        room = number_of(given["room"]) if "room" in given else float("inf")
-        stalled_until = number_of(given.get("stalled_until", 0))
+    def _disk(self, value: Any) -> PendingChange:
+        """Parse `{"sync": delay, "slow": 50, "failing": {"write": "EIO"}, "room": bytes, "stalled_until": time}`."""
+        fields = expect_mapping(value, ("sync", "slow", "failing", "room", "stalled_until"))
+        sync = fault_json.parse_delay(fields["sync"]) if "sync" in fields else None
+        failing = _object(fields.get("failing", {}))
+        if not failing.keys() <= set(MUTATING) or not set(expect_strings(list(failing.values()))) <= _ERRORS.keys():
+            raise ValueError(f"'failing' must map operations ({', '.join(MUTATING)}) to errors ({', '.join(_ERRORS)})")
+        slow = expect_number(fields.get("slow", 0))
+        free_bytes = expect_number(fields["room"]) if "room" in fields else float("inf")
+        stalled_until = expect_number(fields.get("stalled_until", 0))
 
-        def wish() -> None:
+        def apply() -> None:
             self.disk.sync = sync
             self.disk.slow = slow > 0
             self.disk.failing = {operation: _ERRORS[name] for operation, name in failing.items()}
-            self.disk.fill(room)
+            self.disk.fill(free_bytes)
             self.disk.stall(stalled_until)
 
-        return wish
+        return apply
 
-    def _clock(self, value: Any) -> Wish:
-        """`{"set_at": time, "shown": time, "rate": 1.1}`; an empty object is a correct clock."""
-        given = mapping_of(value, ("set_at", "shown", "rate"))
-        dial = ClockModel(*(number_of(given.get(key)) for key in ("set_at", "shown", "rate"))) if given else TRUE
-        return lambda: self.clock.set(dial)
+    def _clock(self, value: Any) -> PendingChange:
+        """Parse `{"set_at": time, "shown": time, "rate": 1.1}`. An empty object restores the correct time."""
+        fields = expect_mapping(value, ("set_at", "shown", "rate"))
+        model = (
+            ClockModel(*(expect_number(fields.get(key)) for key in ("set_at", "shown", "rate")))
+            if fields
+            else TRUE_CLOCK
+        )
+        return lambda: self.clock.set(model)
 
-    def _apply(self, value: Any) -> Wish:
-        seconds = number_of(value, MAX_APPLY_S)
+    def _apply(self, value: Any) -> PendingChange:
+        seconds = expect_number(value, MAX_APPLY_S)
 
-        def wish() -> None:
+        def apply() -> None:
             self._apply_s = seconds
 
-        return wish
+        return apply
 
-    # event handlers
+    # Event handlers
 
     def _applied(self, _subject: object) -> None:
         if self._apply_s:
-            self._felt_slow += 1
-            time.sleep(self._apply_s)  # blocks the turn, as real work would
+            self._slow_applies += 1
+            time.sleep(self._apply_s)  # block the turn, as real work would
 
     def _delivered(self, message: object) -> None:
         if isinstance(message, Message):
@@ -164,8 +176,8 @@ class Faults:
 
 
 def _hold(spec: Mapping[str, Any]) -> Hold:
-    match = fault_json.match_of(spec.get("match"))
-    limit = int(number_of(spec["limit"], 1e9)) if "limit" in spec else None
+    match = fault_json.parse_match(spec.get("match"))
+    limit = int(expect_number(spec["limit"], 1e9)) if "limit" in spec else None
     return Hold(match, limit)
 
 
@@ -177,10 +189,10 @@ def _object(value: Any) -> dict[str, Any]:
 
 def _lists(value: Any, length: int) -> list[list[Any]]:
     if not isinstance(value, list) or not all(isinstance(item, list) and len(item) == length for item in value):
-        raise ValueError(f"expected a list of lists of {length}")
+        raise ValueError(f"expected a list of {length}-element lists")
     return value
 
 
 def _link(pair: list[Any]) -> tuple[str, str]:
-    src, dst = texts_of(pair)
+    src, dst = expect_strings(pair)
     return src, dst

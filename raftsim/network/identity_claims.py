@@ -1,9 +1,9 @@
-"""Detects two processes that run as the same server, for example on copies of one data directory.
+"""Detects two processes running as the same server, such as when a data directory has been copied.
 
-Every process has a random number. If a peer comes with another number than before, it was restarted or moved, or it
-is a second process. The connection of the former process cannot tell: it may look alive long after a crash. So the
-former process is asked at its own address. If it answers, the new one is refused. If it has ended, nobody has its
-number.
+Each process has a random process ID. If a peer shows up with a different ID than before, it was either restarted,
+moved, or duplicated. The previous connection can't settle the question, because it may look alive long after a crash.
+Instead, this server queries the previous process at its address. If that process responds, the new one is rejected. If
+it has exited, no process will respond with its ID.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import View
+from raftsim.server.discovery import DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.roster import MAX_SEEN
 
-ANSWER_S: Final = 2.0  # a process that gives no answer for so long counts as ended
+ANSWER_S: Final = 2.0  # a process that doesn't respond within this time is assumed to have exited
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,25 +33,25 @@ class _Claim:
 
 
 class IdentityClaims:
-    """The process that runs as each server, as far as this server knows."""
+    """Tracks which process is running as each server, to the best of this server's knowledge."""
 
-    def __init__(self, mine: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
-        self._question = DiscoveryRequest(View(mine.info, mine.cluster_id, process=mine.process))
+    def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
+        self._request = DiscoveryRequest(DiscoveryView(own_hello.info, own_hello.cluster_id, process=own_hello.process))
         self._tls = tls
         self._key = key
-        self._claims: dict[str, _Claim] = {}  # by server id
+        self._claims: dict[str, _Claim] = {}  # keyed by server ID
         self._tasks: set[asyncio.Task[None]] = set()
 
-    def check(self, info: PeerInfo, process: str, then: Callable[[str], None]) -> None:
-        """Call `then` with "" if this is the only process of that server, else with the reason to refuse it.
+    def check(self, info: PeerInfo, process: str, on_result: Callable[[str], None]) -> None:
+        """Call `on_result` with "" if this is the server's only process, or otherwise with the reason to reject it.
 
-        `process` is "" for a release that does not send it; then nothing can be checked.
+        `process` is "" if the peer runs a release that doesn't send it, in which case the check is skipped.
         """
         claim = _Claim(process, info.address)
         if not process or self._holder(info.id, claim) == claim:
-            then("")
+            on_result("")
             return
-        task = asyncio.get_running_loop().create_task(self._settle(info, claim, then))
+        task = asyncio.get_running_loop().create_task(self._settle(info, claim, on_result))
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
@@ -63,30 +63,33 @@ class IdentityClaims:
         self.abort()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    async def _settle(self, info: PeerInfo, claim: _Claim, then: Callable[[str], None]) -> None:
-        while (former := self._holder(info.id, claim)) != claim:
-            if await self._runs(info.id, former):
-                where = f"at {former.address} and at {claim.address}"
-                if former.address == claim.address:
-                    where = f"both with the address {claim.address}"
-                then(f"two servers run as {info.name}, {where}: one has a copy of the other's data directory")
+    async def _settle(self, info: PeerInfo, claim: _Claim, on_result: Callable[[str], None]) -> None:
+        while (previous := self._holder(info.id, claim)) != claim:
+            if await self._is_alive(info.id, previous):
+                locations = f"at {previous.address} and {claim.address}"
+                if previous.address == claim.address:
+                    locations = f"both at {claim.address}"
+                on_result(
+                    f"two servers are running as {info.name} ({locations}): one has a copy of the other's data "
+                    "directory"
+                )
                 return
-            if self._claims.get(info.id) == former:
+            if self._claims.get(info.id) == previous:
                 del self._claims[info.id]
-        then("")
+        on_result("")
 
     def _holder(self, id: str, claim: _Claim) -> _Claim:
-        """The process that runs as server `id`: the one that is known, else the one with `claim`."""
+        """Return the claim on server `id`, recording `claim` if there isn't one yet."""
         holder = self._claims.setdefault(id, claim)
         if len(self._claims) > MAX_SEEN:
             del self._claims[next(iter(self._claims))]
         return holder
 
-    async def _runs(self, id: str, claim: _Claim) -> bool:
-        """Whether the process still answers at its address."""
+    async def _is_alive(self, id: str, claim: _Claim) -> bool:
+        """Return whether the process still responds at its address."""
         try:
             async with asyncio.timeout(ANSWER_S):
-                view = (await ask_server(claim.address, self._question, self._tls, self._key)).view
+                view = (await ask_server(claim.address, self._request, self._tls, self._key)).view
         except (OSError, ProtocolViolation):
             return False
         return (view.info.id, view.process) == (id, claim.process)

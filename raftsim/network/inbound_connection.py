@@ -1,7 +1,8 @@
-"""The accepting end of a connection at the RPC port, of a peer, a client or a server that asks something.
+"""The accepting end of a connection to the RPC port.
 
-The first frame tells which it is. A peer is accepted in three steps: its Hello, the proof of the cluster's key, and the
-check that no other process runs as the same server.
+The other end is a peer, a client, or a server making a one-off request, and the first frame says which. A peer is
+accepted in three steps: it sends a Hello, it proves that it has the cluster key, and this server checks that no other
+process is running as the same server.
 """
 
 from __future__ import annotations
@@ -16,13 +17,18 @@ from raftsim.network.client_link import ClientLink
 from raftsim.network.connection import Connection
 from raftsim.network.limits import NO_CLIENTS
 from raftsim.network.listening import stop_listening
-from raftsim.network.peer_streams import demand_certificate
-from raftsim.network.remote_log import LOG_BEGINS, LogLink, LogWanted, decode_wanted
+from raftsim.network.peer_streams import require_certificate
+from raftsim.network.remote_log import STREAM_START, LogLink, LogRequest, decode_log_request
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import client_protocol, cluster_key, handshake, refusal
 from raftsim.network.wire.client_protocol import Dismissal
-from raftsim.network.wire.cluster_key import KeyMismatch, Question
-from raftsim.network.wire.discovery_messages import Answer, decode_knock, encode_knock, is_knock
+from raftsim.network.wire.cluster_key import KeyChallenge, KeyMismatch
+from raftsim.network.wire.discovery_messages import (
+    Answer,
+    decode_discovery_request,
+    encode_discovery,
+    is_discovery_message,
+)
 from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.handshake import Hello
@@ -32,28 +38,28 @@ from raftsim.server.peer_messages import PeerInfo
 
 
 class Listener:
-    """Opens the RPC port, accepts connections with the settings of `port`, and limits their number.
+    """Listens on the RPC port, accepts connections using the settings in `port`, and limits how many are open.
 
-    A connection counts as a stranger until its first frame, a peer's or a client's Hello, is accepted. When too many
-    connections are open, the oldest stranger is closed, so that idle connections cannot keep a peer out. Clients are
-    counted apart from peers. The connections call its methods when they open, are accepted and end.
+    A connection is unidentified until its first frame, a Hello from a peer or client, is accepted. When too many
+    connections are open, the oldest unidentified one is closed, so idle connections can't lock out a peer. Clients and
+    peers are counted separately. Each connection notifies the listener when it opens, is accepted, and closes.
     """
 
     def __init__(self, port: RpcPort) -> None:
         self.port = port
-        self.strangers: dict[Inbound, None] = {}  # connections without a Hello, the oldest first
-        self.clients: dict[Inbound, None] = {}  # the least recently active first
+        self.unidentified: dict[Inbound, None] = {}  # connections that haven't sent a Hello, oldest first
+        self.clients: dict[Inbound, None] = {}  # least recently active first
         self._peers: dict[str, Inbound] = {}
-        self._addresses: Counter[str] = Counter()  # open connections, by address
-        self._open: set[Inbound] = set()  # all connections, with those that are being closed
+        self._addresses: Counter[str] = Counter()  # number of open connections per remote address
+        self._open: set[Inbound] = set()  # all connections, including those that are closing
         self._stopping = False
         self._server: asyncio.Server | None = None
 
     async def start(self, host: str, port: int) -> None:
-        """Raises OSError, with a readable message, when the port cannot be opened."""
+        """Start listening. Raises OSError with a user-facing message if the port can't be opened."""
         rpc = self.port
         connect = partial(Inbound, self)
-        self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
+        self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.warn, rpc.api_url)
 
     async def stop(self) -> None:
         self.abort()
@@ -63,9 +69,9 @@ class Listener:
             await next(iter(self._open)).ended.wait()
 
     def abort(self) -> None:
-        """Close the port and every connection, and from now on each new one.
+        """Close the port and all connections, including any that are accepted from now on.
 
-        Peers that dial are refused, and so learn that this server has ended.
+        Peers that dial in get "connection refused", which tells them that this server has stopped.
         """
         if self._server is not None:
             stop_listening(self._server)
@@ -75,46 +81,48 @@ class Listener:
 
     def made(self, connection: Inbound) -> None:
         self._open.add(connection)
-        self.strangers[connection] = None
+        self.unidentified[connection] = None
         self._addresses[connection.remote] += 1
         limits = connection.limits
-        most = limits.max_inbound_per_address
+        limit = limits.max_inbound_per_address
         if self._stopping:
             connection.drop()
-        elif most and self._addresses[connection.remote] > most:
-            connection.refuse(f"more than {most} connections of this address are open")
-        elif len(self.strangers) + len(self._peers) > limits.max_inbound:
-            next(iter(self.strangers)).refuse(f"more than {limits.max_inbound} connections are open")
+        elif limit and self._addresses[connection.remote] > limit:
+            connection.refuse(f"too many connections from this address (the limit is {limit})")
+        elif len(self.unidentified) + len(self._peers) > limits.max_inbound:
+            next(iter(self.unidentified)).refuse(f"too many connections (the limit is {limits.max_inbound})")
 
     def greeted_peer(self, connection: Inbound, peer: PeerInfo) -> None:
-        former = self._peers.get(peer.id)
-        if former is not None:
-            former.drop()  # the peer dialled again and uses only the new connection
-        del self.strangers[connection]
+        previous = self._peers.get(peer.id)
+        if previous is not None:
+            previous.drop()  # the peer redialed and will only use the new connection
+        del self.unidentified[connection]
         self._peers[peer.id] = connection
 
-    def make_room_for_client(self, most: int) -> None:
-        """Close the client that is idle for the longest time if `most` are connected. Raises ProtocolViolation if none
-        is idle."""
-        if len(self.clients) >= most:
+    def evict_idle_client(self, limit: int) -> None:
+        """If `limit` clients are connected, disconnect the one that has been idle the longest.
+
+        Raises ProtocolViolation if none of them is idle.
+        """
+        if len(self.clients) >= limit:
             idle = next((other for other in self.clients if other.client and other.client.idle), None)
             if idle is None:
-                raise ProtocolViolation(f"more than {most} clients are connected" if most else NO_CLIENTS)
+                raise ProtocolViolation(f"too many clients (the limit is {limit})" if limit else NO_CLIENTS)
             idle.drop()
 
     def greeted_client(self, connection: Inbound) -> None:
-        del self.strangers[connection]
+        del self.unidentified[connection]
         self.clients[connection] = None
 
     def asked(self, connection: Inbound) -> None:
-        """A client sent a request: move it to the end of the order in which idle clients are closed."""
+        """Mark a client as recently active, so that it's the last idle client to be disconnected."""
         if connection in self.clients:
             del self.clients[connection]
             self.clients[connection] = None
 
     def leaving(self, connection: Inbound) -> None:
         """Stop counting this connection, which may take a moment to close."""
-        self.strangers.pop(connection, None)
+        self.unidentified.pop(connection, None)
         self.clients.pop(connection, None)
         if connection.peer is not None and self._peers.get(connection.peer.id) is connection:
             del self._peers[connection.peer.id]
@@ -128,10 +136,10 @@ class Listener:
 
 
 class Inbound(Connection):
-    """The accepting end of a connection. `peer` and `client` are None until the first frame tells which it is.
+    """The accepting end of a connection. `peer` and `client` are None until the first frame identifies the other end.
 
-    `_take` handles the next payload, and so says what is expected now: a greeting, the proof of the cluster's key,
-    nothing, a request of the client or a message of the peer.
+    `_take` is the handler for the next payload, so it also serves as the connection's state. It expects a greeting, a
+    key proof, nothing, a client request, or a peer message.
     """
 
     def __init__(self, listener: Listener) -> None:
@@ -139,13 +147,15 @@ class Inbound(Connection):
         self.peer: PeerInfo | None = None
         self.client: ClientLink | None = None
         self.remote = ""  # the IP address, without the port
-        self.question: Question | None = None  # it asked something, and still counts as a stranger
-        self.log: LogLink | None = None  # it follows this server's log; it still counts as a stranger
+        # Set if the other end made a one-off request. The connection still counts as unidentified.
+        self.key_challenge: KeyChallenge | None = None
+        # Set if the other end is streaming this server's log. The connection still counts as unidentified.
+        self.log: LogLink | None = None
         self._take: Callable[[bytes], None] = self._greet
         self._port = listener.port
         self._listener = listener
         self._paused = False
-        self._held: bytearray | None = None  # what a peer sends while its identity is checked
+        self._held: bytearray | None = None  # data received from a peer while its identity is being checked
         self._closing = False
         self._deadline: asyncio.TimerHandle | None = None
 
@@ -153,7 +163,9 @@ class Inbound(Connection):
         super().connection_made(transport)
         self.remote = str((transport.get_extra_info("peername") or ("",))[0])
         timeout_s = self.limits.handshake_timeout_s
-        self._deadline = asyncio.get_running_loop().call_later(timeout_s, self.refuse, f"no hello in {timeout_s:g} s")
+        self._deadline = asyncio.get_running_loop().call_later(
+            timeout_s, self.refuse, f"no hello received within {timeout_s:g} s"
+        )
         self._listener.made(self)
 
     def data_received(self, data: bytes) -> None:
@@ -171,61 +183,64 @@ class Inbound(Connection):
         except ProtocolViolation as violation:
             self.refuse(str(violation), persistent=isinstance(violation, refusal.OtherCluster))
 
-    def _take_nothing(self, _: bytes) -> None:
-        raise ProtocolViolation("it sent something before the answer")
+    def _reject_payload(self, _: bytes) -> None:
+        raise ProtocolViolation("received unexpected data before the response was sent")
 
     def _greet(self, payload: bytes) -> None:
-        if is_knock(payload):
-            question = decode_knock(payload)
-            demand_certificate(self.transport, self._port.tls, self.transport.write, question.view.region)
-            self._ask_proof(payload, question.nonce, lambda: self._port.service.knocked(question, self.answer))
-        elif (wanted := decode_wanted(payload)) is not None:
-            demand_certificate(self.transport, self._port.tls, self.transport.write)
-            self._ask_proof(payload, wanted.nonce, partial(self._follow_log, wanted))
+        if is_discovery_message(payload):
+            request = decode_discovery_request(payload)
+            require_certificate(self.transport, self._port.tls, self.transport.write, request.view.region)
+            self._require_proof(payload, request.nonce, lambda: self._port.service.knocked(request, self.answer))
+        elif (log_request := decode_log_request(payload)) is not None:
+            require_certificate(self.transport, self._port.tls, self.transport.write)
+            self._require_proof(payload, log_request.nonce, partial(self._follow_log, log_request))
         elif client_protocol.is_client(payload):
             self._greet_client(payload)
         else:
-            demand_certificate(self.transport, self._port.tls, self.transport.write)
+            require_certificate(self.transport, self._port.tls, self.transport.write)
             self._greet_peer(payload)
 
-    def _ask_proof(self, payload: bytes, nonce: bytes, answer: Callable[[], None]) -> None:
-        """Answer a question, after the proof of the asker if both servers have a key."""
-        question = self.question = Question(self.key, payload, nonce, self.transport.write)
+    def _require_proof(self, payload: bytes, nonce: bytes, respond: Callable[[], None]) -> None:
+        """Call `respond` to handle a one-off request. If both servers have a key, first require the sender's proof."""
+        key_challenge = self.key_challenge = KeyChallenge(self.key, payload, nonce, self.transport.write)
 
         def proceed() -> None:
-            self._take = self._take_nothing
+            self._take = self._reject_payload
             self._cancel_deadline()
-            answer()
+            respond()
 
         def take_proof(payload: bytes) -> None:
-            question.check(payload)
+            key_challenge.check(payload)
             proceed()
 
-        if question.challenge:
+        if key_challenge.challenge:
             self._take = take_proof
-            self.transport.write(question.challenge)
+            self.transport.write(key_challenge.challenge)
         else:
             proceed()
 
-    def proved(self, answer: bytes) -> bytes:
-        """The frame `answer` with the proof that belongs to it."""
-        return answer if self.question is None else self.question.proved(answer)
+    def with_proof(self, response: bytes) -> bytes:
+        """Return the `response` frame, followed by its key proof if one is needed."""
+        return response if self.key_challenge is None else self.key_challenge.with_proof(response)
 
-    def _follow_log(self, wanted: LogWanted) -> None:
-        """Send this server's log to another server. Raises ProtocolViolation for a server of another cluster."""
-        if wanted.cluster_id != self.mine.cluster_id:
-            raise ProtocolViolation(f"it belongs to cluster {wanted.cluster_id!r}")
-        self.log = LogLink(self.transport, self._port.service.log_wanted(wanted), self.proved(LOG_BEGINS))
+    def _follow_log(self, log_request: LogRequest) -> None:
+        """Stream this server's log to another server. Raises ProtocolViolation if it belongs to a different cluster."""
+        if log_request.cluster_id != self.own_hello.cluster_id:
+            raise ProtocolViolation(f"the peer belongs to a different cluster ({log_request.cluster_id!r})")
+        self.log = LogLink(self.transport, self._port.service.open_log(log_request), self.with_proof(STREAM_START))
 
     def _greet_client(self, payload: bytes) -> None:
-        """Accept a client's hello. Raises ProtocolViolation for a client of another cluster or one above the limit."""
+        """Accept a client's hello.
+
+        Raises ProtocolViolation if the client expects a different cluster or there are too many clients.
+        """
         try:
-            self._listener.make_room_for_client(self.limits.max_clients)
-        except ProtocolViolation as full:
-            self.transport.write(client_protocol.encode_hello(Dismissal(str(full))))
+            self._listener.evict_idle_client(self.limits.max_clients)
+        except ProtocolViolation as error:
+            self.transport.write(client_protocol.encode_hello(Dismissal(str(error))))
             raise
         client = ClientLink(self.transport, self._port)
-        client.greet(payload, self.mine.cluster_id, self.mine.info.id)
+        client.greet(payload, self.own_hello.cluster_id, self.own_hello.info.id)
         self.client = client
         self._take = client.take
         self._listener.greeted_client(self)
@@ -233,42 +248,42 @@ class Inbound(Connection):
         self._cancel_deadline()
 
     def _greet_peer(self, payload: bytes) -> None:
-        """Answer the Hello of a peer. With a key, its proof comes next."""
-        mine = handshake.encode_hello(self.mine)
+        """Respond to a peer's Hello. If both servers have a key, the peer's proof comes next."""
+        own_hello = handshake.encode_hello(self.own_hello)
         try:
-            hello = handshake.accept_hello(payload, self.mine)
+            hello = handshake.accept_hello(payload, self.own_hello)
         except ProtocolViolation:
-            self.transport.write(mine)  # the peer can read the reason in it
+            self.transport.write(own_hello)  # lets the peer work out why it was rejected
             raise
         try:
             self.key.demand(hello.nonce)
         except KeyMismatch as mismatch:
             self.transport.write(encode_refusal(str(mismatch)))
             raise
-        self.transport.write(mine)
+        self.transport.write(own_hello)
         if self.key.secret and hello.nonce:
-            hellos = payload, mine[HEADER_BYTES:]
+            hellos = payload, own_hello[HEADER_BYTES:]
             self.transport.write(self.key.proof(cluster_key.ACCEPTOR, *hellos))
             self._take = lambda proof: self._take_proof(hello, proof, *hellos)
         else:
             self._identify(hello)
 
     def _take_proof(self, hello: Hello, proof: bytes, *hellos: bytes) -> None:
-        self.key.check(proof, cluster_key.DIALLER, *hellos)
+        self.key.check(proof, cluster_key.DIALER, *hellos)
         self._identify(hello)
 
     def _identify(self, hello: Hello) -> None:
-        """Accept the peer once it is certain that no other process runs as the same server."""
+        """Accept the peer after confirming that no other process is running as the same server."""
         self._cancel_deadline()
-        self._take = self._take_nothing
+        self._take = self._reject_payload
         self._held = bytearray()
         self._port.check_identity(hello.info, hello.process, partial(self._identified, hello.info))
-        if self._held is not None:  # the former process is being asked
+        if self._held is not None:  # the previous process is still being queried
             self._paused = True
             self.transport.pause_reading()
 
     def _identified(self, peer: PeerInfo, conflict: str) -> None:
-        """Accept the peer, or refuse it because another process runs as the same server."""
+        """Accept the peer, or reject it if another process is running as the same server."""
         held, self._held = self._held, None
         if self._closing or self.transport.is_closing():
             return
@@ -289,11 +304,11 @@ class Inbound(Connection):
 
     def pause_writing(self) -> None:
         if self.client is not None:
-            self.client.congested(yes=True)
+            self.client.set_congested(congested=True)
 
     def resume_writing(self) -> None:
         if self.client is not None:
-            self.client.congested(yes=False)
+            self.client.set_congested(congested=False)
 
     def connection_lost(self, error: Exception | None) -> None:
         self._cancel_deadline()
@@ -302,37 +317,38 @@ class Inbound(Connection):
         if self.log is not None:
             self.log.closed()
         if self.frames.in_frame and not self._closing and self.client is None:
-            self._complain("it ended in the middle of a frame")
+            self._warn("connection closed in the middle of a frame")
         self._listener.lost(self)
         super().connection_lost(error)
 
-    def refuse(self, why: str, *, persistent: bool = False) -> None:
-        """Close the connection with a warning in the log. `persistent`: see `ConnectionWarnings.tell_persistent`."""
+    def refuse(self, reason: str, *, persistent: bool = False) -> None:
+        """Close the connection and log a warning. Set `persistent` if the problem will recur on every retry."""
         if not self._closing:
             self._closing = True
-            self._complain(why, persistent=persistent)
+            self._warn(reason, persistent=persistent)
             self._listener.leaving(self)
-            self.transport.close()  # not abort: the Hello that shows the peer the reason may still be in the buffer
+            # Don't abort, because the Hello that explains the rejection may still be in the send buffer.
+            self.transport.close()
 
     def answer(self, answer: Answer) -> None:
-        """Send the answer to a question and close the connection."""
+        """Send the response to a discovery request and close the connection."""
         if not self._closing:
             self._closing = True
             self._listener.leaving(self)
-            self.transport.write(self.proved(encode_knock(answer)))
+            self.transport.write(self.with_proof(encode_discovery(answer)))
             self.transport.close()
 
     def drop(self) -> None:
-        """Close the connection without a warning."""
+        """Close the connection without logging a warning."""
         self._closing = True
         self._listener.leaving(self)
         self.abort()
 
-    def _complain(self, why: str, *, persistent: bool = False) -> None:
+    def _warn(self, reason: str, *, persistent: bool = False) -> None:
         address = self.transport.get_extra_info("peername")
-        where = f"{address[0]}:{address[1]}" if address else "a stranger"
-        warn = self._port.warnings.tell_persistent if persistent else self._port.warnings.tell
-        warn(where if self.peer is None else f"{self.peer.id!r} at {where}", why)
+        remote = f"{address[0]}:{address[1]}" if address else "an unknown address"
+        warn = self._port.warnings.warn_persistent if persistent else self._port.warnings.warn
+        warn(remote if self.peer is None else f"{self.peer.id!r} at {remote}", reason)
 
     def _cancel_deadline(self) -> None:
         if self._deadline is not None:

@@ -11,7 +11,7 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire import cluster_key
 from raftsim.network.wire.cluster_key import ClusterKey, is_challenge
 from raftsim.network.wire.frames import HEADER_BYTES, FrameDecoder
-from raftsim.network.wire.refusal import encode_refusal, unrefused
+from raftsim.network.wire.refusal import encode_refusal, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 
 _READ_BYTES: Final = 64 << 10
@@ -20,9 +20,9 @@ _READ_BYTES: Final = 64 << 10
 async def dial(
     host: str, port: int, tls: TlsPorts | None, *, any_region: bool = False
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """Open a connection. Raises OSError. A failed TLS handshake raises TlsError at the first read.
+    """Open a connection. Raises OSError, but a failed TLS handshake raises TlsError on the first read instead.
 
-    `any_region`: see `TlsPorts.dial_peer`.
+    See `TlsPorts.dial_peer` for `any_region`.
     """
     loop = asyncio.get_running_loop()
     reader = asyncio.StreamReader(loop=loop)
@@ -30,13 +30,13 @@ async def dial(
     if tls is None:
         transport, _ = await loop.create_connection(lambda: protocol, host, port)
         return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
-    secured = tls.dial_peer(protocol, refusal=encode_refusal, any_region=any_region)
-    await loop.create_connection(lambda: secured, host, port)
-    return reader, asyncio.StreamWriter(secured, protocol, reader, loop)
+    tls_layer = tls.dial_peer(protocol, refusal=encode_refusal, any_region=any_region)
+    await loop.create_connection(lambda: tls_layer, host, port)
+    return reader, asyncio.StreamWriter(tls_layer, protocol, reader, loop)
 
 
 class FrameReader:
-    """Reads a stream frame by frame. Raises TimeoutError when nothing arrives for `silence_s`."""
+    """Reads frames from a stream. Raises TimeoutError if nothing arrives for `silence_s`."""
 
     def __init__(self, reader: asyncio.StreamReader, max_frame_bytes: int, silence_s: float | None = None) -> None:
         self._reader = reader
@@ -45,7 +45,7 @@ class FrameReader:
         self._payloads: deque[bytes] = deque()
 
     async def next(self) -> bytes | None:
-        """The payload of the next frame, None at the end of the stream. Raises ProtocolViolation if it is too long."""
+        """Return the next frame's payload, or None at EOF. Raises ProtocolViolation if the frame is too large."""
         while not self._payloads:
             async with asyncio.timeout(self._silence_s):
                 data = await self._reader.read(_READ_BYTES)
@@ -55,39 +55,39 @@ class FrameReader:
         return self._payloads.popleft()
 
     async def expect(self) -> bytes:
-        """As `next`; the end of the stream is a ProtocolViolation."""
+        """Like `next`, but raise ProtocolViolation at EOF."""
         payload = await self.next()
         if payload is None:
-            raise ProtocolViolation("it ended the connection without a word")
+            raise ProtocolViolation("the peer closed the connection without responding")
         return payload
 
 
-async def ask(frames: FrameReader, writer: asyncio.StreamWriter, question: bytes, key: ClusterKey) -> bytes:
-    """Send the frame `question`. Returns the payload of the answer, after both servers have proved their key.
+async def ask(frames: FrameReader, writer: asyncio.StreamWriter, request: bytes, key: ClusterKey) -> bytes:
+    """Send the `request` frame and return the response payload, once both servers have proved that they have the key.
 
-    Raises ProtocolViolation when the other server refuses, or has no key or another one.
+    Raises ProtocolViolation if the other server rejects the request, or if its key is missing or different.
     """
-    writer.write(question)
-    first = await frames.expect()
-    if not is_challenge(first):
+    writer.write(request)
+    first_payload = await frames.expect()
+    if not is_challenge(first_payload):
         key.demand(b"")
-        return first
-    messages = question[HEADER_BYTES:], first
-    writer.write(key.proof(cluster_key.ASKER, *messages))
-    answer = await frames.expect()
-    unrefused(answer)
-    key.check(await frames.expect(), cluster_key.ANSWERER, *messages, answer)
-    return answer
+        return first_payload
+    messages = request[HEADER_BYTES:], first_payload
+    writer.write(key.proof(cluster_key.REQUESTER, *messages))
+    response = await frames.expect()
+    unpack_unless_refused(response)
+    key.check(await frames.expect(), cluster_key.RESPONDER, *messages, response)
+    return response
 
 
-def demand_certificate(
+def require_certificate(
     transport: asyncio.BaseTransport, tls: TlsPorts | None, write: Callable[[bytes], None], region: str = ""
 ) -> None:
-    """Raise ProtocolViolation unless the other side has the certificate of a server in `region`, by default this one.
+    """Raise ProtocolViolation unless the other side has a server certificate for `region` (by default, this region).
 
-    Called before its message has any effect.
+    Call this before acting on its message.
     """
-    objection = tls.objection(transport.get_extra_info("peercert") or {}, region) if tls is not None else ""
-    if objection:
-        write(encode_refusal(objection))
-        raise ProtocolViolation(objection)
+    reason = tls.objection(transport.get_extra_info("peercert") or {}, region) if tls is not None else ""
+    if reason:
+        write(encode_refusal(reason))
+        raise ProtocolViolation(reason)

@@ -1,6 +1,7 @@
-"""Streams a server's log to another server whose client is following it. Has both ends and their messages.
+"""Streams a server's log to another server, on behalf of a client there. Defines both ends and their messages.
 
-Every frame after the first holds the lines of one window of time as text; it is empty if there were none.
+Every frame after the first contains the text of the lines logged during one time window, and is empty if there were
+none.
 """
 
 from __future__ import annotations
@@ -18,32 +19,36 @@ from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.packing import after_magic, pack
 from raftsim.network.wire.records import DATA, FLAG, TEXT, Family, Form, one_of
-from raftsim.network.wire.refusal import unrefused
+from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 
 LOG_MAGIC: Final = "raftsim-log"
 LEVELS: Final = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
-WINDOW_S: Final = 0.2  # the length of a window
-MAX_LINES_BYTES: Final = 4 << 20  # the limit for the lines of a window
-SILENT_S: Final = 10.0  # without a frame for so long, the connection is closed
-_MAX_UNREAD_BYTES: Final = 256 << 10  # above this, lines stay in the tap, whose buffer is limited, too
+WINDOW_S: Final = 0.2  # length of each window
+MAX_LINES_BYTES: Final = 4 << 20  # maximum size of the lines in one window
+SILENT_S: Final = 10.0  # close the connection if no frame arrives for this long
+_MAX_UNREAD_BYTES: Final = 256 << 10  # above this, lines stay in the tap, whose buffer is also bounded
 
 
 class LogTap(Protocol):
-    """The log of this server for one follower."""
+    """A subscription to this server's log, for a single reader."""
 
     def take(self) -> bytes:
-        """The lines since the last call, each with its newline. If lines were dropped, the last one tells how many."""
+        """Return the newline-terminated lines logged since the last call.
+
+        If any lines were dropped, the last line says how many.
+        """
 
     def close(self) -> None:
-        """Stop following."""
+        """Unsubscribe from the log."""
 
 
 @dataclass(frozen=True, slots=True)
-class LogWanted:
-    """The request. `level` is the lowest of LEVELS that is wanted; `location`: with the source file and line.
+class LogRequest:
+    """A request to stream a server's log.
 
-    `nonce`: see `cluster_key.py`.
+    `level` is the lowest of LEVELS to include, and `location` adds the source file and line number. See
+    `wire/cluster_key.py` for `nonce`.
     """
 
     cluster_id: str
@@ -53,63 +58,64 @@ class LogWanted:
     nonce: bytes = b""
 
 
-_LEVEL: Final = one_of("a level of the log", *LEVELS)
-_WANTED: Final = Family[LogWanted](
-    "a question for the log", Form(1, LogWanted, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",))
+_LEVEL: Final = one_of("a log level", *LEVELS)
+_LOG_REQUEST: Final = Family[LogRequest](
+    "a log request", Form(1, LogRequest, TEXT, _LEVEL, FLAG, FLAG, DATA, later=(b"",))
 )
-LOG_BEGINS: Final = frame(pack((LOG_MAGIC, 1)))
+STREAM_START: Final = frame(pack((LOG_MAGIC, 1)))
 
 
-def encode_wanted(wanted: LogWanted) -> bytes:
-    """The request as a whole frame."""
-    return frame(pack((LOG_MAGIC, *_WANTED.to_plain(wanted))))
+def encode_log_request(request: LogRequest) -> bytes:
+    """Encode the request as a complete frame."""
+    return frame(pack((LOG_MAGIC, *_LOG_REQUEST.to_plain(request))))
 
 
-def decode_wanted(payload: bytes) -> LogWanted | None:
-    """The request, or None if the frame is another message. Raises ProtocolViolation for a malformed request."""
+def decode_log_request(payload: bytes) -> LogRequest | None:
+    """Decode a log request, or return None for any other message. Raises ProtocolViolation if it's malformed."""
     plain = after_magic(payload, LOG_MAGIC)
-    return None if plain is None else _WANTED.from_plain(plain)
+    return None if plain is None else _LOG_REQUEST.from_plain(plain)
 
 
-def check_begins(payload: bytes) -> None:
-    """Check the first frame of the answer. Raises ProtocolViolation when the server refuses."""
-    if frame(payload) != LOG_BEGINS:
-        unrefused(payload)
-        raise ProtocolViolation("it does not tell its log")
+def check_stream_start(payload: bytes) -> None:
+    """Check the first frame of the response. Raises ProtocolViolation if the server rejected the request."""
+    if frame(payload) != STREAM_START:
+        unpack_unless_refused(payload)
+        raise ProtocolViolation("the peer didn't start streaming its log")
 
 
 class LogLink:
-    """The sending end. `begins`: the first frames. Call `closed` when the connection has ended."""
+    """The sending end of a log stream. `first_frames` is written first. Call `closed` when the connection closes."""
 
-    def __init__(self, transport: asyncio.Transport, tap: LogTap, begins: bytes = LOG_BEGINS) -> None:
+    def __init__(self, transport: asyncio.Transport, tap: LogTap, first_frames: bytes = STREAM_START) -> None:
         self._transport = transport
         self._tap = tap
         self._loop = asyncio.get_running_loop()
-        self._timer = self._loop.call_later(WINDOW_S, self._tell)
-        transport.write(begins)
+        self._timer = self._loop.call_later(WINDOW_S, self._send_window)
+        transport.write(first_frames)
 
     def closed(self) -> None:
         self._timer.cancel()
         self._tap.close()
 
-    def _tell(self) -> None:
+    def _send_window(self) -> None:
         if self._transport.get_write_buffer_size() < _MAX_UNREAD_BYTES:
             self._transport.write(frame(self._tap.take()))
-        self._timer = self._loop.call_later(WINDOW_S, self._tell)
+        self._timer = self._loop.call_later(WINDOW_S, self._send_window)
 
 
 async def follow_log(
-    address: str, wanted: LogWanted, tls: TlsPorts | None, key: ClusterKey = NO_KEY
+    address: str, request: LogRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
 ) -> AsyncGenerator[bytes, None]:
-    """Yields the log lines of the server at `address` until it ends, first b"" when it has accepted the request.
+    """Yield log lines from the server at `address` until the stream ends.
 
-    Raises OSError when the server cannot be reached or falls silent, and ProtocolViolation when it refuses.
+    The first item is b"", which signals that the server accepted the request. Raises OSError if the server is
+    unreachable or stops sending, and ProtocolViolation if it rejects the request.
     """
     async with asyncio.timeout(CONNECT_S):
         reader, writer = await dial(*endpoint(address), tls)
     try:
         frames = FrameReader(reader, MAX_LINES_BYTES, SILENT_S)
-        check_begins(await ask(frames, writer, encode_wanted(replace(wanted, nonce=key.nonce())), key))
+        check_stream_start(await ask(frames, writer, encode_log_request(replace(request, nonce=key.nonce())), key))
         yield b""
         while (lines := await frames.next()) is not None:
             yield lines

@@ -1,4 +1,4 @@
-"""The settings and callbacks that all connections of a server's RPC port share."""
+"""The settings and callbacks shared by all connections on a server's RPC port."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import Protocol
 
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.limits import RpcLimits
-from raftsim.network.remote_log import LogTap, LogWanted
+from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.time_slices import TimeSlices
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
-from raftsim.network.wire.discovery_messages import Answer as KnockAnswer
+from raftsim.network.wire.discovery_messages import Answer as DiscoveryAnswer
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.server.peer_messages import PeerInfo
@@ -20,13 +20,13 @@ from raftsim.server.requests import Outcome, Request
 
 
 class Service(Protocol):
-    """The methods of a server that its connections with clients and non-members call."""
+    """The server methods that handle requests from clients and non-members."""
 
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None: ...
-    def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None: ...
+    def clients_gone(self, callbacks: Collection[Callable[[Outcome], None]]) -> None: ...
     def leader_address(self) -> str: ...
-    def knocked(self, knock: DiscoveryRequest, answer: Callable[[KnockAnswer], None]) -> None: ...
-    def log_wanted(self, wanted: LogWanted) -> LogTap: ...
+    def knocked(self, request: DiscoveryRequest, respond: Callable[[DiscoveryAnswer], None]) -> None: ...
+    def open_log(self, request: LogRequest) -> LogTap: ...
 
 
 CheckIdentity = Callable[[PeerInfo, str, Callable[[str], None]], None]  # see `IdentityClaims.check`
@@ -34,15 +34,17 @@ CheckIdentity = Callable[[PeerInfo, str, Callable[[str], None]], None]  # see `I
 
 @dataclass(slots=True)
 class RpcPort:
-    """The settings of a server's connections in both directions, and the functions that handle received messages.
+    """The settings for a server's inbound and outbound connections, and the handlers for received messages.
 
-    `greeted` is called for every peer that dials in, `deliver` with its payloads. If `deliver` raises
-    ProtocolViolation, the connection is closed. With `tls`, both sides show certificates, and only the certificate of a
-    server makes a connection a peer's. `api_url`: the HTTP API of this server, for clients that took the RPC port for
-    it.
+    `greeted` is called for each peer that dials in, and `deliver` is called with that peer's payloads. If `deliver`
+    raises ProtocolViolation, the connection is closed.
+
+    With `tls`, both sides present certificates, and a connection is only treated as a peer if it has a server
+    certificate. `api_url` is the URL of this server's HTTP API, which is shown to clients that connect to the RPC port
+    by mistake.
     """
 
-    mine: Hello
+    own_hello: Hello
     limits: RpcLimits
     warnings: ConnectionWarnings
     api_url: str
@@ -51,5 +53,5 @@ class RpcPort:
     check_identity: CheckIdentity
     greeted: Callable[[PeerInfo], None]
     deliver: Callable[[PeerInfo, bytes], None]
-    service: Service = field(init=False)  # handles the requests of clients; set before the port opens
-    time_slices: TimeSlices = field(default_factory=TimeSlices)  # for long answers to clients
+    service: Service = field(init=False)  # handles client requests, and is set before the port opens
+    time_slices: TimeSlices = field(default_factory=TimeSlices)  # used to encode large client responses

@@ -24,40 +24,40 @@ TURN_S: Final = 0.1
 
 
 class TimeSlices:
-    """`run` may be called by many tasks of one event loop."""
+    """A time-slice scheduler. Any number of tasks on the same event loop can call `run` concurrently."""
 
     def __init__(self) -> None:
-        self._left_s = SLICE_S  # of the slice for new works in this iteration of the loop
+        self._left_s = SLICE_S  # time left in this iteration's slice for new jobs
         self._renewal = asyncio.Event()
         self._turn = asyncio.Lock()
 
     async def run(self, work: Slices[T]) -> T:
-        """Do the work, and return its result. Each `next` of the generator should take much less than a slice."""
+        """Run `work` and return its result. Each step of the generator should take far less than a slice."""
         with closing(work):
-            end = None
-            taken_s = 0.0
-            while end is None and taken_s < SLICE_S:
+            result = None
+            used_s = 0.0
+            while result is None and used_s < SLICE_S:
                 while self._left_s <= 0:
                     await self._renewal.wait()
                 before_s = self._left_s
-                end = self._begin(work)
-                taken_s += before_s - self._left_s
-            while end is None:
+                result = self._begin(work)
+                used_s += before_s - self._left_s
+            while result is None:
                 async with self._turn:
                     until = time.thread_time() + TURN_S
-                    while end is None and time.thread_time() < until:
+                    while result is None and time.thread_time() < until:
                         await asyncio.sleep(0)
-                        end = _advance(work, SLICE_S)
-        return end[0]
+                        result = _advance(work, SLICE_S)
+        return result[0]
 
     def _begin(self, work: Slices[T]) -> tuple[T] | None:
         if self._left_s == SLICE_S:
             asyncio.get_running_loop().call_soon(self._renew)
-        began = time.thread_time()
+        start = time.thread_time()
         try:
             return _advance(work, self._left_s)
         finally:
-            self._left_s -= time.thread_time() - began
+            self._left_s -= time.thread_time() - start
 
     def _renew(self) -> None:
         self._left_s = SLICE_S
@@ -66,16 +66,16 @@ class TimeSlices:
 
 
 def _advance(work: Slices[T], for_s: float) -> tuple[T] | None:
-    """Go on with the work for this CPU time. Returns its result in a tuple, or None before the end."""
+    """Run `work` for `for_s` seconds of CPU time. Return its result in a tuple, or None if it hasn't finished."""
     end_s = time.thread_time() + for_s
-    look_s = time.perf_counter() + for_s  # CPU time takes much longer to read
+    next_check_s = time.perf_counter() + for_s  # poll the wall clock, because reading CPU time is much slower
     try:
         while True:
             next(work)
-            if time.perf_counter() >= look_s:
+            if time.perf_counter() >= next_check_s:
                 left_s = end_s - time.thread_time()
                 if left_s <= 0:
                     return None
-                look_s = time.perf_counter() + left_s
-    except StopIteration as end:
-        return (end.value,)
+                next_check_s = time.perf_counter() + left_s
+    except StopIteration as stop:
+        return (stop.value,)

@@ -1,7 +1,8 @@
-"""The network port over TCP: a link to every peer, and a listener for the links of peers to this server.
+"""The TCP implementation of the network port, with an outbound link to each peer and a listener for inbound links.
 
-Servers outside the configuration may connect, because this server may not know the newest configuration yet. They are
-called guests: the address in their Hello is remembered for replies, and the link to them is closed when it is idle.
+Servers outside the configuration are allowed to connect, because this server's configuration may be out of date.
+They're called guests. The address in a guest's Hello is saved for replies, and the link to a guest is closed when it
+goes idle.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ from raftsim.trace.events import DELIVER
 
 
 class Receiver(Service, Protocol):
-    """The methods of a server that the network calls."""
+    """The server methods that the network calls."""
 
     def receive(self, message: PeerMessage) -> None: ...
     def peer_seen(self, info: PeerInfo) -> None: ...
@@ -44,7 +45,7 @@ class Receiver(Service, Protocol):
 
 
 class TcpNetwork:
-    """Implements `server.ports.Network`. `dropped` counts messages that were too large or found a full buffer."""
+    """Implements `server.ports.Network`. `dropped` counts messages that were too large or didn't fit in the buffer."""
 
     def __init__(
         self,
@@ -62,16 +63,16 @@ class TcpNetwork:
     ) -> None:
         self.dropped = 0
         self.process = secrets.token_hex(8)
-        self._mine = Hello(cluster_id, info, region, self.process)
+        self._own_hello = Hello(cluster_id, info, region, self.process)
         self._limits = limits or RpcLimits()
         self._rng = rng or Random()
         self._faults = faults
         if faults is not None:
             faults.observer = observer
         self._observer = observer
-        self._claims = IdentityClaims(self._mine, tls, key)
+        self._claims = IdentityClaims(self._own_hello, tls, key)
         self._port = RpcPort(
-            self._mine,
+            self._own_hello,
             self._limits,
             ConnectionWarnings(logger),
             api_url=api_url,
@@ -84,19 +85,19 @@ class TcpNetwork:
         self._listener = Listener(self._port)
         self._node: Receiver | None = None
         self._peers: dict[str, str] = {}
-        self._hello_addresses: dict[str, str] = {}  # newer addresses of peers, from the Hellos that they sent
-        self._guests: dict[str, str] = {}  # id -> address, the oldest first
-        self._links: dict[str, Link] = {}  # links to all peers, and to guests that get messages
-        self._tasks: set[asyncio.Task[None]] = set()  # the tasks of these links and of those that are being closed
+        self._hello_addresses: dict[str, str] = {}  # peer addresses from Hellos, which override the configuration
+        self._guests: dict[str, str] = {}  # ID -> address, oldest first
+        self._links: dict[str, Link] = {}  # links to all peers, and to guests that this server is sending to
+        self._tasks: set[asyncio.Task[None]] = set()  # tasks for these links, including links that are closing
         self._expiries: dict[str, asyncio.TimerHandle] = {}
 
     async def start(self, node: Receiver, listen: tuple[str, int]) -> None:
-        """Listen for peers. Raises OSError, with a readable message, when the port cannot be opened."""
+        """Listen for peers. Raises OSError with a user-facing message if the port can't be opened."""
         self._node = self._port.service = node
         await self._listener.start(*listen)
 
     async def stop(self) -> None:
-        """Send what is queued, then close all connections."""
+        """Send any queued messages, then close all connections."""
         self._guests.clear()
         for peer_id in list(self._links):
             self._close(peer_id)
@@ -106,13 +107,13 @@ class TcpNetwork:
             await asyncio.wait(self._tasks)
 
     def abort(self) -> None:
-        """Close all connections at once. `stop` must still be called."""
+        """Close all connections immediately. The caller must still call `stop`."""
         for link in self._links.values():
             link.abort()
         self._claims.abort()
         self._listener.abort()
 
-    # implementation of the port
+    # The Network interface
 
     def send(self, message: PeerMessage) -> bool:
         return self._transmit(message) if self._faults is None else self._faults.send(message, self._transmit)
@@ -123,12 +124,12 @@ class TcpNetwork:
             return False
         frame = encode(message)
         size = len(frame)
-        most = self._limits.max_frame_bytes
-        if size > most and isinstance(message, RelayReply):
-            answer = Outcome(UNKNOWN, reason=TOO_LARGE, detail=size)
-            return self._transmit(replace(message, outcome=answer))
-        if size > most:
-            logger.error("a message of %d bytes to %r is lost: the limit is %d", size, message.dst, most)
+        limit = self._limits.max_frame_bytes
+        if size > limit and isinstance(message, RelayReply):
+            too_large = Outcome(UNKNOWN, reason=TOO_LARGE, detail=size)
+            return self._transmit(replace(message, outcome=too_large))
+        if size > limit:
+            logger.error("dropped a %d-byte message to %r: the limit is %d bytes", size, message.dst, limit)
         elif link.send(frame):
             return True
         self.dropped += 1
@@ -137,54 +138,54 @@ class TcpNetwork:
     def set_peers(self, addresses: Mapping[str, str]) -> None:
         for peer_id in sorted(self._peers.keys() - addresses.keys()):
             self._close_when_idle(peer_id, self._limits.linger_s)
-        # A configuration with a new address for a peer is newer than the address in its Hello.
-        same = addresses.items() & self._peers.items()
+        # If the configuration changes a peer's address, it supersedes the address from that peer's Hello.
+        unchanged = addresses.items() & self._peers.items()
         self._hello_addresses = {
-            peer_id: self._hello_addresses[peer_id] for peer_id, _ in same if peer_id in self._hello_addresses
+            peer_id: self._hello_addresses[peer_id] for peer_id, _ in unchanged if peer_id in self._hello_addresses
         }
         self._peers = dict(addresses)
         for peer_id, address in sorted(addresses.items()):
-            self._keep(peer_id)
+            self._cancel_expiry(peer_id)
             self._dial(peer_id, self._hello_addresses.get(peer_id, address))
 
     def silences(self, peer: str) -> bool:
         return self._faults is not None and self._faults.silences(peer)
 
     def found(self, peer: PeerInfo, process: str) -> None:
-        """A server of this cluster is known to run at this address. If it is a peer, dial it there."""
+        """Handle a server from this cluster that's known to be up. If it's a peer, dial it at `peer.address`."""
 
         def dial_unless_rejected(conflict: str) -> None:
             if not conflict:
-                self._runs_at(peer)
+                self._peer_is_up(peer)
 
         self.check_identity(peer, process, dial_unless_rejected)
 
-    def check_identity(self, peer: PeerInfo, process: str, then: Callable[[str], None]) -> None:
-        """See `IdentityClaims.check`. A conflict is reported to the node."""
+    def check_identity(self, peer: PeerInfo, process: str, on_result: Callable[[str], None]) -> None:
+        """Run `IdentityClaims.check`, and also report any conflict to the node."""
 
         def report(conflict: str) -> None:
             if conflict and self._node is not None:
                 self._node.link_rejected(peer.id, conflict)
-            then(conflict)
+            on_result(conflict)
 
         self._claims.check(peer, process, report)
 
-    def _runs_at(self, peer: PeerInfo) -> None:
+    def _peer_is_up(self, peer: PeerInfo) -> None:
         if peer.id in self._peers:
-            # The configuration may still have its old address, and cannot change without this link.
+            # The configuration may still have the peer's old address, and it can't be updated without this link.
             self._hello_addresses[peer.id] = peer.address
             self._dial(peer.id, peer.address).redial()
 
-    # links
+    # Outbound links
 
     def _dial(self, peer_id: str, address: str) -> Link:
-        """The link to this peer at this address; a new one if there is none."""
+        """Return the link to this peer at this address, creating it if necessary."""
         link = self._links.get(peer_id)
         if link is not None and link.address == address:
             return link
         if link is not None:
             self._close(peer_id)
-        assert self._node is not None, "the network was not started"
+        assert self._node is not None, "the network hasn't been started"
         link = Link(
             self._port,
             peer_id,
@@ -209,17 +210,17 @@ class TcpNetwork:
         return link
 
     def _close(self, peer_id: str) -> None:
-        self._keep(peer_id)
+        self._cancel_expiry(peer_id)
         self._links.pop(peer_id).close()
 
-    def _keep(self, peer_id: str) -> None:
+    def _cancel_expiry(self, peer_id: str) -> None:
         expiry = self._expiries.pop(peer_id, None)
         if expiry is not None:
             expiry.cancel()
 
     def _close_when_idle(self, peer_id: str, idle_s: float) -> None:
-        """Close the link after it was unused for `idle_s` to twice that time."""
-        self._keep(peer_id)
+        """Close the link once it has been idle for between `idle_s` and twice that long."""
+        self._cancel_expiry(peer_id)
         self._links[peer_id].used = False
         loop = asyncio.get_running_loop()
         self._expiries[peer_id] = loop.call_later(idle_s, self._expire, peer_id, idle_s)
@@ -230,12 +231,12 @@ class TcpNetwork:
         else:
             self._close(peer_id)
 
-    # incoming connections and messages
+    # Inbound connections and messages
 
     def _greeted(self, peer: PeerInfo) -> None:
-        """A peer dialled in, so it runs: dial it at once."""
+        """Dial a server immediately after it dials in, since it's evidently up."""
         if peer.id in self._peers:
-            self._runs_at(peer)
+            self._peer_is_up(peer)
             return
         self._guests.pop(peer.id, None)
         self._guests[peer.id] = peer.address
@@ -250,12 +251,12 @@ class TcpNetwork:
 
     def _deliver(self, peer: PeerInfo, payload: bytes) -> None:
         message = decode(payload)
-        if message.src != peer.id or message.dst != self._mine.info.id:
-            raise ProtocolViolation(f"it sent a message from {message.src!r} to {message.dst!r}")
+        if message.src != peer.id or message.dst != self._own_hello.info.id:
+            raise ProtocolViolation(f"received a misaddressed message from {message.src!r} to {message.dst!r}")
         if self._faults is None:
-            self._hand_in(message)
+            self._deliver_to_node(message)
         else:
-            self._faults.arrive(message, self._hand_in)
+            self._faults.arrive(message, self._deliver_to_node)
 
     def _refused(self, peer_id: str) -> None:
         assert self._node is not None
@@ -268,7 +269,7 @@ class TcpNetwork:
         if isinstance(error, IdentityTaken):
             self._node.identity_taken(str(error))
 
-    def _hand_in(self, message: PeerMessage) -> None:
+    def _deliver_to_node(self, message: PeerMessage) -> None:
         if self._observer is not None:
             self._observer(DELIVER, message)
         assert self._node is not None

@@ -1,4 +1,4 @@
-"""Finds a product's server program, and the node class that runs it in a local cluster."""
+"""Find a product's server executable, and the node class that runs it in a local cluster."""
 
 from __future__ import annotations
 
@@ -16,29 +16,29 @@ if TYPE_CHECKING:
 
 
 def adapter_of(program: str) -> type[ProductNode]:
-    """Return the node class for a program whose file name starts with a product's program name.
+    """Return the node class for an executable whose filename starts with a product's program name.
 
-    Raises ClusterError for any other program.
+    Raises ClusterError for any other executable.
     """
     for key in REAL_PRODUCTS:
         if Path(program).name.startswith(PRODUCTS[key].program):
             adapter: type[ProductNode] = load(key, "node").NODE
             return adapter
-    raise ClusterError(f"expected {', '.join(program_names())}, or the path of such a program, got {program!r}")
+    raise ClusterError(f"expected {', '.join(program_names())}, or a path to one of them, got {program!r}")
 
 
 def find_program(on: str) -> str:
-    """The absolute path of the program that `-on` names. Raises ClusterError."""
+    """Return the absolute path of the executable that `-on` specifies. Raises ClusterError."""
     adapter = adapter_of(on)
     if not system.IS_LINUX:
-        raise ClusterError(f"{adapter.product} runs under raftsim on Linux only: cuts of its links need /proc")
+        raise ClusterError(f"raftsim can only run {adapter.product} on Linux, because cutting its links requires /proc")
     path = shutil.which(on)
     if path is None:
         raise ClusterError(
-            f"{on} is {'no program' if os.sep in on else 'not on the PATH'}. Install it:\n"
+            f"{on} {'is not an executable file' if os.sep in on else 'is not on the PATH'}. To install it, run:\n"
             f"  micromamba create -y -p ~/raft-products -c conda-forge {adapter.product}\n"
             '  export PATH="$PATH:$HOME/raft-products/bin"'
         )
     path = os.path.abspath(path)
-    adapter.version(path)  # rejects a program of another product
+    adapter.version(path)  # Verify that the executable really is this product.
     return path

@@ -1,7 +1,7 @@
-"""The content of a simulated disk as bytes: the real write-ahead log and snapshots, on simulated files.
+"""Store a simulated disk's contents as bytes, by running the real write-ahead log and snapshot code on simulated files.
 
-A crash in the middle of a write runs that write until the power goes out at some byte. Unsynced pages are then lost,
-torn or kept, one by one. The real recovery code decides which writes survived.
+If a crash interrupts a write, the write proceeds until power is lost at a random byte. Each unsynced page is then
+independently lost, torn, or preserved. The real recovery code decides which writes survived.
 """
 
 from __future__ import annotations
@@ -14,16 +14,16 @@ from typing import Final, Literal
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import Write
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, open_wal
-from raftsim.server.storage.errors import StorageError, explained
+from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.log_records import Position
-from raftsim.server.storage.log_recovery import DiskContent, look
+from raftsim.server.storage.log_recovery import DiskContent, read_log
 from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal, WalSettings
-from raftsim.sim.disk_content import Kept, Store, UnderWay
+from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
 from raftsim.sim.simulated_files import PowerCut, SimFiles
 
-# Small, so that short runs fill segments, remove some and split large writes.
+# These sizes are small so that even short runs fill segments, delete segments, and split large writes.
 SETTINGS: Final = WalSettings(segment_bytes=2048, frame_bytes=512)
 BLOCK_BYTES: Final = 64
 CLUSTER: Final = "sim"
@@ -32,32 +32,33 @@ Fate = Literal["any", "best", "worst"]
 
 
 class ByteStore(Store):
-    """`name` begins the paths in messages; `held` is the first content of the disk.
+    """A store that keeps the write-ahead log and snapshots in simulated files.
 
-    `files` can be made to fail. `fate` says how much of the unsynced data a power cut leaves: any part, all ("best") or
-    nothing ("worst").
+    `name` is the path prefix that appears in error messages, and `contents` is what the disk initially holds. Faults
+    can be injected through `files`. `fate` controls how much unsynced data survives power loss: a random subset
+    ("any"), all of it ("best"), or none of it ("worst").
     """
 
-    def __init__(self, name: str, held: Restored, rng: Random, kept: Kept) -> None:
+    def __init__(self, name: str, contents: Restored, rng: Random, on_durable: OnDurable) -> None:
         self.files = SimFiles()
         self.fate: Fate = "any"
         self._raft = self.files.directory(f"{name}/raft")
         self._wal_files = self.files.directory(f"{name}/raft/{WAL}")
         self._snapshot_files = self.files.directory(f"{name}/raft/{SNAPSHOTS}")
-        self._whose = Identity(CLUSTER, name, held.incarnation)
+        self._identity = Identity(CLUSTER, name, contents.incarnation)
         self._rng = rng
-        self._kept = kept
-        self._reported: SnapshotMeta | None = None  # the newest snapshot that was reported as durable
+        self._on_durable = on_durable
+        self._reported: SnapshotMeta | None = None  # the newest snapshot reported as durable
         self._durable_seq = 0
-        self._position = Position()  # where the log stood after that write
+        self._position = Position()  # the log position after write `_durable_seq`
         self._wal = self._open()
-        if held.entries:
-            self._wal.append([Write(0, held.hard, 1, held.entries)])
+        if contents.entries:
+            self._wal.append([Write(0, contents.hard, 1, contents.entries)])
         self._wal.close()
 
-    def look(self) -> Restored:
-        restored = self._look().restored
-        restored.incarnation = self._whose.incarnation
+    def peek(self) -> Restored:
+        restored = self._read_contents().restored
+        restored.incarnation = self._identity.incarnation
         return restored
 
     def start(self) -> Restored:
@@ -75,24 +76,24 @@ class ByteStore(Store):
         self._position = self._wal.position
         for write in writes:
             if write.chunk is not None and write.chunk.last:
-                self._tell_kept(write.chunk.meta)
+                self._report_durable(write.chunk.meta)
 
     def save(self, meta: SnapshotMeta, state: bytes) -> None:
-        with explained(self._snapshot_files.path):
+        with as_storage_error(self._snapshot_files.path):
             self._wal.snapshots.save(meta, [state])
-        self._tell_kept(meta)
+        self._report_durable(meta)
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
-        with explained(self._snapshot_files.path):
+        with as_storage_error(self._snapshot_files.path):
             return self._wal.snapshots.read_chunk(index, offset, max_bytes) or (None, False)
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        with explained(self._snapshot_files.path):
+        with as_storage_error(self._snapshot_files.path):
             yield from self._wal.snapshots.load(meta)
 
     def compact(self, index: int, last_seq: int) -> None:
-        del last_seq  # a segment goes as a whole, and never the one that is written
-        with explained(self._wal.path):
+        del last_seq  # Only whole segments are deleted, and never the active one.
+        with as_storage_error(self._wal.path):
             self._wal.compact(index)
 
     def refuse(self, reason: str) -> StorageError:
@@ -100,13 +101,13 @@ class ByteStore(Store):
 
     @property
     def torn(self) -> bool:
-        """Whether the last start found a write that was not whole."""
+        """Whether the last startup found a torn write."""
         return self._wal.torn
 
-    # the end of a life
+    # Crashes and shutdown
 
-    def crash(self, under_way: UnderWay) -> int:
-        self._go_on_until_cut(under_way)
+    def crash(self, in_flight: InFlightWork) -> int:
+        self._run_until_power_loss(in_flight)
         if self.fate == "best":
             self.files.keep_all()
         elif self.fate == "worst":
@@ -114,47 +115,47 @@ class ByteStore(Store):
         elif self._rng.random() < 0.7:
             self.files.crash(self._rng)
         else:
-            self.files.restarted()  # only the process is gone
-        return self._survived(under_way.syncing)
+            self.files.restarted()  # Only the process crashed, not the machine.
+        return self._last_surviving_seq(in_flight.syncing)
 
-    def kill(self, under_way: UnderWay) -> int:
+    def kill(self, in_flight: InFlightWork) -> int:
         self.files.restarted()
-        return self._survived(under_way.syncing)
+        return self._last_surviving_seq(in_flight.syncing)
 
-    def flush(self, under_way: UnderWay) -> int:
+    def flush(self, in_flight: InFlightWork) -> int:
         try:
-            if writes := [*under_way.syncing, *under_way.queued]:
+            if writes := [*in_flight.syncing, *in_flight.queued]:
                 self.append(writes)
             self._wal.close()
         except (StorageError, PowerCut):
-            return self.crash(under_way)
+            return self.crash(in_flight)
         return self._durable_seq
 
-    def _go_on_until_cut(self, under_way: UnderWay) -> None:
-        """Do a random part of the work that is under way, or all of it, until the power is cut."""
+    def _run_until_power_loss(self, in_flight: InFlightWork) -> None:
+        """Perform a random portion of the in-flight work, possibly all of it, before power is lost."""
         if self.files.power == 0:
-            return  # the power was cut in the middle of an operation
-        if under_way.saving is not None:
-            meta, state = under_way.saving
-            whole = b"".join(state)
-            self.files.power = self._rng.randrange(2 * len(whole) + 200)
+            return  # Power was already lost in the middle of an operation.
+        if in_flight.saving is not None:
+            meta, state = in_flight.saving
+            data = b"".join(state)
+            self.files.power = self._rng.randrange(2 * len(data) + 200)
             with suppress(PowerCut, StorageError, OSError):
-                self._wal.snapshots.save(meta, [whole])
-        if under_way.syncing:
-            size = sum(100 + sum(entry.size for entry in write.entries) for write in under_way.syncing)
+                self._wal.snapshots.save(meta, [data])
+        if in_flight.syncing:
+            size = sum(100 + sum(entry.size for entry in write.entries) for write in in_flight.syncing)
             self.files.power = self._rng.randrange(2 * size)
             with suppress(PowerCut, StorageError):
-                self._wal.append(under_way.syncing)
+                self._wal.append(in_flight.syncing)
 
-    def _survived(self, syncing: list[Write]) -> int:
-        """The seq of the last write that the next start will find."""
+    def _last_surviving_seq(self, syncing: list[Write]) -> int:
+        """Return the sequence number of the last write that the next startup will recover."""
         try:
-            content = self._look()
+            content = self._read_contents()
         except (StorageError, OSError):
-            return self._durable_seq  # it will not start
+            return self._durable_seq  # The server won't be able to start.
         snapshot = content.restored.snapshot
         if snapshot is not None and (self._reported is None or self._reported.index < snapshot.index):
-            self._tell_kept(snapshot)
+            self._report_durable(snapshot)
         if content.position == self._position:
             return self._durable_seq
         position = self._position.copy()
@@ -164,19 +165,19 @@ class ByteStore(Store):
                 position.offer(write.chunk.meta)
             if position == content.position:
                 return write.seq
-        return self._durable_seq  # the disk lost writes that it had reported as durable
+        return self._durable_seq  # The disk lost writes that it had reported as durable.
 
-    # the files
+    # File access
 
     def _open(self) -> Wal:
-        with explained(self._raft.path):
-            return open_wal(self._raft, self._wal_files, self._snapshot_files, self._whose, SETTINGS, BLOCK_BYTES)
+        with as_storage_error(self._raft.path):
+            return open_wal(self._raft, self._wal_files, self._snapshot_files, self._identity, SETTINGS, BLOCK_BYTES)
 
-    def _look(self) -> DiskContent:
-        return look(self._wal_files, Snapshots(self._snapshot_files, BLOCK_BYTES), SETTINGS.segment_bytes)
+    def _read_contents(self) -> DiskContent:
+        return read_log(self._wal_files, Snapshots(self._snapshot_files, BLOCK_BYTES), SETTINGS.segment_bytes)
 
-    def _tell_kept(self, meta: SnapshotMeta) -> None:
-        with suppress(FileNotFoundError):  # newer snapshots were saved while it was received
+    def _report_durable(self, meta: SnapshotMeta) -> None:
+        with suppress(FileNotFoundError):  # Newer snapshots may have replaced it during the transfer.
             state = b"".join(self._wal.snapshots.load(meta))
             self._reported = meta
-            self._kept(meta, state)
+            self._on_durable(meta, state)

@@ -1,8 +1,9 @@
-"""TCP connections between simulated servers and programs that are their clients, over the links of the network.
+"""Simulate TCP connections between servers and client programs, on top of the network's links.
 
-A connection carries packets. Each has the delay and the faults of its link, as a Raft message has; a lost one is sent
-again, so that data arrives late but whole and in order. The kernel of a machine goes on while its server is paused: it
-accepts connections and data, which the server reads later. When a server ends, its connections break.
+A connection carries packets, which are subject to the same link delays and faults as Raft messages. Lost packets are
+retransmitted, so data may arrive late, but it arrives complete and in order. A host's kernel keeps running while its
+server is paused, so it still accepts connections and buffers data for the server to read later. When a server exits,
+its connections break.
 """
 
 from __future__ import annotations
@@ -19,33 +20,33 @@ from raftsim.server.peer_messages import Packet
 from raftsim.sim.simulation import Simulation, notify
 from raftsim.trace.events import CRASH, DELIVER, SEND, Event
 
-# kinds of packets
+# Packet kinds
 CONNECT: Final = "connect"
 ACCEPT: Final = "accept"
 DATA: Final = "data"
-END: Final = "end"  # the sender has no more data
+END: Final = "end"  # the sender has no more data to send
 RESET: Final = "reset"
 
-# The times of Linux: a lost packet is sent again after this time, then after twice as long, and so on.
-_AGAIN_S: Final = 0.2
-_CONNECT_AGAIN_S: Final = 1.0
-_LONGEST_S: Final = 120.0
-_TRIES: Final = 16
-_CONNECT_WITHIN_S: Final = 127.0
-_LOCAL_S: Final = 0.00002  # the delay within one machine
+# These timings match Linux. A lost packet is retransmitted after the initial delay, which doubles with each attempt.
+_RETRANSMIT_S: Final = 0.2
+_CONNECT_RETRANSMIT_S: Final = 1.0
+_RETRANSMIT_CAP_S: Final = 120.0
+_ATTEMPT_LIMIT: Final = 16
+_CONNECT_TIMEOUT_S: Final = 127.0
+_LOOPBACK_S: Final = 0.00002  # loopback latency
 
 
-class Computer(Protocol):
-    """A simulated machine as its connections use it. `Host` implements it and describes the methods."""
+class SocketHost(Protocol):
+    """The interface that connections need from a simulated host. See `Host` for descriptions of the methods."""
 
     id: str
 
     def emit(self, kind: str, subject: object) -> None: ...
-    def run_external(self, act: Callable[[], None]) -> None: ...
+    def run_external(self, callback: Callable[[], None]) -> None: ...
 
 
 class Client:
-    """A machine whose programs are clients of the servers. It is always up."""
+    """A host that runs client programs. It's always up."""
 
     def __init__(self, id: str, simulation: Simulation[Any]) -> None:
         self.id = id
@@ -54,8 +55,8 @@ class Client:
     def emit(self, kind: str, subject: object) -> None:
         notify(self._simulation.listeners[kind], self._simulation.now, self.id, kind, subject)
 
-    def run_external(self, act: Callable[[], None]) -> None:
-        act()
+    def run_external(self, callback: Callable[[], None]) -> None:
+        callback()
 
 
 class Receiver(Protocol):
@@ -65,33 +66,33 @@ class Receiver(Protocol):
     def receive_end(self) -> None: ...
 
     def lose(self, error: int) -> None:
-        """The connection broke, with this `errno`."""
+        """Handle a broken connection. `error` is an `errno` value."""
 
     def sent(self) -> None:
-        """The other program has read more of the data."""
+        """Handle a notification that the remote program has read more data."""
 
 
 class End:
-    """One end of a connection. Set `receiver` when the connection is open."""
+    """One end of a connection. Set `receiver` once the connection is open."""
 
     receiver: Receiver
 
-    def __init__(self, connections: Connections, machine: Computer, number: int, port: int) -> None:
+    def __init__(self, connections: Connections, machine: SocketHost, number: int, port: int) -> None:
         self.machine = machine
-        self.number = number  # of the connection
-        self.port = port  # of the server
-        self.unread = 0  # bytes that the other program has not read
+        self.number = number  # identifies the connection
+        self.port = port  # the server's port
+        self.unread = 0  # bytes sent that the remote program hasn't read yet
         self.closed = False
-        self.on_open: Callable[[int], None] | None = None  # gets 0, or the `errno` of the failure
+        self.on_open: Callable[[int], None] | None = None  # called with 0 on success, or with an `errno` value
         self.peer: End
         self._connections = connections
-        self._ended = False  # this end sends no more
-        self._packets = 0  # sent
-        self._next = 1  # the number of the next packet to hand over
-        self._early: dict[int, tuple[str, bytes]] = {}  # packets that overtook another one
-        self._waiting = 0  # packets that the server has not read
+        self._ended = False  # whether this end has finished sending
+        self._packets = 0  # the number of packets sent
+        self._next = 1  # the sequence number of the next packet to deliver
+        self._out_of_order: dict[int, tuple[str, bytes]] = {}  # packets that arrived out of order
+        self._waiting = 0  # the number of packets that the server hasn't read yet
 
-    # for the program
+    # Methods called by the program
 
     def send(self, data: bytes) -> None:
         if not self._ended:
@@ -99,67 +100,67 @@ class End:
             self.transmit(DATA, data)
 
     def finish(self) -> None:
-        """Send no more data. The other end can go on."""
+        """Half-close the connection. The other end can still send data."""
         if not self._ended:
             self._ended = True
             self.transmit(END)
 
     def close(self) -> None:
-        """Close the connection after the data that was sent."""
+        """Close the connection gracefully. Data that has already been sent is still delivered."""
         self.finish()
         self._forget()
 
     def abort(self) -> None:
-        """Break the connection."""
+        """Reset the connection."""
         if not self.closed:
             self._ended = True
             self.transmit(RESET)
             self._forget()
 
     def read(self, size: int) -> None:
-        """The program has read `size` bytes."""
+        """Record that the program has read `size` bytes."""
         peer = self.peer
         peer.unread -= size
         if not peer.closed:
             peer.receiver.sent()
 
-    # for the kernel
+    # Methods called by the kernel
 
     def process_ended(self) -> None:
-        """Close the connection for a program that has ended: as an error if it left data unread."""
+        """Close the connection after its program has exited. If the program left data unread, reset it instead."""
         if self._waiting:
             self.abort()
         else:
             self.close()
 
     def connect(self) -> None:
-        """Ask the other end to open the connection."""
-        self._connections.timeline.at(self._connections.timeline.now + _CONNECT_WITHIN_S, self._check_open, None)
+        """Send a connection request to the other end."""
+        self._connections.timeline.at(self._connections.timeline.now + _CONNECT_TIMEOUT_S, self._check_open, None)
         self.transmit(CONNECT)
 
     def _check_open(self, _: None) -> None:
         if self.on_open is not None:
-            self.give_up()
+            self.time_out()
 
-    def give_up(self) -> None:
-        """No packet has reached the other end for too long."""
+    def time_out(self) -> None:
+        """Time out the connection because packets aren't reaching the other end."""
         if not self.closed:
             self._lose(errno.ETIMEDOUT)
 
     def arrive(self, number: int, kind: str, data: bytes) -> None:
-        """Hand over this packet after all earlier ones."""
-        self._early[number] = kind, data
-        while self._next in self._early:
-            kind, data = self._early.pop(self._next)
+        """Buffer a packet, and deliver it once all earlier packets have been delivered."""
+        self._out_of_order[number] = kind, data
+        while self._next in self._out_of_order:
+            kind, data = self._out_of_order.pop(self._next)
             self._next += 1
-            self._take(kind, data)
+            self._handle(kind, data)
 
-    def accept(self, act: Callable[[End], None]) -> None:
-        """Open the connection, and call `act(self)` as soon as the server runs."""
+    def accept(self, callback: Callable[[End], None]) -> None:
+        """Accept the connection, and call `callback(self)` as soon as the server can handle input."""
         self.transmit(ACCEPT)
-        self._when_running(partial(act, self))
+        self._when_running(partial(callback, self))
 
-    def _take(self, kind: str, data: bytes) -> None:
+    def _handle(self, kind: str, data: bytes) -> None:
         if kind == CONNECT:
             self._connections.accept(self)
         elif kind == ACCEPT or self.on_open is not None:
@@ -167,18 +168,18 @@ class End:
         elif self.closed:
             self._refuse(kind)
         else:
-            self._when_running(partial(self._hand_over, kind, data))
+            self._when_running(partial(self._deliver, kind, data))
 
-    def _when_running(self, act: Callable[[], None]) -> None:
+    def _when_running(self, callback: Callable[[], None]) -> None:
         def read() -> None:
             self._waiting -= 1
-            act()
+            callback()
 
         self._waiting += 1
         self.machine.run_external(read)
 
     def _refuse(self, kind: str) -> None:
-        """Answer a packet that came too late: this end is closed."""
+        """Respond to a packet that arrived after this end was closed."""
         if kind == DATA and not self.peer.closed:
             self.transmit(RESET)
 
@@ -189,7 +190,7 @@ class End:
         if on_open is not None:
             on_open(error)
 
-    def _hand_over(self, kind: str, data: bytes) -> None:
+    def _deliver(self, kind: str, data: bytes) -> None:
         if self.closed:
             self._refuse(kind)
         elif kind == DATA:
@@ -212,13 +213,13 @@ class End:
         self._connections.forget(self)
 
     def transmit(self, kind: str, data: bytes = b"") -> None:
-        """Send a packet until it arrives."""
+        """Send a packet, retransmitting it as needed."""
         self._packets += 1
-        _Transit(self._connections, self, self._packets, kind, data).go()
+        _Transit(self._connections, self, self._packets, kind, data).send()
 
 
 class _Transit:
-    """A packet on its way, until it arrives."""
+    """A packet in transit."""
 
     def __init__(self, connections: Connections, sender: End, number: int, kind: str, data: bytes) -> None:
         self._connections = connections
@@ -226,22 +227,22 @@ class _Transit:
         self._number = number
         self._kind = kind
         self._data = data
-        self._tries = 0
-        self._copies = 0  # on their way
+        self._attempts = 0
+        self._copies = 0  # the number of copies in flight
         self._arrived = False
         src, dst = sender.machine.id, sender.peer.machine.id
         self._packet = Packet(src, dst, sender.number, kind, len(data), start_line(data))
 
-    def go(self, _: object = None) -> None:
-        """Send the packet, perhaps again."""
-        self._tries += 1
+    def send(self, _: object = None) -> None:
+        """Transmit or retransmit the packet."""
+        self._attempts += 1
         machine, network = self._sender.machine, self._connections.network
         if self._packet.src == self._packet.dst:
-            self._connections.timeline.at(self._connections.timeline.now + _LOCAL_S, self._hand_over, None)
+            self._connections.timeline.at(self._connections.timeline.now + _LOOPBACK_S, self._deliver, None)
             return
         machine.emit(SEND, self._packet)
         self._copies = network.transmit(self._connections.links, machine, self._packet, self._arrive)
-        self._go_again()
+        self._schedule_retransmit()
 
     def _arrive(self, packet: Packet) -> None:
         network, machine = self._connections.network, self._sender.peer.machine
@@ -253,67 +254,74 @@ class _Transit:
             return
         if link in network.cuts:
             network.drop(machine, packet, CUT)
-            self._go_again()
+            self._schedule_retransmit()
             return
         machine.emit(DELIVER, packet)
-        self._hand_over(None)
+        self._deliver(None)
 
-    def _hand_over(self, _: None) -> None:
+    def _deliver(self, _: None) -> None:
         self._arrived = True
         self._sender.peer.arrive(self._number, self._kind, self._data)
 
-    def _go_again(self) -> None:
-        """Send the packet again later, if no copy of it is left."""
+    def _schedule_retransmit(self) -> None:
+        """Schedule a retransmission if every copy of the packet has been lost."""
         if self._copies or (self._kind == CONNECT and self._sender.closed):
             return
-        if self._tries == _TRIES:
-            self._sender.give_up()
+        if self._attempts == _ATTEMPT_LIMIT:
+            self._sender.time_out()
             return
-        first_s = _CONNECT_AGAIN_S if self._kind == CONNECT else _AGAIN_S
-        wait_s = min(first_s * 2 ** (self._tries - 1), _LONGEST_S)
-        self._connections.timeline.at(self._connections.timeline.now + wait_s, self.go, None)
+        first_s = _CONNECT_RETRANSMIT_S if self._kind == CONNECT else _RETRANSMIT_S
+        wait_s = min(first_s * 2 ** (self._attempts - 1), _RETRANSMIT_CAP_S)
+        self._connections.timeline.at(self._connections.timeline.now + wait_s, self.send, None)
 
 
 class Connections:
-    """All connections and open ports of a simulation.
+    """All the connections and listening ports in a simulation.
 
-    `client` is the name of one more machine, without a server. Faults of links can name it.
+    `client` is the name of an extra host that doesn't run a server. Link faults can refer to it by that name.
     """
 
     def __init__(self, simulation: Simulation[Any], client: str) -> None:
         self.timeline = simulation.timeline
         self.network = simulation.network
-        self.links = LinkModel(Random(f"{simulation.seed}/connections"))  # packets change no delays between servers
-        self._hosts: Mapping[str, Computer] = simulation.hosts
+        # Use a separate random generator so that packets don't affect the delays between servers.
+        self.links = LinkModel(Random(f"{simulation.seed}/connections"))
+        self._hosts: Mapping[str, SocketHost] = simulation.hosts
         self._client = Client(client, simulation)
         simulation.ids[client] = client
         simulation.listeners[CRASH].append(self._end_process)
         self._ports: dict[tuple[str, int], Callable[[End], None]] = {}
-        self._open: defaultdict[str, dict[End, None]] = defaultdict(dict)  # by the id of their machine, in order
+        self._open: defaultdict[str, dict[End, None]] = defaultdict(dict)  # ordered sets, keyed by host ID
         self._count = 0
 
     def listen(self, name: str, port: int, accept: Callable[[End], None]) -> None:
-        """Open a port of a machine. `accept` gets the server's end of each connection. Raises OSError: it is in use."""
-        place = (self._machine(name).id, port)
-        if place in self._ports:
-            raise OSError(errno.EADDRINUSE, f"port {port} of {name} is in use")
-        self._ports[place] = accept
+        """Listen on a host's port, and call `accept` with the server's end of each new connection.
+
+        Raises OSError if the port is already in use.
+        """
+        address = (self._machine(name).id, port)
+        if address in self._ports:
+            raise OSError(errno.EADDRINUSE, f"port {port} is already in use on {name}")
+        self._ports[address] = accept
 
     def stop_listening(self, name: str, port: int) -> None:
         self._ports.pop((self._machine(name).id, port), None)
 
     def connect(self, src: str, dst: str, port: int, on_open: Callable[[int], None]) -> End:
-        """Begin a connection. `on_open` gets 0 once it is open, or the `errno` of the failure."""
+        """Start opening a connection.
+
+        `on_open` is called with 0 once the connection is open, or with an `errno` value on failure.
+        """
         self._count += 1
-        near, far = (End(self, self._machine(name), self._count, port) for name in (src, dst))
-        near.peer, far.peer = far, near
-        near.on_open = on_open
-        self._open[near.machine.id][near] = None
-        near.connect()
-        return near
+        local, remote = (End(self, self._machine(name), self._count, port) for name in (src, dst))
+        local.peer, remote.peer = remote, local
+        local.on_open = on_open
+        self._open[local.machine.id][local] = None
+        local.connect()
+        return local
 
     def accept(self, end: End) -> None:
-        """Accept or refuse a connection that has reached this end."""
+        """Accept an incoming connection, or refuse it if nothing is listening on the port."""
         accept = self._ports.get((end.machine.id, end.port))
         if accept is None:
             end.abort()
@@ -321,22 +329,22 @@ class Connections:
         self._open[end.machine.id][end] = None
         end.accept(accept)
 
-    def _machine(self, name: str) -> Computer:
+    def _machine(self, name: str) -> SocketHost:
         return self._client if name == self._client.id else self._hosts[name]
 
     def forget(self, end: End) -> None:
         self._open[end.machine.id].pop(end, None)
 
     def _end_process(self, event: Event) -> None:
-        """Close the ports and the connections of a server that has ended."""
+        """Close the ports and connections of a server that has exited."""
         id = self._machine(event.node).id
-        for place in [place for place in self._ports if place[0] == id]:
-            del self._ports[place]
+        for address in [address for address in self._ports if address[0] == id]:
+            del self._ports[address]
         for end in list(self._open[id]):
             end.process_ended()
 
 
 def start_line(data: bytes) -> str:
-    """The first line of an HTTP request or response at the beginning of `data`, otherwise ""."""
+    """Return the HTTP request line or status line at the start of `data`, or "" if there isn't one."""
     line = data[:300].partition(b"\r\n")[0]
     return line.decode("ascii", "replace") if b"HTTP/1." in line else ""

@@ -1,4 +1,4 @@
-"""Simulates `server join`: a server contacts other servers by address and forms a cluster with them."""
+"""Simulate `server join`, in which a server contacts other servers by address and forms a cluster with them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
 
 
 class Contacts:
-    """Answers `ContactServers`, as agent/joining.py does. `submit` sends a request to the server with this name."""
+    """The simulated counterpart of agent/joining.py, which handles `ContactServers` requests.
+
+    `submit` sends a request to a server, identified by name.
+    """
 
     def __init__(self, hosts: Mapping[str, Host], network: Network, submit: Submit) -> None:
         self._hosts = hosts
@@ -23,7 +26,7 @@ class Contacts:
         self._submit = submit
 
     def contact(self, pending: PendingOutcome) -> None:
-        """Contact the servers at the addresses of this request, one after another."""
+        """Contact each address in the request, one at a time."""
         host, request = self._hosts[pending.name], pending.request
         assert isinstance(request, ContactServers)
         if host.node is None:
@@ -31,38 +34,38 @@ class Contacts:
             return
         self._next(pending, host, list(request.addresses), [])
 
-    def _next(self, pending: PendingOutcome, host: Host, left: list[str], errors: list[str]) -> None:
-        if not left:
+    def _next(self, pending: PendingOutcome, host: Host, remaining: list[str], errors: list[str]) -> None:
+        if not remaining:
             assert isinstance(pending.request, ContactServers)
             joined = len(pending.request.addresses) - len(errors)
             pending.answer(Outcome(OK, {"joined": joined, "errors": errors}))
             return
 
-        def answered(error: str) -> None:
-            self._next(pending, host, left[1:], [*errors, error] if error else errors)
+        def on_done(error: str) -> None:
+            self._next(pending, host, remaining[1:], [*errors, error] if error else errors)
 
-        self._join(host, left[0], answered)
+        self._join(host, remaining[0], on_done)
 
-    def _join(self, host: Host, given: str, done: Callable[[str], None]) -> None:
-        """Make the server at this address and `host` members of one cluster. `done` gets the error, "" for none."""
-        address = given
-        with suppress(ValueError):  # it has a port
-            address = f"{host_of(given)}:{RPC_PORT}"
+    def _join(self, host: Host, target: str, done: Callable[[str], None]) -> None:
+        """Join `host` and the server at `target` into one cluster. Calls `done` with the error, or ""."""
+        address = target
+        with suppress(ValueError):  # raised if the address already has a port
+            address = f"{host_of(target)}:{RPC_PORT}"
         running = (other for other in self._hosts.values() if other.node is not None)
         peer = next((other for other in running if other.info.address == address), None)
         if peer is None or peer.node is None:
-            done(f"failed to join {given}: Connection refused")
+            done(f"failed to join {target}: Connection refused")
         elif peer.id == host.id:
             done("")
         elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
-            done(f"failed to join {given}: no answer in time")
+            done(f"failed to join {target}: timed out")
         else:
             self._network.learn_addresses(host, {peer.id: address})
-            # A server in no cluster waits to be added, and the other one can do it.
-            asked, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
+            # If the peer isn't in a cluster yet, it's waiting to be added, so `host` adds it instead.
+            member, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
             request = Join(joining.id, joining.info.address)
 
-            def answered(outcome: Outcome) -> None:
-                done("" if outcome.kind == OK else f"{given}: {join_failure(outcome)}")
+            def on_done(outcome: Outcome) -> None:
+                done("" if outcome.kind == OK else f"{target}: {join_failure(outcome)}")
 
-            self._submit(asked.name, request, answered)
+            self._submit(member.name, request, on_done)

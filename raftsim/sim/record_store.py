@@ -1,4 +1,4 @@
-"""The content of a simulated disk as in-memory records. This is the default, and much faster than `ByteStore`."""
+"""Store a simulated disk's contents as in-memory records. This default store is much faster than `ByteStore`."""
 
 from __future__ import annotations
 
@@ -11,66 +11,76 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage.errors import LogRefused, StorageError
-from raftsim.sim.disk_content import Kept, Store, UnderWay
+from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
 
-KEPT: Final = 2
-PART_BYTES: Final = 97  # of a state that is read back: small and odd, because a machine must accept any cut
+RETAINED_SNAPSHOTS: Final = 2
+# The chunk size for loading a snapshot. It's small and odd because a state machine must accept any chunk boundaries.
+LOAD_CHUNK_BYTES: Final = 97
 
 
 class RecordStore(Store):
-    """The content of a simulated disk as records: fast, with the rules of the real log in fewer words.
+    """A fast, simplified store that follows the same rules as the real write-ahead log.
 
-    A crash keeps every synced write and a random prefix of the others: the log is one file, written in order. A restart
-    combines log and snapshot as the real disk does: the log is kept if it holds the last entry that the snapshot
-    covers; otherwise none of it can be trusted. `held` is the first content of the disk.
+    The log is modeled as a single sequentially written file, so a crash preserves every synced write and a random
+    prefix of the rest. On restart, the log and snapshot are reconciled as they are on a real disk. The log is kept only
+    if it contains the last entry that the snapshot covers, because otherwise none of it can be trusted.
+
+    The disk initially holds `contents`.
     """
 
-    __slots__ = ("_bases", "_compacting", "_durable_seq", "_held", "_kept", "_refusal", "_rng", "_snapshots")
+    __slots__ = ("_bases", "_compacting", "_contents", "_durable_seq", "_on_durable", "_refusal", "_rng", "_snapshots")
 
-    def __init__(self, held: Restored, rng: Random, kept: Kept) -> None:
-        self._held = held
+    def __init__(self, contents: Restored, rng: Random, on_durable: OnDurable) -> None:
+        self._contents = contents
         self._rng = rng
-        self._kept = kept
+        self._on_durable = on_durable
         self._refusal: StorageError | None = None
         self._snapshots = SimSnapshots()
-        # The log may go on behind these snapshots, whatever entries it holds: the one that was received last, and the
-        # one before it, for writes that were under way when the last one came.
+        # The log may continue after either of these snapshots, regardless of the entries it contains. They're the last
+        # two snapshots received. The older one is needed for writes that were in flight when the newer one arrived.
         self._bases: tuple[SnapshotMeta, ...] = ()
-        self._compacting = (0, 0)  # (seq, index): forget the log up to this index once this write is durable
+        self._compacting = (0, 0)  # (seq, index): once write `seq` is durable, discard the log up to `index`
         self._durable_seq = 0
 
-    def look(self) -> Restored:
-        held = self._held
-        return Restored(held.hard, list(held.entries), held.base_index, held.base_term, held.snapshot, held.incarnation)
+    def peek(self) -> Restored:
+        contents = self._contents
+        return Restored(
+            contents.hard,
+            list(contents.entries),
+            contents.base_index,
+            contents.base_term,
+            contents.snapshot,
+            contents.incarnation,
+        )
 
     def start(self) -> Restored:
         if self._refusal is not None:
             raise self._refusal
-        return self.look()
+        return self.peek()
 
     def refuse(self, reason: str) -> StorageError:
         self._refusal = LogRefused("the log", reason)
         return self._refusal
 
     def append(self, writes: Sequence[Write]) -> None:
-        held = self._held
+        contents = self._contents
         for write in writes:
-            assert write.seq > self._durable_seq, f"write {write.seq} after {self._durable_seq}"
+            assert write.seq > self._durable_seq, f"write {write.seq} arrived after write {self._durable_seq}"
             self._durable_seq = write.seq
-            held.hard = write.hard or held.hard
+            contents.hard = write.hard or contents.hard
             if write.entries:
                 self._append(write.first_index, write.entries)
             if write.chunk is not None:
                 state = self._snapshots.receive(write.chunk)
                 if state is not None:
                     self._bases = (*self._bases[-1:], write.chunk.meta)
-                    self._tell_kept(write.chunk.meta, state)
+                    self._report_durable(write.chunk.meta, state)
         if self._compacting[1]:
             self._compact()
 
     def save(self, meta: SnapshotMeta, state: bytes) -> None:
         self._snapshots.keep(meta, state)
-        self._tell_kept(meta, state)
+        self._report_durable(meta, state)
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
         return self._snapshots.read(index, offset, max_bytes)
@@ -80,99 +90,99 @@ class RecordStore(Store):
 
     def compact(self, index: int, last_seq: int) -> None:
         snapshot = self._snapshots.newest
-        assert snapshot is not None, "nothing stands for what is to be forgotten"
-        assert index <= snapshot.index, f"the log up to {index} is needed behind the snapshot at {snapshot.index}"
+        assert snapshot is not None, "can't compact the log without a snapshot"
+        assert index <= snapshot.index, f"can't compact up to index {index}, past the snapshot at {snapshot.index}"
         self._compacting = (last_seq, index)
         self._compact()
 
     def replace_members(self, members: Config) -> None:
-        """Replace the members in every configuration on the disk, as server/storage/quorum_recovery.py does on a
-        real one.
-        """
-        held = self._held
-        held.hard = replace(held.hard, founder=True)
-        held.entries = [Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in held.entries]
+        """Replace the members in every stored configuration, like server/storage/quorum_recovery.py."""
+        contents = self._contents
+        contents.hard = replace(contents.hard, founder=True)
+        contents.entries = [
+            Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in contents.entries
+        ]
         self._snapshots.replace_members(members)
-        held.snapshot = self._snapshots.newest
-        self._bases = () if held.snapshot is None else (held.snapshot,)
+        contents.snapshot = self._snapshots.newest
+        self._bases = () if contents.snapshot is None else (contents.snapshot,)
 
-    # the end of a life
+    # Crashes and shutdown
 
-    def crash(self, under_way: UnderWay) -> int:
-        pending = [*under_way.syncing, *under_way.queued]
-        return self._end(pending[: self._rng.randint(0, len(pending))])
+    def crash(self, in_flight: InFlightWork) -> int:
+        pending = [*in_flight.syncing, *in_flight.queued]
+        return self._shut_down(pending[: self._rng.randint(0, len(pending))])
 
-    def kill(self, under_way: UnderWay) -> int:
-        return self.crash(under_way)
+    def kill(self, in_flight: InFlightWork) -> int:
+        return self.crash(in_flight)
 
-    def flush(self, under_way: UnderWay) -> int:
-        return self._end([*under_way.syncing, *under_way.queued])
+    def flush(self, in_flight: InFlightWork) -> int:
+        return self._shut_down([*in_flight.syncing, *in_flight.queued])
 
-    def _end(self, surviving: list[Write]) -> int:
+    def _shut_down(self, surviving: list[Write]) -> int:
         self.append(surviving)
-        last = self._durable_seq
+        last_seq = self._durable_seq
         self._durable_seq = 0
         self._compacting = (0, 0)
-        self._snapshots.forget_unfinished()
+        self._snapshots.discard_partial()
         snapshot = self._snapshots.newest
         if snapshot is not None:
             self._bases = (snapshot,)
-            if not self._holds(snapshot):
-                self._stand_on(snapshot)
-            if self._held.hard.term < snapshot.term:
-                # Its own snapshot overtook the write of that term.
-                self._held.hard = replace(self._held.hard, term=snapshot.term, vote=None)
-        return last
+            if not self._log_contains(snapshot):
+                self._reset_log_to(snapshot)
+            if self._contents.hard.term < snapshot.term:
+                # The server's own snapshot became durable before the write that recorded this term.
+                self._contents.hard = replace(self._contents.hard, term=snapshot.term, vote=None)
+        return last_seq
 
-    # log and snapshots
+    # The log and snapshots
 
-    def _tell_kept(self, meta: SnapshotMeta, state: bytes) -> None:
-        self._held.snapshot = self._snapshots.newest
-        self._kept(meta, state)
+    def _report_durable(self, meta: SnapshotMeta, state: bytes) -> None:
+        self._contents.snapshot = self._snapshots.newest
+        self._on_durable(meta, state)
 
     def _append(self, first_index: int, entries: list[Entry]) -> None:
-        held = self._held
+        contents = self._contents
         for base in self._bases:
-            if first_index == base.index + 1 and not self._holds(base):
-                self._stand_on(base)
-        place = first_index - held.base_index - 1
-        assert 0 <= place <= len(held.entries), f"a gap before index {first_index}"
-        held.entries[place:] = entries
+            if first_index == base.index + 1 and not self._log_contains(base):
+                self._reset_log_to(base)
+        position = first_index - contents.base_index - 1
+        assert 0 <= position <= len(contents.entries), f"gap in the log before index {first_index}"
+        contents.entries[position:] = entries
 
     def _compact(self) -> None:
         seq, index = self._compacting
         if seq > self._durable_seq:
-            return  # an unfinished write may still change entries before the index
+            return  # An in-flight write may still overwrite entries before the index.
         self._compacting = (0, 0)
-        held = self._held
+        contents = self._contents
         term = self._term_at(index)
         if term is not None:
-            del held.entries[: index - held.base_index]
-            held.base_index, held.base_term = index, term
+            del contents.entries[: index - contents.base_index]
+            contents.base_index, contents.base_term = index, term
 
-    def _holds(self, snapshot: SnapshotMeta) -> bool:
+    def _log_contains(self, snapshot: SnapshotMeta) -> bool:
         return self._term_at(snapshot.index) == snapshot.term
 
-    def _stand_on(self, snapshot: SnapshotMeta) -> None:
-        held = self._held
-        held.entries = []
-        held.base_index, held.base_term = snapshot.index, snapshot.term
+    def _reset_log_to(self, snapshot: SnapshotMeta) -> None:
+        contents = self._contents
+        contents.entries = []
+        contents.base_index, contents.base_term = snapshot.index, snapshot.term
 
     def _term_at(self, index: int) -> int | None:
-        held = self._held
-        place = index - held.base_index
-        if place == 0:
-            return held.base_term
-        return held.entries[place - 1].term if 0 < place <= len(held.entries) else None
+        contents = self._contents
+        position = index - contents.base_index
+        if position == 0:
+            return contents.base_term
+        return contents.entries[position - 1].term if 0 < position <= len(contents.entries) else None
 
 
 class SimSnapshots:
-    """The two newest snapshots, which are durable, and the one being received, which a crash loses."""
+    """The two newest durable snapshots, plus any partially received snapshot, which is lost in a crash."""
 
     __slots__ = ("_kept", "_received", "_receiving")
 
     def __init__(self) -> None:
-        self._kept: list[tuple[SnapshotMeta, bytes]] = []  # by index
+        self._kept: list[tuple[SnapshotMeta, bytes]] = []  # sorted by index
         self._receiving: SnapshotMeta | None = None
         self._received = bytearray()
 
@@ -181,34 +191,37 @@ class SimSnapshots:
         return self._kept[-1][0] if self._kept else None
 
     def keep(self, meta: SnapshotMeta, state: bytes) -> None:
-        others = [kept for kept in self._kept if kept[0].index != meta.index]
-        self._kept = sorted([*others, (meta, state)], key=lambda kept: kept[0].index)[-KEPT:]
+        others = [snapshot for snapshot in self._kept if snapshot[0].index != meta.index]
+        self._kept = sorted([*others, (meta, state)], key=lambda snapshot: snapshot[0].index)[-RETAINED_SNAPSHOTS:]
 
     def replace_members(self, members: Config) -> None:
-        """Replace the configuration in all kept snapshots."""
+        """Replace the configuration in every stored snapshot."""
         self._kept = [(replace(meta, config=members), state) for meta, state in self._kept]
 
     def receive(self, chunk: Chunk) -> bytes | None:
-        """Add the bytes that follow the received ones, or begin anew. Returns the whole state with the last chunk."""
+        """Append a chunk to the incoming snapshot, or start over if its offset is 0.
+
+        Returns the complete state after the last chunk, and None otherwise.
+        """
         if chunk.offset == 0:
             self._receiving = chunk.meta
             self._received.clear()
-        place = (chunk.meta, chunk.offset)
-        assert place == (self._receiving, len(self._received)), f"a chunk that does not follow: {place}"
+        position = (chunk.meta, chunk.offset)
+        assert position == (self._receiving, len(self._received)), f"out-of-order chunk: {position}"
         self._received += chunk.data
         if not chunk.last:
             return None
         state = bytes(self._received)
         self.keep(chunk.meta, state)
-        self.forget_unfinished()
+        self.discard_partial()
         return state
 
-    def forget_unfinished(self) -> None:
+    def discard_partial(self) -> None:
         self._receiving = None
         self._received.clear()
 
     def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
-        """Bytes of the state at `index` from `offset` on, and whether they end it; (None, False) if it is not kept."""
+        """Read a chunk of the snapshot at `index`. See `Store.read`."""
         for meta, state in self._kept:
             if meta.index == index:
                 return state[offset : offset + max_bytes], offset + max_bytes >= len(state)
@@ -216,4 +229,4 @@ class SimSnapshots:
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         state = dict(self._kept)[meta]
-        return (state[place : place + PART_BYTES] for place in range(0, len(state), PART_BYTES))
+        return (state[offset : offset + LOAD_CHUNK_BYTES] for offset in range(0, len(state), LOAD_CHUNK_BYTES))

@@ -1,7 +1,7 @@
-"""Checks an own state machine: every server must answer as a machine that applied all commands and never restarted.
+"""Check a custom state machine by comparing every server's results against a reference machine.
 
-That machine is the reference. It needs no snapshot. So a server that answers otherwise has lost a part of its state in
-a snapshot, or `apply` depends on more than the commands.
+The reference applies every command and never restarts, so it never needs a snapshot. If a server returns a different
+result, then either a snapshot lost part of its state, or `apply` depends on something other than the commands.
 """
 
 from __future__ import annotations
@@ -12,111 +12,121 @@ from typing import Any, Final
 from raftsim.machine.base import Lease, Listener, Machine, Slices, at_once, leasing, report_changes
 from raftsim.server.requests import OK, Command
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
-from raftsim.trace.command_text import inner
+from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import REQUEST, Event
 
-EQUAL_ANSWERS: Final = "equal answers"  # the name of this check in violations
+EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for this check
 
-Work = bytes | list[bytes]  # a command, or the parts of a state that an operator restored
+Work = bytes | list[bytes]  # a command, or the chunks of a state that an operator restored
 
 
 class Reference:
-    """`report` is called with the name of a server and a sentence for the first wrong answer."""
+    """The reference state machine. On the first wrong result, it calls `report` with the server name and a message."""
 
-    def __init__(self, make: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
-        self.index = 0  # of the last entry that was applied
-        self._make = make
-        self._machine = make()
+    def __init__(self, new_machine: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
+        self.index = 0  # the index of the last applied entry
+        self._new_machine = new_machine
+        self._machine = new_machine()
         self.samples = Samples(self._machine)
         self._report = report
-        self._work: dict[int, Work] = {}  # by log index, in order
-        self._answers: dict[int, Any] = {}
-        self._given: set[tuple[bytes, str]] = set()  # commands with their answers
-        self._asked: dict[tuple[str, int], bytes] = {}  # commands of clients, by server and number of the request
+        self._work: dict[int, Work] = {}  # keyed by log index, in order
+        self._results: dict[int, Any] = {}
+        self._known_results: set[tuple[bytes, str]] = set()  # (command, result) pairs
+        self._client_commands: dict[tuple[str, int], bytes] = {}  # client commands, keyed by server and request number
         self._ended = False
 
     def compared(self, name: str) -> Machine:
-        """A new machine for the server `name`, whose answers are compared."""
-        return ComparedMachine(self._make(), self, name)
+        """Create a state machine for server `name` whose results are checked against the reference."""
+        return ComparedMachine(self._new_machine(), self, name)
 
     def end(self) -> None:
-        """Compare no more: after a recovery without a quorum, an index may have another command."""
+        """Stop comparing results. After recovery from quorum loss, an index may hold a different command."""
         self._ended = True
 
-    def applied(self, name: str, index: int, data: bytes, answer: Any, *, restored: bool) -> None:
-        """The server has answered the command at `index`. `restored`: its state came from a snapshot."""
+    def applied(self, name: str, index: int, data: bytes, result: Any, *, restored: bool) -> None:
+        """Check a server's result for the command at `index`. `restored` is true if its state came from a snapshot."""
         if self._ended:
             return
         if index > self.index:
-            expected = self._answers[index] = plain_answer(self._machine.apply(index, data))
-            self._given.add((data, repr(expected)))
+            expected = self._results[index] = plain_answer(self._machine.apply(index, data))
+            self._known_results.add((data, repr(expected)))
             self._work[index] = data
             self.index = index
-        if index in self._answers:
-            given = _for_client(data, plain_answer(answer))
-            expected = _for_client(data, self._answers[index])
-            self._compare(name, f"'{request_text(data)}' at index {index}", given, expected, restored=restored)
+        if index in self._results:
+            actual = _unwrap_result(data, plain_answer(result))
+            expected = _unwrap_result(data, self._results[index])
+            self._compare(name, f"'{request_text(data)}' at index {index}", actual, expected, restored=restored)
 
     def replaced(self, index: int, state: list[bytes]) -> None:
-        """The entry at `index` has restored a state that an operator gave."""
+        """Apply an operator's restore, which replaces the state at `index`."""
         if index > self.index and not self._ended:
             at_once(self._machine.replace(index, iter(state)))
             self._work[index] = state
             self.index = index
 
-    def queried(self, name: str, query: tuple[Any, ...], answer: Any, *, restored: bool) -> None:
-        """A server that has applied all commands has answered a query."""
+    def queried(self, name: str, query: tuple[Any, ...], result: Any, *, restored: bool) -> None:
+        """Check a query result from a server that has applied every command."""
         if not self._ended:
-            given = plain_answer(answer)
+            actual = plain_answer(result)
             expected = plain_answer(self._machine.query(query))
-            self._compare(name, f"{request_text(query)} after index {self.index}", given, expected, restored=restored)
+            self._compare(name, f"{request_text(query)} after index {self.index}", actual, expected, restored=restored)
 
     def observe(self, event: Event) -> None:
-        """Check that a client gets the answer to its own command."""
+        """Check that each client receives the result of its own command."""
         number, subject = event.subject
         if event.kind == REQUEST:
             if isinstance(subject, Command):
-                self._asked[event.node, number] = subject.data
+                self._client_commands[event.node, number] = subject.data
             return
-        data = self._asked.pop((event.node, number), None)
+        data = self._client_commands.pop((event.node, number), None)
         if data is None or subject.kind != OK or self._ended:
             return
-        answer = plain_answer(subject.value)
-        if inner(data) is not None and (data, repr(answer)) not in self._given:
-            told = f"'{request_text(data)}' with {_for_client(data, answer)!r}, which is the answer to no such command"
-            self._end(event.node, f"{event.node} answers a client's {told}")
+        result = plain_answer(subject.value)
+        if unwrap_command(data) is not None and (data, repr(result)) not in self._known_results:
+            response = f"{_unwrap_result(data, result)!r} to a client for '{request_text(data)}'"
+            self._report_mismatch(
+                event.node, f"{event.node} returned {response}, but that command never produced this result"
+            )
 
-    def _compare(self, name: str, asked: str, answer: Any, expected: Any, *, restored: bool) -> None:
-        if answer != expected:
+    def _compare(self, name: str, request: str, result: Any, expected: Any, *, restored: bool) -> None:
+        if result != expected:
             cause = self._cause(restored=restored)
-            self._end(name, f"{name} answers {asked} with {answer!r}, not with {expected!r}: {cause}")
+            self._report_mismatch(name, f"{name} returned {result!r} instead of {expected!r} for {request}: {cause}")
 
-    def _end(self, name: str, sentence: str) -> None:
-        self._ended = True  # other differences follow from the first one
-        self._report(name, sentence)
+    def _report_mismatch(self, name: str, message: str) -> None:
+        self._ended = True  # Any further mismatches would be caused by this one.
+        self._report(name, message)
 
     def _cause(self, *, restored: bool) -> str:
-        """If another machine with the same commands differs from the reference, no snapshot is to blame."""
-        again = self._make()
+        """Describe the likely cause of a mismatch.
+
+        Replays the commands on a fresh machine. If that machine also differs from the reference, snapshots aren't to
+        blame.
+        """
+        replay = self._new_machine()
         for index, work in self._work.items():
             if isinstance(work, list):
-                at_once(again.replace(index, iter(work)))
-            elif plain_answer(again.apply(index, work)) != self._answers[index]:
-                return "equal commands give different answers"
-        return "its snapshot lacks a part of the state" if restored else "its state depends on more than the commands"
+                at_once(replay.replace(index, iter(work)))
+            elif plain_answer(replay.apply(index, work)) != self._results[index]:
+                return "the same commands produce different results"
+        return (
+            "its snapshot is missing part of the state"
+            if restored
+            else "its state depends on something other than the commands"
+        )
 
 
 class ComparedMachine:
-    """A `Machine` around that of the server `name`. It changes nothing."""
+    """A transparent wrapper that reports the results of a server's state machine to the reference."""
 
     def __init__(self, machine: Machine, reference: Reference, name: str) -> None:
         self._machine = machine
         self._leasing = leasing(machine)
         self._reference = reference
         self._name = name
-        self._index = 0  # of the last applied command, 0 if a snapshot replaced the state since
+        self._index = 0  # the index of the last applied command, or 0 if a snapshot has been restored since
         self._restored = False
-        self._unseen = False  # whether no query has seen the restored state
+        self._needs_query = False  # whether the restored state has yet to be queried
 
     def listen(self, listener: Listener) -> None:
         """See `EventSource`."""
@@ -130,21 +140,21 @@ class ComparedMachine:
         return self._machine.check_command(data)
 
     def apply(self, index: int, data: bytes) -> Any:
-        answer = self._machine.apply(index, data)
+        result = self._machine.apply(index, data)
         self._index = index
-        self._reference.applied(self._name, index, data, answer, restored=self._restored)
-        if self._unseen and index == self._reference.index:
-            self._unseen = False
+        self._reference.applied(self._name, index, data, result, restored=self._restored)
+        if self._needs_query and index == self._reference.index:
+            self._needs_query = False
             for query in self._reference.samples.queries:
                 if query != ANY_MACHINE:
                     self.query(query)
-        return answer
+        return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
-        answer = self._machine.query(query)
+        result = self._machine.query(query)
         if self._index and self._index == self._reference.index:
-            self._reference.queried(self._name, query, answer, restored=self._restored)
-        return answer
+            self._reference.queried(self._name, query, result, restored=self._restored)
+        return result
 
     def snapshot(self) -> Iterator[bytes]:
         return self._machine.snapshot()
@@ -153,16 +163,16 @@ class ComparedMachine:
         yield from self._machine.restore(state)
         self._index = 0
         self._restored = True
-        self._unseen = True
+        self._needs_query = True
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        whole = list(state)
-        yield from self._machine.replace(index, iter(whole))
-        self._reference.replaced(index, whole)
+        chunks = list(state)
+        yield from self._machine.replace(index, iter(chunks))
+        self._reference.replaced(index, chunks)
         self._index = index
         self._restored = False
 
 
-def _for_client(data: bytes, answer: Any) -> Any:
-    """The answer without that of the client's session."""
-    return answer.get("value") if inner(data) != data and isinstance(answer, dict) else answer
+def _unwrap_result(data: bytes, result: Any) -> Any:
+    """Unwrap a result from its session envelope, if it has one."""
+    return result.get("value") if unwrap_command(data) != data and isinstance(result, dict) else result

@@ -1,4 +1,4 @@
-"""Describes the servers of a failed test: their states, the last faults and elections, and the address of a trace."""
+"""Describes the cluster after a test fails: each server's state, recent faults and elections, and the trace's path."""
 
 from __future__ import annotations
 
@@ -14,55 +14,59 @@ from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, MergedEvents
 from raftsim.raft.roles import LEADER
 from raftsim.testing.cluster import FaultHistory, RaftsimCluster
-from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, TOLD_BY_NODE
+from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, SERVER_EVENTS
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
-SHOWN: Final = 12  # events, the last ones
-ARRIVE_S: Final = 3.0  # for the last events to arrive from the servers
-ENDS_S: Final = 2.0  # for a server that has stopped to answer: its process may be ending
-_TOLD: Final = {ERROR, HALT, OUTCOME, ROLE}  # the faults are those that the test has caused
-_TOLD_IN_VIRTUAL_TIME: Final = {*_TOLD, FAULT, DELIVER}  # of the messages, highlights are those without an answer
+EVENTS_SHOWN: Final = 12  # number of recent events to show
+EVENT_WAIT_S: Final = 3.0  # time to wait for the servers' last events to arrive
+EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
+_REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}  # Faults come from the test's own history instead.
+# The only messages that count as highlights are unanswered requests.
+_REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, FAULT, DELIVER}
 
 
 class FailureReport:
-    """Has the events of a cluster during a test. `trace`: the file for them if the test fails."""
+    """Collects a cluster's events during a test, and writes them to the file `trace` if the test fails."""
 
     def __init__(self, cluster: LocalCluster, history: FaultHistory, events: MergedEvents, trace: Path) -> None:
         self._cluster = cluster
         self._history = history
         self._events = events
         self._trace = trace
-        self._heard_s: dict[str, float] = {}  # by server: the time of the last event that has arrived from it
+        self._last_event_s: dict[str, float] = {}  # server name -> time of the last event received from it
 
     def text(self) -> str:
-        """Describe the cluster as it is now, and save the trace. Raises nothing, which would hide the failed test."""
+        """Describe the cluster's current state and save the trace.
+
+        This never raises, because an exception would mask the test's own failure.
+        """
         try:
             return self._text()
-        except Exception as error:  # noqa: BLE001 - of servers and files in any state
-            return f"The servers cannot be described: {type(error).__name__}: {error}"
+        except Exception as error:  # noqa: BLE001 - the servers and their files could be in any state
+            return f"Can't get the state of the servers: {type(error).__name__}: {error}"
 
     def _text(self) -> str:
         for status in self._cluster.status():
             if status.raft is None and status.process == RUNNING:
-                self._cluster.nodes[status.name].wait(ENDS_S)
-        statuses = sorted(self._cluster.status(), key=lambda status: status.raft is None)  # those that answer first
+                self._cluster.nodes[status.name].wait(EXIT_WAIT_S)
+        statuses = sorted(self._cluster.status(), key=lambda status: status.raft is None)  # reachable servers first
         now_s = self._history.now
         running = [status.name for status in statuses if status.raft is not None]
-        deadline = time.monotonic() + ARRIVE_S
-        told = self._events_so_far()
-        while any(self._heard_s.get(name, 0.0) < now_s for name in running) and time.monotonic() < deadline:
+        deadline = time.monotonic() + EVENT_WAIT_S
+        events = self._events_so_far()
+        while any(self._last_event_s.get(name, 0.0) < now_s for name in running) and time.monotonic() < deadline:
             time.sleep(IDLE_WINDOW_S)
-            told = self._events_so_far()
-        told = sorted([*self._history.faults, *told])
+            events = self._events_so_far()
+        events = sorted([*self._history.faults, *events])
         return "\n".join(
             [
                 *(self._state(status) for status in statuses),
-                *_last(told),
-                f"The whole trace: {self._trace}",
-                f"See it: raftsim ui {self._trace}",
+                *_recent_lines(events),
+                f"Full trace: {self._trace}",
+                f"To view it, run: raftsim ui {self._trace}",
             ]
         )
 
@@ -71,36 +75,36 @@ class FailureReport:
             return f"{status.name}  {status.role:<9}  term {status.term}  commit {status.raft['commit_index']}"
         if status.process == DEAD:
             reason = self._cluster.nodes[status.name].stop_reason()
-            return f"{status.name}  is down: {reason}" if reason else f"{status.name}  is down"
-        return f"{status.name}  {'does not answer' if status.process == RUNNING else status.process}"
+            return f"{status.name}  down: {reason}" if reason else f"{status.name}  down"
+        return f"{status.name}  {'not responding' if status.process == RUNNING else status.process}"
 
     def _events_so_far(self) -> list[tuple[float, str]]:
-        """The elections, failures and failed requests of the test, which are saved with all other events."""
+        """Save all events to the trace, and return the elections, server failures, and failed requests."""
         self._trace.parent.mkdir(parents=True, exist_ok=True)
         with self._trace.open("w", encoding="utf-8") as file:
             for lines in self._events.recorded():
                 file.writelines(f"{line.rstrip()}\n" for line in lines)
         with TraceReader(str(self._trace)) as trace:
             records = list(trace)
-            self._heard_s = {record.node: record.time for record in records if record.kind in TOLD_BY_NODE}
-            return _told(records, Names(trace.header.servers), _TOLD)
+            self._last_event_s = {record.node: record.time for record in records if record.kind in SERVER_EVENTS}
+            return _describe(records, Names(trace.header.servers), _REPORTED)
 
 
 @contextmanager
 def recorded(cluster: RaftsimCluster, trace: Path) -> Iterator[FailureReport]:
-    """Collects the events of the cluster inside the block."""
+    """Record the cluster's events for the duration of the block."""
     local = cluster._local
     with MergedEvents(local) as events:
         yield FailureReport(local, cluster._history, events, trace)
 
 
 def last_events(trace: str) -> str:
-    """The last faults, elections and failed requests of a run in virtual time."""
+    """Describe the most recent faults, elections, and failed requests in a virtual-time run."""
     with TraceReader(trace) as records:
-        return "\n".join(_last(_told(records, Names(records.header.servers), _TOLD_IN_VIRTUAL_TIME)))
+        return "\n".join(_recent_lines(_describe(records, Names(records.header.servers), _REPORTED_IN_VIRTUAL_TIME)))
 
 
-def _told(records: Iterable[Record], names: Names, kinds: Collection[str]) -> list[tuple[float, str]]:
+def _describe(records: Iterable[Record], names: Names, kinds: Collection[str]) -> list[tuple[float, str]]:
     return [
         (record.time, sentence(record, names))
         for record in highlights(records)
@@ -108,5 +112,8 @@ def _told(records: Iterable[Record], names: Names, kinds: Collection[str]) -> li
     ]
 
 
-def _last(told: list[tuple[float, str]]) -> list[str]:
-    return ["Last faults, elections and failed requests:", *(f"{at_s:8.3f}s  {text}" for at_s, text in told[-SHOWN:])]
+def _recent_lines(events: list[tuple[float, str]]) -> list[str]:
+    return [
+        "Recent faults, elections, and failed requests:",
+        *(f"{at_s:8.3f}s  {text}" for at_s, text in events[-EVENTS_SHOWN:]),
+    ]

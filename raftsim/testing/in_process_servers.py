@@ -19,7 +19,7 @@ from typing import Any, Final, TypeVar
 
 from raftsim.agent import ConfigError
 from raftsim.agent.agent import Agent
-from raftsim.agent.config import load, with_room_for_files
+from raftsim.agent.config import load, with_open_file_limit
 from raftsim.agent.logs import Logs
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
@@ -31,12 +31,12 @@ from raftsim.server.storage.errors import StorageError
 
 T = TypeVar("T")
 
-STOP_S: Final = 30.0  # no server takes longer, even on a busy machine
+STOP_S: Final = 30.0  # long enough for any server to stop, even on a busy machine
 _LOGGER: Final = logging.getLogger("raftsim")
 
 
 class ServerLoop:
-    """The event loop and the log of these servers. Call `close` after they have stopped."""
+    """The event loop and log shared by in-process servers. Call `close` after the servers have stopped."""
 
     def __init__(self, directory: Path) -> None:
         self._log = (directory / "agents.log").open("a")
@@ -61,7 +61,7 @@ class ServerLoop:
 
 
 class _ThisProcess(ProcessId):
-    """The process of the test, in which the server runs."""
+    """The test process, which is where the server runs."""
 
     __slots__ = ()
 
@@ -70,7 +70,7 @@ class _ThisProcess(ProcessId):
 
 
 class LoopNode(ClusterNode):
-    """A node whose server is an agent in `loop`."""
+    """A node that runs its agent on `loop` instead of in a separate process."""
 
     def __init__(self, plan: NodePlan, directory: Path, loop: ServerLoop) -> None:
         super().__init__(plan, directory, tied=True)
@@ -84,7 +84,7 @@ class LoopNode(ClusterNode):
     def state(self) -> str:
         return DEAD if self._agent is None else RUNNING
 
-    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - starts no process
+    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - there's no process to start
         self._starting = self._loop.submit(self._start())
 
     def await_ready(self, deadline: float) -> None:
@@ -92,9 +92,9 @@ class LoopNode(ClusterNode):
         try:
             self._agent = self._starting.result(max(0.0, deadline - time.monotonic()))
         except TimeoutError:
-            raise ClusterError(f"{self.plan.name} does not get ready") from None
+            raise ClusterError(f"timed out waiting for {self.plan.name} to become ready") from None
         except (OSError, ConfigError, StorageError) as error:
-            raise ClusterError(f"{self.plan.name} did not start: {error}") from None
+            raise ClusterError(f"{self.plan.name} failed to start: {error}") from None
 
     def abandon(self) -> None:
         if self._starting is not None:
@@ -102,27 +102,30 @@ class LoopNode(ClusterNode):
         self.kill()
 
     def kill(self) -> bool:
-        """Stop the server. Work in progress ends first, within a second."""
+        """Stop the server, giving work in progress up to a second to finish."""
         agent, self._agent = self._agent, None
         if agent is not None:
             self._loop.submit(agent.stop()).result(STOP_S)
         return agent is not None
 
     def signal(self, number: signal.Signals) -> bool:
-        """Any signal that ends a process stops the server. SIGSTOP would stop the test, so it raises ClusterError."""
+        """Emulate sending a signal. Any terminating signal stops the server.
+
+        SIGSTOP raises ClusterError, because it would pause the test itself.
+        """
         if number == system.SIGSTOP:
-            raise ClusterError(f"{self.plan.name} runs in this process, which cannot be paused")
+            raise ClusterError(f"can't pause {self.plan.name} because it runs inside the test process")
         return self.state() == RUNNING if number == system.SIGCONT else self.kill()
 
-    def wait(self, timeout_s: float) -> bool:  # noqa: ARG002 - `kill` has waited
+    def wait(self, timeout_s: float) -> bool:  # noqa: ARG002 - `kill` already waited
         return self._agent is None
 
     async def _start(self) -> Agent:
         config = load([self.directory / "agent.json"], {}, dev=False)
-        most_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
-        agent = Agent(with_room_for_files(config, most_files), self._loop.logs, self._failed)
+        max_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
+        agent = Agent(with_open_file_limit(config, max_files), self._loop.logs, self._failed)
         await agent.start()
         return agent
 
-    def _failed(self, why: str) -> None:
-        _LOGGER.error("%s has failed: %s", self.plan.name, why)
+    def _failed(self, reason: str) -> None:
+        _LOGGER.error("%s failed: %s", self.plan.name, reason)

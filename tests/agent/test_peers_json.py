@@ -22,7 +22,7 @@ from raftsim.agent.peers_json import (
     write_peers_info,
 )
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
-from raftsim.local_cluster.history import RECOVERY, moments
+from raftsim.local_cluster.history import RECOVERY, read_history
 from raftsim.raft.config import Config, Server, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
 from raftsim.raft.output import Write
@@ -92,7 +92,7 @@ def test_cluster_history_includes_the_recovery(tmp_path: Path) -> None:
     (note,) = recover(tmp_path / "data", 2, whose())
     (tmp_path / "n1").mkdir()
     (tmp_path / "n1" / "agent.log").write_text(f"2026-11-23T07:00:01.000Z [WARN]  raftsim.agent: {note}\n")
-    (found,) = moments(tmp_path, Plan(ClusterSpec(), (NodePlan("n1", A, 4646, 4647, ""),)))
+    (found,) = read_history(tmp_path, Plan(ClusterSpec(), (NodePlan("n1", A, 4646, 4647, ""),)))
     assert (found.what, found.node, found.detail) == (RECOVERY, "n1", str(file))
 
 
@@ -267,10 +267,10 @@ WRONG_IN_2 = {
     "[4647]": "server 1: with raft_protocol 2, each server must be an address",
     json.dumps([A, {"id": B, "address": B}]): "server 2: with raft_protocol 2, each server must be an address",
     json.dumps([A, B, A]): f"server 3: duplicate id {A}",
-    '["127.0.0.1"]': "server 1: '127.0.0.1' is not an address: host:port is expected",
-    '["127.0.0.1:0"]': "server 1: '127.0.0.1:0' is not an address",
-    f'["http://{A}"]': f"server 1: 'http://{A}' is not an address",
-    f'[" {A}"]': f"server 1: ' {A}' is not an address",
+    '["127.0.0.1"]': "server 1: invalid address '127.0.0.1': expected host:port",
+    '["127.0.0.1:0"]': "server 1: invalid address '127.0.0.1:0'",
+    f'["http://{A}"]': f"server 1: invalid address 'http://{A}'",
+    f'[" {A}"]': f"server 1: invalid address ' {A}'",
     json.dumps([B]): f"this server ({A}) isn't listed",
     json.dumps([f"127.0.0.1:{port}" for port in range(1, 27)]): "too many servers: got 26, but the maximum is 25",
     " " * MAX_FILE_BYTES + "[]": "larger than 1048576 bytes",
@@ -284,7 +284,7 @@ WRONG_IN_3 = {
         "server 1: id and address must be strings, and non_voter must be true"
     ),
     json.dumps([{"id": A, "address": A}]): f"server 1: id '{A}' isn't a UUID",
-    json.dumps([{"id": ID_A, "address": "host"}]): "server 1: 'host' is not an address",
+    json.dumps([{"id": ID_A, "address": "host"}]): "server 1: invalid address 'host'",
     json.dumps([{"id": ID_A, "address": A, "non_voter": True}]): "at least one server must be a voter",
     json.dumps([{"id": i, "address": B} for i in (ID_B, ID_A)]): f"server 2: duplicate address {B}",
     json.dumps([{"id": i, "address": a} for i, a in ((ID_B, A), (ID_B.upper(), B))]): f"duplicate id {ID_B}",

@@ -1,4 +1,4 @@
-"""The HTTP client of the commands: the forms of a response, and connections that are used again, closed or lost."""
+"""The CLI's HTTP client: response formats, and connections that are reused, closed, or lost."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ DONE = OK + b"Content-Length: 4\r\n\r\ntrue"
     ],
     ids=["length", "lower case", "chunks", "HTTP/1.0", "until the end", "after an interim response"],
 )
-def test_the_forms_of_a_response(response: bytes) -> None:
+def test_response_formats(response: bytes) -> None:
     with scripted([response]) as (address, requests):
         assert Client(address, token="t").read("/v1/a b", region="r") == [1, 23]
     assert requests[0].decode().split("\r\n") == [
@@ -46,7 +46,7 @@ def test_the_forms_of_a_response(response: bytes) -> None:
     ]
 
 
-def test_a_response_without_body() -> None:
+def test_a_response_without_a_body() -> None:
     with scripted([PROBE, b"HTTP/1.1 204 No Content\r\n\r\n"]) as (address, _):
         assert Client(address).write("DELETE", "/v1/x") is None
 
@@ -60,7 +60,7 @@ def test_a_response_without_body() -> None:
     ],
     ids=["kept", "closed", "HTTP/1.0"],
 )
-def test_a_change_uses_the_connection_again_unless_the_server_closes_it(connections: Sequence[Sequence[bytes]]) -> None:
+def test_a_write_reuses_the_connection_unless_the_server_closes_it(connections: Sequence[Sequence[bytes]]) -> None:
     with scripted(*connections) as (address, requests):
         assert Client(address).write("PUT", "/v1/x", {"a": "ö"}) is True
     probe, change = requests
@@ -69,7 +69,7 @@ def test_a_change_uses_the_connection_again_unless_the_server_closes_it(connecti
     assert change.endswith('\r\nContent-Length: 11\r\n\r\n{"a": "ö"}'.encode())
 
 
-def test_a_change_without_a_document_has_an_empty_body() -> None:
+def test_a_write_without_a_document_has_an_empty_body() -> None:
     with scripted([PROBE, DONE]) as (address, requests):
         Client(address).write("PUT", "/v1/x")
     assert b"\r\nContent-Length: 0\r\n" in requests[1]
@@ -86,17 +86,17 @@ def test_a_redirect_repeats_the_request() -> None:
 @pytest.mark.parametrize(
     ("response", "problem"),
     [
-        (b"", r"cannot reach \S+: Remote end closed connection without response"),
-        (OK + b"Content-Length: 9\r\n\r\n[1]", r"the connection to \S+ was lost"),
-        (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", r"the connection to \S+ was lost"),
-        (OK + b"Content-Le", r"the connection to \S+ was lost"),
+        (b"", r"can't reach \S+: Remote end closed connection without response"),
+        (OK + b"Content-Length: 9\r\n\r\n[1]", r"lost the connection to \S+"),
+        (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", r"lost the connection to \S+"),
+        (OK + b"Content-Le", r"lost the connection to \S+"),
         (
             OK + b"Transfer-Encoding: chunked\r\n\r\nx\r\n",
-            r"\S+ does not speak HTTP: .*'x' is not the size of a chunk.*",
+            r"\S+ sent an invalid HTTP response: .*invalid chunk size 'x'.*",
         ),
-        (b"SSH-2.0-x\r\n", r"\S+ does not speak HTTP: BadStatusLine\('SSH-2.0-x\\r\\n'\)"),
-        (OK + b"A: b\r\n" * 101 + b"\r\n", r"\S+ does not speak HTTP: .*more than 100 headers.*"),
-        (OK + b"A: " + b"b" * (64 << 10), r"\S+ does not speak HTTP: .*a line has more than 65536 bytes.*"),
+        (b"SSH-2.0-x\r\n", r"\S+ sent an invalid HTTP response: BadStatusLine\('SSH-2.0-x\\r\\n'\)"),
+        (OK + b"A: b\r\n" * 101 + b"\r\n", r"\S+ sent an invalid HTTP response: .*more than 100 headers.*"),
+        (OK + b"A: " + b"b" * (64 << 10), r"\S+ sent an invalid HTTP response: .*line is longer than 65536 bytes.*"),
     ],
     ids=["none", "short", "short in chunks", "short head", "odd chunk", "other protocol", "headers", "long header"],
 )
@@ -106,7 +106,7 @@ def test_a_broken_response(response: bytes, problem: str) -> None:
     assert re.fullmatch(problem, str(caught.value)), caught.value
 
 
-def test_a_stream_is_read_as_it_comes() -> None:
+def test_a_stream_is_read_as_it_arrives() -> None:
     begun = OK + b"Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"
     with scripted([begun, b"no further request comes"]) as (address, _):
         pieces = Client(address).stream("/v1/agent/monitor")
@@ -121,7 +121,7 @@ def test_a_unix_socket(tmp_path: Path) -> None:
         assert Client(address).read("/v1/x") is True
     assert requests[0].startswith(b"GET /v1/x HTTP/1.1\r\nHost: 127.0.0.1\r\n")
     Path(path).unlink()
-    with pytest.raises(ApiError, match=f"cannot reach unix://{path}: No such file or directory"):
+    with pytest.raises(ApiError, match=f"can't reach unix://{path}: No such file or directory"):
         Client(f"unix://{path}").read("/v1/x")
 
 

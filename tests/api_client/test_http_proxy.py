@@ -1,4 +1,4 @@
-"""Commands behind an HTTP proxy. The servers' names do not resolve: only the proxy, on loopback, is contacted."""
+"""Commands behind an HTTP proxy. The server names don't resolve, so only the loopback proxy is contacted."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def no_proxy_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv(name.upper(), raising=False)
 
 
-def test_a_plain_request_names_the_whole_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_plain_request_uses_an_absolute_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
     server = "http://nomad.invalid:4646"
     monkeypatch.setenv("HTTP_PROXY", stub.address.replace("//", "//me:p%40ss@"))
     stub.on("GET", f"{server}/v1/status/leader", "moved", 307, Location="/v1/status")
@@ -38,7 +38,7 @@ def test_a_plain_request_names_the_whole_url(stub: Stub, monkeypatch: pytest.Mon
     assert all(request.headers.items() >= {"Host": "nomad.invalid:4646", **LOGIN}.items() for request in stub.requests)
 
 
-def test_a_server_of_this_machine_is_asked_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_local_server_is_contacted_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
     stub.on("GET", "/v1/status/leader", '"a"')
     assert Client(stub.address).read("/v1/status/leader") == "a"
@@ -54,10 +54,10 @@ def test_a_tunnel() -> None:
         assert head == b"CONNECT [::1]:4646 HTTP/1.1\r\nHost: [::1]:4646"
         assert login == f"{LOGIN['Proxy-Authorization']}\r\n\r\n".encode()
         theirs.sendall(b"HTTP/1.1 403 Forbidden\r\n\r\n")
-        with pytest.raises(ProxyError, match="the proxy p:1 refuses: 403 Forbidden"):
+        with pytest.raises(ProxyError, match="proxy p:1 rejected the connection: 403 Forbidden"):
             HttpProxy("p", 1).tunnel(ours, "a", 1)
         theirs.shutdown(socket.SHUT_WR)
-        with pytest.raises(ProxyError, match="the proxy p:1 closed the connection"):
+        with pytest.raises(ProxyError, match="proxy p:1 closed the connection"):
             HttpProxy("p", 1).tunnel(ours, "a", 1)
 
 
@@ -66,9 +66,9 @@ def test_errors_name_the_proxy(monkeypatch: pytest.MonkeyPatch, capsys: pytest.C
         monkeypatch.setenv("HTTPS_PROXY", address)
         assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
     where = address.removeprefix("http://")
-    assert f"the proxy {where} refuses: 407 Proxy Authentication Required" in capsys.readouterr().err
+    assert f"proxy {where} rejected the connection: 407 Proxy Authentication Required" in capsys.readouterr().err
     assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
-    assert f"the proxy {where}: Connection refused" in capsys.readouterr().err
+    assert f"can't connect to proxy {where}: Connection refused" in capsys.readouterr().err
     monkeypatch.setenv("HTTPS_PROXY", "socks5://127.0.0.1:1080")
     with pytest.raises(Failure, match="HTTPS_PROXY must have the form http://host:port"):
         Client("https://nomad.invalid:4646")
@@ -88,7 +88,7 @@ def test_errors_name_the_proxy(monkeypatch: pytest.MonkeyPatch, capsys: pytest.C
         ("10.1.2.3:2,[fd00::1]:1", {"[fd00::1]:1"}),
     ],
 )
-def test_the_exceptions_of_go(exceptions: str, direct: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_proxy_follows_go_rules(exceptions: str, direct: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NO_PROXY", exceptions)
     servers = ["a.example.com:1", "example.com:2", "10.1.2.3:1", "[fd00::1]:1"]
     split = [(server.rpartition(":")[0].strip("[]"), int(server.rpartition(":")[2])) for server in servers]
@@ -96,6 +96,6 @@ def test_the_exceptions_of_go(exceptions: str, direct: set[str], monkeypatch: py
 
 
 @pytest.mark.parametrize("host", ["127.9.9.9", "localhost", "::1"])
-def test_this_machine_needs_no_proxy(host: str) -> None:
+def test_local_addresses_bypass_the_proxy(host: str) -> None:
     assert proxy_for(host, 1, *PROXY) is None
     assert proxy_for("example.com", 1, *PROXY) == HttpProxy("proxy", 3128)

@@ -1,4 +1,4 @@
-"""The parts of the benchmarks: messages out of bytes, the load generator, options and tables."""
+"""Test the benchmarks' building blocks: HTTP message parsing, the load generator, options, and tables."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ BODIES = st.lists(st.binary(max_size=30), max_size=5)
 
 
 @given(BODIES, st.lists(st.integers(0, 500), max_size=8))
-def test_messages_are_found_however_the_bytes_are_cut(bodies: list[bytes], places: list[int]) -> None:
+def test_messages_are_parsed_however_the_bytes_are_split(bodies: list[bytes], places: list[int]) -> None:
     stream = b"".join(http_request("PUT", f"/{number}", 80, body) for number, body in enumerate(bodies))
     edges = [0, *sorted(min(place, len(stream)) for place in places), len(stream)]
     reader = MessageReader()
@@ -38,7 +38,7 @@ def test_a_message_without_a_length_has_no_body() -> None:
     assert list(MessageReader().feed(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")) == [(b"GET / HTTP/1.1", b"")]
 
 
-def test_values_differ_and_have_their_size() -> None:
+def test_values_are_distinct_and_have_the_right_size() -> None:
     values = {value(number) for number in range(1000)}
     assert len(values) == 1000
     assert {len(text) for text in values} == {VALUE_BYTES}
@@ -46,7 +46,7 @@ def test_values_differ_and_have_their_size() -> None:
 
 @contextmanager
 def answering(status: bytes) -> Iterator[int]:
-    """A server that answers every request with `status`; its port."""
+    """Run a server that responds to every request with `status`, and yield its port."""
     listener = socket.create_server(("127.0.0.1", 0))
     connections: list[socket.socket] = []
 
@@ -87,7 +87,7 @@ def test_the_load_is_measured() -> None:
     assert result.errors == 0
 
 
-def test_failures_are_no_writes() -> None:
+def test_failures_do_not_count_as_writes() -> None:
     with (
         answering(b"503 Service Unavailable") as port,
         pytest.raises(BenchmarkError, match=r"no write succeeded, [1-9]"),
@@ -95,15 +95,15 @@ def test_failures_are_no_writes() -> None:
         generate(port, [http_request("PUT", "/", port, b"x")], seconds=0.2)
 
 
-def test_a_server_that_does_not_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(load, "FIRST_ANSWER_S", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         spec = load.Spec(listener.getsockname()[1], ["x", "x"], 0.1, 0.1)
-        with pytest.raises(BenchmarkError, match="2 clients had no answer"):
+        with pytest.raises(BenchmarkError, match="2 clients received no response"):
             asyncio.run(load._Run(spec).go())
 
 
-def test_a_server_that_is_not_there() -> None:
+def test_an_unreachable_server() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
     with pytest.raises(BenchmarkError, match=r"the load generator failed: .*refused"):
@@ -124,27 +124,27 @@ def test_a_server_that_is_not_there() -> None:
         "-markdown=/no/such/x",
     ],
 )
-def test_options_that_cannot_be(option: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_options(option: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as end:
         throughput.main([option])
     assert end.value.code == 2
     assert option.split("=", maxsplit=1)[0] in capsys.readouterr().err
 
 
-def test_what_is_not_installed_is_skipped_with_a_message(
+def test_a_missing_system_is_skipped_with_a_message(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("PATH", "")
     assert Etcd().missing()
     throughput.main(["-systems=etcd JSON"])
-    assert "etcd JSON: skipped: there is no etcd in PATH" in capsys.readouterr().err
+    assert "etcd JSON: skipped: etcd isn't on the PATH" in capsys.readouterr().err
 
 
 def test_a_table_is_markdown() -> None:
     assert table([["a", "bb"], ["ccc", "d"]]) == "| a   | bb |\n| --- | -- |\n| ccc | d  |"
 
 
-def test_a_load_that_fails_is_a_row_and_leaves_the_others(
+def test_a_failed_load_is_recorded_and_the_others_continue(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     class Cluster:
@@ -186,5 +186,5 @@ def test_a_load_that_fails_is_a_row_and_leaves_the_others(
     assert bad["error"] == "no write succeeded, 0 failed"
     out, err = capsys.readouterr()
     assert "| slow                  | 5 (1.0/2.0) | -         |" in out
-    assert "| slow                                  | 30.0/10.0/20.0 | -         |" in out
+    assert "| slow                                    | 30.0/10.0/20.0 | -         |" in out
     assert "2 clients  no write succeeded" in err

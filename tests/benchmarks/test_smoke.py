@@ -1,4 +1,4 @@
-"""Every benchmark runs, with tiny numbers: its figures are there, and nothing of it is left behind."""
+"""Run every benchmark at a tiny scale, and check that it reports results and cleans up after itself."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ from raftsim.local_cluster.cluster import LocalCluster
 
 pytestmark = [pytest.mark.live, pytest.mark.linux]
 
-HAS_ETCD = pytest.mark.skipif(shutil.which("etcd") is None, reason="there is no etcd")
-HAS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="there is no chromium")
-HAS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="there is no pysyncobj")
+HAS_ETCD = pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")
+HAS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")
+HAS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="pysyncobj is not installed")
 
 
 @pytest.fixture(autouse=True)
 def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Where the benchmarks keep their data."""
+    """Return the directory where the benchmarks store their data."""
     directory = tmp_path / "temporary"
     directory.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(directory))
@@ -61,7 +61,7 @@ def rows_of(path: Path, benchmark: str) -> list[dict[str, Any]]:
 
 
 def processes_with(directory: Path) -> list[str]:
-    """The command lines that speak of `directory`."""
+    """Return the command lines of all processes that mention `directory`."""
     lines = []
     for path in Path("/proc").glob("[0-9]*/cmdline"):
         try:
@@ -95,7 +95,7 @@ def test_throughput(system: str, tmp_path: Path, temporary: Path, capsys: pytest
 
 
 @pytest.mark.slow
-def test_more_clients_than_one_address_may_have(tmp_path: Path) -> None:
+def test_more_clients_than_the_per_address_limit(tmp_path: Path) -> None:
     file = tmp_path / "found.json"
     throughput.main(["-systems=raftsim HTTP", "-clients=120", "-seconds=0.5", "-rounds=1", f"-json={file}"])
     (row,) = rows_of(file, "throughput")
@@ -108,7 +108,7 @@ def test_failover(system: str, tmp_path: Path, temporary: Path) -> None:
     file = tmp_path / "found.json"
     failover.main([f"-systems={system}", "-trials=2", f"-json={file}"])
     rows = rows_of(file, "failover")
-    assert [row["trial"] for row in rows] == [1, 2]  # the second needs the killed server, or there is no majority
+    assert [row["trial"] for row in rows] == [1, 2]  # the second trial only has a quorum after the restart
     assert all(row["outage_s"] > 0 for row in rows)
     assert processes_with(temporary) == []
 
@@ -134,7 +134,7 @@ def test_settings_reach_the_agents(tmp_path: Path) -> None:
     assert config.settings.election_timeout_min_s == 1.0
 
 
-def test_an_unknown_setting_is_missing() -> None:
+def test_an_unknown_setting_is_reported() -> None:
     assert "raftsim.nonsense: unknown key" in str(Raftsim(extra=(("nonsense", 1),)).missing())
 
 
@@ -147,36 +147,36 @@ def test_growth(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     head = next(line for line in capsys.readouterr().out.splitlines() if "writes/s" in line)
     assert [cell.strip() for cell in head.strip("|").split("|")] == [
         "writes/s, 2 clients",
-        "1 servers",
+        "1 server",
         "2 servers",
-        "2 to 1",
+        "2 vs. 1",
     ]
 
 
 @pytest.mark.slow
 def test_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))  # without the compiled form
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))  # hide the compiled build
     file = tmp_path / "found.json"
     seeds = ["-seeds=3", "-storm=2", "-workers=1,2"]
     simulation.main(["-seconds=1", "-rounds=1", "-servers=3,5", *seeds, f"-json={file}"])
     rows = rows_of(file, "simulation")
     assert [row["servers"] for row in rows if "servers" in row] == [5, 5, 3, 5]
     assert all(row["events"] > 100 for row in rows if "servers" in row)
-    assert {row["judge"] for row in rows if "judge" in row} > {"election safety", "all together"}
+    assert {row["judge"] for row in rows if "judge" in row} > {"election safety", "all invariants"}
     sweeps = [row for row in rows if "workers" in row]
     assert [(row["workers"], len(row["cpu_s"])) for row in sweeps] == [(1, 3), (2, 3)]
     assert all(min(row["cpu_s"]) <= row["median_cpu_s"] <= max(row["cpu_s"]) for row in sweeps)
     shown = capsys.readouterr().out
-    assert all(f"| {head}" in shown for head in ("standard load", "servers, at rest", "judge", "swarm in pure Python"))
+    assert all(f"| {head}" in shown for head in ("standard load", "idle servers", "invariant", "swarm in pure Python"))
 
 
-def test_a_seed_that_fails_is_no_measure_of_speed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failing_seed_aborts_the_benchmark(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object, **__: object) -> None:
         raise RuntimeError("the world broke")
 
     monkeypatch.setattr("raftsim.bughunt.swarm.swarm_run.play", fail)
-    monkeypatch.setattr(swarm, "processes", lambda _: Inline())  # others need not see what is patched here
-    with pytest.raises(BenchmarkError, match="seed 0 of the swarm failed: RuntimeError: the world broke"):
+    monkeypatch.setattr(swarm, "processes", lambda _: Inline())  # worker processes might not see the patch
+    with pytest.raises(BenchmarkError, match="swarm seed 0 failed: RuntimeError: the world broke"):
         swarm.sweep(1, seeds=1, storm_s=1.0)
 
 
@@ -201,8 +201,8 @@ def test_start_with_a_long_log(tmp_path: Path, temporary: Path) -> None:
 
 @pytest.mark.slow
 @HAS_CHROMIUM
-def test_the_page(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pagetraces, "PLAYED", 1000)
+def test_web_ui(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pagetraces, "SIMULATED_EVENTS", 1000)
     monkeypatch.setattr(page, "CROWDED", 900)
     monkeypatch.setattr(page, "FRAMES_DRAWN", 8)
     file = tmp_path / "found.json"
@@ -216,7 +216,7 @@ def test_the_page(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPat
 
 @HAS_CHROMIUM
 @pytest.mark.slow
-def test_the_page_as_static_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_static_site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pagesite, "FRAMES_DRAWN", 8)
     monkeypatch.setattr(page, "PYODIDE", tmp_path / "absent")
     file = tmp_path / "page.json"
@@ -241,7 +241,7 @@ def test_snapshot_install(tmp_path: Path, temporary: Path, monkeypatch: pytest.M
 
 
 @pytest.mark.slow
-def test_all_of_them_make_one_document(
+def test_all_writes_one_document(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def fails(_: Sequence[str]) -> None:
@@ -254,7 +254,7 @@ def test_all_of_them_make_one_document(
         everything.Part("log", "The last", recovery.main, ("-parts=log", "-entries=1000")),
     )
     monkeypatch.setattr(everything, "PARTS", parts)
-    with pytest.raises(BenchmarkError, match=r"^not measured: Another$"):
+    with pytest.raises(BenchmarkError, match=r"^failed benchmarks: Another$"):
         everything.main([f"-out={tmp_path / 'out'}"])
     assert "error: Another: no leader" in capsys.readouterr().err
     lines = (tmp_path / "out" / "results.md").read_text().splitlines()
@@ -265,9 +265,9 @@ def test_all_of_them_make_one_document(
     assert rows_of(tmp_path / "out" / "tiny.json", "throughput")
 
 
-def test_new_tables_take_their_place_in_a_document(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_new_tables_replace_sections_of_a_document(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     page = tmp_path / "page.md"
-    page.write_text("### The machine\n\nold\n\n### First\n\nold\n\n### Second\n\nold\n\nolder\n\n## More\n\nkept\n")
+    page.write_text("### Test machine\n\nold\n\n### First\n\nold\n\n### Second\n\nold\n\nolder\n\n## More\n\nkept\n")
 
     def measure(args: Sequence[str]) -> None:
         report.publish(options.parser("x", "", ()).parse_args(args), "x", (), [], [[["figure"], ["1"]]])
@@ -278,7 +278,7 @@ def test_new_tables_take_their_place_in_a_document(tmp_path: Path, monkeypatch: 
     given = [f"-out={tmp_path}", f"-page={page}"]
     table = "`python -m benchmarks.x`\n\n| figure |\n| ------ |\n| 1      |\n\n"
     everything.main([*given, "-parts=second"])
-    first = "### The machine\n\nold\n\n### First\n\nold\n\n"
+    first = "### Test machine\n\nold\n\n### First\n\nold\n\n"
     text = f"{first}### Second\n\nanother machine\n\n{table}## More\n\nkept\n"
     assert page.read_text() == text
     with pytest.raises(BenchmarkError, match="has no section ### Third"):
@@ -286,18 +286,18 @@ def test_new_tables_take_their_place_in_a_document(tmp_path: Path, monkeypatch: 
     assert page.read_text() == text
     monkeypatch.setattr(everything, "PARTS", parts[:2])
     everything.main(given)
-    first = f"### The machine\n\nanother machine\n\n### First\n\n{table}"
+    first = f"### Test machine\n\nanother machine\n\n### First\n\n{table}"
     assert page.read_text() == f"{first}### Second\n\n{table}## More\n\nkept\n"
 
 
 @pytest.mark.parametrize("part", everything.PARTS, ids=lambda part: part.name)
-def test_all_of_them_give_options_there_are(part: everything.Part) -> None:
+def test_all_passes_valid_options(part: everything.Part) -> None:
     with pytest.raises(SystemExit) as end:
         part.main([*part.args, "-json=x", "-markdown=y", "-help"])
     assert end.value.code == 0
 
 
-def test_the_log_that_is_recovered_holds_every_entry(tmp_path: Path) -> None:
+def test_the_recovered_log_holds_every_entry(tmp_path: Path) -> None:
     local = LocalCluster.create(tmp_path / "cluster", replace(DEFAULTS, nodes=1), tied=True)
     (node,) = local.nodes.values()
     recovery._write_log(node.directory / "agent.json", 1500)
@@ -306,7 +306,7 @@ def test_the_log_that_is_recovered_holds_every_entry(tmp_path: Path) -> None:
         recovery._await_write(node.plan.http_port)
         (status,) = local.status()
         assert status.raft is not None
-        # the configuration, the entries, what opens the term, and the write
+        # The configuration, the entries, the first entry of the new term, and the write
         assert status.raft["applied_index"] == 1 + 1500 + 1 + 1
     finally:
         node.kill()

@@ -10,7 +10,7 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.scenario.language.yaml_output import read
 
-LACKS = r"n\d answers 'sell' at index \d+ with \d+, not with \d+: its snapshot lacks a part of the state"
+LACKS = r"n\d returned \d+ instead of \d+ for 'sell' at index \d+: its snapshot is missing part of the state"
 SCENARIO = """\
 name: tickets
 machine: {machine}
@@ -52,8 +52,8 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("run leader-crash -seed=1 -machine=tickets.py:Forgetful", 1, LACKS),
         ("sweep scenarios/forgetful.yaml -seeds=1..1", 1, LACKS),
         ("sweep swarm -storm=2s -seeds=7..8 -j=1 -machine=tickets.py:Forgetful", 1, LACKS),
-        ("explore -machine=tickets.py:Forgetful", 1, "after 'sell' .* it answers 'sell' with 1, not with 2"),
-        ("explore -machine=tickets.py:Tickets", 0, "after 3 orders"),
+        ("explore -machine=tickets.py:Forgetful", 1, "after applying 'sell' .* 'sell' returned 1 instead of 2"),
+        ("explore -machine=tickets.py:Tickets", 0, r"\(3 command sequences\)"),
     ],
 )
 def test_commands_find_it(folder: Path, capsys: pytest.CaptureFixture[str], command: str, code: int, told: str) -> None:

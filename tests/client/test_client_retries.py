@@ -1,4 +1,4 @@
-"""Which requests the client repeats, tested with a scripted server."""
+"""Tests of which requests the client retries, using a scripted server."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ IN_DOUBT = Outcome(UNKNOWN, reason=LEADERSHIP_LOST)
 
 
 def script(*outcomes: Outcome | None) -> Callable[[ClientRequest], Outcome | None]:
-    """These outcomes in order, then always the last one."""
+    """Return a script that gives these outcomes in order, then repeats the last one."""
     rest = list(outcomes)
     return lambda _: rest.pop(0) if len(rest) > 1 else rest[0]
 
 
-async def test_in_a_session_an_unknown_command_is_repeated() -> None:
+async def test_in_a_session_an_unknown_command_is_retried() -> None:
     async with scripted(script(OPENED, IN_DOUBT, None, BUSY_NOW, DONE)) as server:
         async with Client([server.address], settings=QUICK) as client:
             await client.delete("key")
@@ -52,17 +52,17 @@ async def test_in_a_session_an_unknown_command_is_repeated() -> None:
         assert all(copy == copies[0] for copy in copies)
 
 
-async def test_without_a_session_an_unknown_command_is_not_repeated() -> None:
+async def test_without_a_session_an_unknown_command_is_not_retried() -> None:
     async with (
         scripted(script(BUSY_NOW, IN_DOUBT, DONE)) as server,
         Client([server.address], session=False, settings=QUICK) as client,
     ):
-        with pytest.raises(Unknown, match="leadership lost: it may have happened"):
+        with pytest.raises(Unknown, match="leadership lost: the request may have taken effect"):
             await client.delete("key")
         assert len(server.asked) == 2
 
 
-async def test_after_a_lost_connection_only_reads_are_repeated() -> None:
+async def test_after_a_lost_connection_only_reads_are_retried() -> None:
     found = Outcome(OK, {"variable": None, "index": 1})
     async with (
         scripted(script(None, None, found)) as server,
@@ -82,7 +82,7 @@ async def test_a_lost_session_is_replaced_if_the_command_had_no_effect(reason: s
         assert len(server.asked) == 6  # the last one closes the session
 
 
-async def test_a_lost_session_leaves_a_repeated_command_unknown() -> None:
+async def test_a_lost_session_leaves_a_retried_command_unknown() -> None:
     lost = Outcome(OK, {"outcome": "refused", "reason": UNKNOWN_SESSION})
     async with (
         scripted(script(OPENED, IN_DOUBT, lost, OPENED, DONE)) as server,
@@ -105,8 +105,8 @@ async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
             await client.delete("key")
 
 
-async def test_the_connection_to_a_frozen_server_is_closed() -> None:
-    """The server accepts requests and never answers, so the watchdog of the link closes the connection."""
+async def test_the_connection_to_a_paused_server_is_closed() -> None:
+    """The server accepts requests but never responds, so the link's watchdog closes the connection."""
     frozen = asyncio.Event()
 
     async def swallow(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -126,13 +126,13 @@ async def test_the_connection_to_a_frozen_server_is_closed() -> None:
 @pytest.mark.parametrize(
     ("hello", "why"),
     [
-        (encode_hello(Dismissal("no room")), "turned this client away: no room"),
-        (frame(b"\x93\x01\x02\x03"), "does not speak the raftsim client protocol"),
-        (frame(b"\xc1"), "not msgpack"),
+        (encode_hello(Dismissal("no room")), "rejected this client: no room"),
+        (frame(b"\x93\x01\x02\x03"), "doesn't speak the raftsim client protocol"),
+        (frame(b"\xc1"), "invalid msgpack"),
         (b"\xff\xff\xff\xff", "exceeds the limit"),
     ],
 )
-async def test_an_invalid_answer_to_the_hello_is_refused(hello: bytes, why: str) -> None:
+async def test_an_invalid_handshake_response_is_rejected(hello: bytes, why: str) -> None:
     async with scripted(script(DONE)) as server, Client([server.address], settings=IMPATIENT) as client:
         server.hello = hello
         with pytest.raises(Refused, match=why):
@@ -203,7 +203,7 @@ async def test_a_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -
 
 async def test_a_command_is_refused_if_only_the_session_registration_is_in_doubt() -> None:
     async with scripted(script(IN_DOUBT)) as server, Client([server.address], settings=IMPATIENT) as client:
-        with pytest.raises(Refused, match="no session could be opened"):
+        with pytest.raises(Refused, match="can't open a session"):
             await client.delete("key")
 
 
@@ -233,11 +233,11 @@ async def test_the_client_tries_another_server_after_a_lost_connection() -> None
 
 async def test_a_machine_without_sessions_is_an_error() -> None:
     async with scripted(script(Outcome(OK, 5))) as server, Client([server.address], settings=QUICK) as client:
-        with pytest.raises(ClientError, match="has no sessions"):
+        with pytest.raises(ClientError, match="doesn't support sessions"):
             await client.command(b"x")
 
 
-async def test_an_unreachable_leader_is_asked_through_another_server() -> None:
+async def test_an_unreachable_leader_is_reached_through_another_server() -> None:
     async with scripted(script(DONE)) as server, Client([server.address], settings=QUICK, session=False) as client:
         server.leader_address = "127.0.0.1:1"
         await client.command(b"x")
@@ -245,7 +245,7 @@ async def test_an_unreachable_leader_is_asked_through_another_server() -> None:
         assert server.asked == [Command(b"x")] * 2
 
 
-async def test_a_cancelled_call_releases_its_sequence_number() -> None:
+async def test_a_canceled_call_releases_its_sequence_number() -> None:
     async with scripted(script(OPENED, DONE)) as server, Client([server.address], settings=QUICK) as client:
         calls = [asyncio.ensure_future(client.delete(f"key{number}")) for number in range(3 * WINDOW)]
         await asyncio.sleep(0)

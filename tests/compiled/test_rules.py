@@ -8,25 +8,25 @@ from collections.abc import Iterator
 import pytest
 
 from raftsim.bughunt.explore.invariants import History
-from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.compiled.modules import SOURCES, compiled_files
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress
-from raftsim.server.autopilot import Wish
+from raftsim.server.autopilot import PlannedChange
 from raftsim.sim.host import Host
 
 # Objects that are compared by identity. Compiled code makes a tuple anew whenever it is passed on.
 IDENTITY = {
     "first is entry": Entry,
     "raft.hard is not raft.durable.written": HardState,
-    "self._in_progress is change": Wish,
+    "self._in_progress is change": PlannedChange,
     "trips.progress is not progress": Progress,
     "config is self._last_config": Config,
     "dst is not src": Host,
-    "judged is not history": History,
-    "other is not view": View,
-    "(head := next(plains, None)) is _PAUSE": object,
+    "checked is not history": History,
+    "other is not summary": ServerSummary,
+    "(header := next(objects, None)) is _PAUSE": object,
     "plain is _PAUSE": object,
     "plain is not _PAUSE": object,
 }

@@ -12,14 +12,14 @@ from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.network.wire.handshake import Hello, encode_hello
-from raftsim.server.discovery import View
+from raftsim.server.discovery import DiscoveryView
 from raftsim.server.roster import MAX_SEEN
 from tests.network.helpers import FakeNode, eventually, info_of, vote
 from tests.network.peers import LIMITS
 
 
 class Process(FakeNode):
-    """A process that runs as `id` and answers questions about itself."""
+    """A process that runs as server `id` and responds to discovery requests."""
 
     def __init__(self, id: str, port: int, *, tls: TlsPorts | None = None, key: ClusterKey = NO_KEY) -> None:
         super().__init__()
@@ -31,7 +31,7 @@ class Process(FakeNode):
         self.network.set_peers({id: f"127.0.0.1:{port}" for id, port in peers.items()})
 
     def knocked(self, _: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
-        answer(Answer(View(self.info, "c", process=self.network.process)))
+        answer(Answer(DiscoveryView(self.info, "c", process=self.network.process)))
 
 
 @pytest.fixture
@@ -46,14 +46,14 @@ async def pair(ports: list[int]) -> AsyncIterator[tuple[Process, Process]]:
     await second.network.stop()
 
 
-async def test_a_copy_is_refused_and_the_first_process_keeps_its_links(
+async def test_a_copy_is_rejected_and_the_first_process_keeps_its_links(
     pair: tuple[Process, Process], ports: list[int]
 ) -> None:
     first, second = pair
     copy = Process("n2", ports[2])
     await copy.start(n1=ports[0])
     await eventually(lambda: copy.taken, "the copy learns of the other process")
-    told = f"two servers run as n2.global, at 127.0.0.1:{ports[1]} and at 127.0.0.1:{ports[2]}: one has a copy"
+    told = f"two servers are running as n2.global (at 127.0.0.1:{ports[1]} and 127.0.0.1:{ports[2]}): one has a copy"
     assert copy.taken[0].startswith(told)
     assert first.rejected["n2"].startswith(told)
     copy.network.send(vote("n2", "n1", term=9))
@@ -64,7 +64,7 @@ async def test_a_copy_is_refused_and_the_first_process_keeps_its_links(
     assert first.lost == second.lost == second.taken == []
 
 
-async def test_a_server_that_moved_or_restarted_is_no_copy_even_if_its_old_connection_is_open(ports: list[int]) -> None:
+async def test_a_moved_or_restarted_server_is_accepted_even_if_its_old_connection_is_open(ports: list[int]) -> None:
     first = Process("n1", ports[0])
     await first.start(n2=ports[1])
     for place in (1, 2):  # the address of the process that has ended, then another one
@@ -83,14 +83,14 @@ async def test_a_server_that_moved_or_restarted_is_no_copy_even_if_its_old_conne
     await first.network.stop()
 
 
-async def test_strangers_cannot_fill_the_memory(ports: list[int]) -> None:
+async def test_unknown_servers_cannot_exhaust_memory(ports: list[int]) -> None:
     process = Process("n1", ports[0])
     for number in range(MAX_SEEN + 10):
         process.network.check_identity(info_of(f"x{number}", 1), "process", lambda _: None)
     assert len(process.network._claims._claims) == MAX_SEEN
 
 
-async def test_a_copy_cannot_take_the_place_of_a_server_by_a_discovery_message(
+async def test_a_copy_cannot_replace_a_server_through_discovery(
     pair: tuple[Process, Process], ports: list[int]
 ) -> None:
     first, second = pair
@@ -98,6 +98,6 @@ async def test_a_copy_cannot_take_the_place_of_a_server_by_a_discovery_message(
     first.network.found(info_of("n2", ports[2]), "another")
     first.network.check_identity(info_of("n2", ports[2]), "another", conflicts.append)
     await eventually(lambda: conflicts)
-    assert "two servers run as n2.global" in conflicts[0]
+    assert "two servers are running as n2.global" in conflicts[0]
     assert first.network._links["n2"].address == f"127.0.0.1:{ports[1]}"
     assert first.lost == second.lost == []

@@ -1,4 +1,4 @@
-"""The writes of the simulated disk, after a sync and after a crash."""
+"""Test what the simulated disk contains after syncs and crashes."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from collections.abc import Iterator
 import pytest
 
 from raftsim.raft.log import NOOP, Entry, HardState, Restored
-from raftsim.raft.output import Chunk, ChunkWanted, Write
+from raftsim.raft.output import Chunk, ChunkRequest, Write
 from raftsim.sim.disk import FORMS, DiskModel, Form
 from tests.sim.parts import SLOW_SYNCS, DiskRecorder, chunks, log_of, meta, terms
 
 
 def entry_write(seq: int) -> Write:
-    """The write `seq` puts an entry at index `seq`."""
+    """Return write number `seq`, which puts an entry at index `seq`."""
     return Write(seq, HardState(seq, None), seq, [Entry(seq, NOOP)])
 
 
@@ -26,7 +26,7 @@ def test_writes_that_arrive_during_a_sync_share_the_next_one() -> None:
     assert server.disk.restored() == Restored(HardState(3, None), [Entry(seq, NOOP) for seq in (1, 2, 3)])
 
 
-def test_a_write_cuts_the_log_before_it_appends() -> None:
+def test_a_write_truncates_the_log_before_appending() -> None:
     server = DiskRecorder()
     server.submit(*(entry_write(seq) for seq in (1, 2, 3)), Write(4, None, 2, [Entry(9, NOOP)]))
     server.play()
@@ -43,7 +43,7 @@ def test_a_crash_keeps_synced_writes_and_a_prefix_of_the_others() -> None:
         server.submit(*(entry_write(seq) for seq in (2, 3, 4)))
         last = server.disk.crash()
         server.play()
-        assert server.seqs == [1]  # the sync that was running must not end in the next life
+        assert server.seqs == [1]  # The interrupted sync must not complete after the restart.
         assert len(server.disk.restored().entries) == last
         kept.add(last)
         server.submit(Write(1, None, last + 1, [Entry(9, NOOP)]))
@@ -61,15 +61,15 @@ def test_a_flush_keeps_everything(form: Form) -> None:
     assert len(server.disk.restored().entries) == 3
 
 
-def test_times_are_not_negative_nor_reversed() -> None:
+def test_negative_or_reversed_latencies_are_rejected() -> None:
     for wrong in ((0.2, 0.1), (-0.1, 0.1)):
-        with pytest.raises(ValueError, match=r"must be 0 <= min <= max, got"):
+        with pytest.raises(ValueError, match=r"must satisfy 0 <= min <= max, got"):
             DiskModel(*wrong)
-        with pytest.raises(ValueError, match=r"must be 0 <= min <= max, got"):
+        with pytest.raises(ValueError, match=r"must satisfy 0 <= min <= max, got"):
             DiskModel(0, 0, *wrong)
 
 
-# The snapshots of the simulated disk, and the state of log and snapshot after a crash.
+# Snapshots, and how they're reconciled with the log after a crash
 
 
 def test_a_saved_snapshot_has_the_state_and_is_reported_when_durable() -> None:
@@ -102,14 +102,14 @@ def test_a_crash_loses_a_snapshot_that_is_being_saved() -> None:
     assert server.disk.restored().snapshot is None
 
 
-def test_the_two_newest_are_kept_and_can_be_read_in_parts() -> None:
+def test_the_two_newest_snapshots_are_kept_and_can_be_read_in_chunks() -> None:
     server = DiskRecorder()
     log_of(server, 1, 1, 1, 1)
     for index in (1, 2, 4):
         server.save(meta(index, 1), f"state {index}".encode())
     for index in (1, 2, 4, 3):
         for offset in (0, 4):
-            server.disk.read_chunk(ChunkWanted("n2", index, offset), 4)
+            server.disk.read_chunk(ChunkRequest("n2", index, offset), 4)
     server.play()
     gone, two, four = [(None, False)] * 2, [(b"stat", False), (b"e 2", True)], [(b"stat", False), (b"e 4", True)]
     assert server.chunks == gone + two + four + gone
@@ -122,7 +122,7 @@ def test_compacted_entries_are_not_restored() -> None:
     server.disk.compact(2)
     restored = server.disk.restored()
     assert (restored.base_index, restored.base_term, terms(restored)) == (2, 1, [2, 2])
-    with pytest.raises(AssertionError, match="is needed behind the snapshot at 3"):
+    with pytest.raises(AssertionError, match="past the snapshot at 3"):
         server.disk.compact(4)
 
 
@@ -150,7 +150,7 @@ def test_a_received_snapshot_counts_once_its_last_chunk_is_durable() -> None:
     assert server.loaded(meta(5, 3)) == b"onetwo"
 
 
-def test_received_and_saved_alike_have_one_digest() -> None:
+def test_received_and_saved_snapshots_have_the_same_digest() -> None:
     one, other = DiskRecorder(), DiskRecorder()
     for server in (one, other):
         log_of(server, 1, 1, 1)
@@ -160,7 +160,7 @@ def test_received_and_saved_alike_have_one_digest() -> None:
     assert one.kept == other.kept
 
 
-def test_a_chunk_must_follow_but_a_first_one_begins_anew() -> None:
+def test_chunks_must_arrive_in_order_but_a_first_chunk_starts_over() -> None:
     server = DiskRecorder()
     log_of(server, 1)
     first, second, _ = chunks(2, meta(5, 3), b"one", b"two", b"three")
@@ -169,7 +169,7 @@ def test_a_chunk_must_follow_but_a_first_one_begins_anew() -> None:
     assert server.disk.restored().snapshot == meta(6, 3)
     assert server.loaded(meta(6, 3)) == b"other"
     server.submit(Write(5, None, chunk=Chunk(meta(5, 3), 6, b"three", last=True)))
-    with pytest.raises(AssertionError, match="a chunk that does not follow"):
+    with pytest.raises(AssertionError, match="out-of-order chunk"):
         server.play()
 
 
@@ -181,14 +181,14 @@ def test_a_crash_loses_a_partly_received_snapshot() -> None:
     server.play()
     server.disk.crash()
     server.submit(Write(1, None, chunk=second.chunk))
-    with pytest.raises(AssertionError, match="a chunk that does not follow"):
+    with pytest.raises(AssertionError, match="out-of-order chunk"):
         server.play()
 
 
 @pytest.mark.parametrize(
     ("log", "base", "suffix"),
     [((1, 1, 2, 2), 0, [1, 1, 2, 2]), ((1, 1, 1, 1), 3, []), ((1, 1), 3, [])],
-    ids=["it holds the last entry", "it holds another", "it ends before"],
+    ids=["log contains the last entry", "log has a conflicting entry", "log is too short"],
 )
 def test_a_restart_keeps_the_log_only_if_it_leads_up_to_the_snapshot(
     log: tuple[int, ...], base: int, suffix: list[int]
@@ -204,7 +204,7 @@ def test_a_restart_keeps_the_log_only_if_it_leads_up_to_the_snapshot(
     assert restored.hard == HardState(2, None)
 
 
-def test_a_write_behind_a_received_snapshot_continues_it() -> None:
+def test_the_log_continues_after_a_received_snapshot() -> None:
     server = DiskRecorder()
     log_of(server, 1, 1, 1, 1)
     server.submit(*chunks(2, meta(3, 2), b"state"), Write(3, None, 4, [Entry(2, NOOP)]))

@@ -1,4 +1,4 @@
-"""Changes of the membership, transfers, snapshots and recovery by peers.json, from end to end."""
+"""Test membership changes, leadership transfers, snapshots, and peers.json recovery end to end."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_a_new_server_has_an_empty_disk_and_is_in_no_configuration() -> None:
     assert len(set(world.ids.values())) == 4
     assert world.name_of(world.ids["n4"]) == "n4"
     assert members(world) == ["n1", "n2", "n3"]
-    with pytest.raises(ValueError, match="there is a server n4 already"):
+    with pytest.raises(ValueError, match="server n4 already exists"):
         world.add("n4")
 
 
@@ -47,18 +47,18 @@ def test_a_new_server_becomes_a_non_voter_and_then_a_voter() -> None:
     settle(world)
 
 
-def test_two_voters_are_replaced_at_once() -> None:
+def test_two_voters_are_replaced_in_one_change() -> None:
     world = World(3, seed=3)
     leader = elected(world)
     for name in ("n4", "n5"):
         world.add(name)
         assert change(world, **{name: LEARNER}).kind == OK
     world.run(2)
-    one, other = (name for name in ("n1", "n2", "n3") if name != leader)
-    assert change(world, **{one: REMOVE, other: LEARNER, "n4": VOTER, "n5": VOTER}).kind == OK
+    removed, other = (name for name in ("n1", "n2", "n3") if name != leader)
+    assert change(world, **{removed: REMOVE, other: LEARNER, "n4": VOTER, "n5": VOTER}).kind == OK
     assert world.run_until(lambda: converged(world), 5)
     assert voters(world) == {leader, "n4", "n5"}
-    assert members(world) == [name for name in ("n1", "n2", "n3", "n4", "n5") if name != one]
+    assert members(world) == [name for name in ("n1", "n2", "n3", "n4", "n5") if name != removed]
     settle(world)
 
 
@@ -78,7 +78,7 @@ def test_an_uncommitted_change_is_rolled_back(seed: int) -> None:
 
 
 @pytest.mark.parametrize("named", [True, False])
-def test_leadership_is_handed_over(named: bool) -> None:
+def test_leadership_is_transferred(named: bool) -> None:
     world = World(5, seed=4)
     old = elected(world)
     target = next(name for name in world.names if name != old)
@@ -91,7 +91,7 @@ def test_leadership_is_handed_over(named: bool) -> None:
     settle(world)
 
 
-def test_a_server_that_was_away_too_long_gets_a_snapshot() -> None:
+def test_a_server_that_falls_too_far_behind_gets_a_snapshot() -> None:
     restored: list[str] = []
     digests: dict[int, set[str]] = {}
 
@@ -104,19 +104,19 @@ def test_a_server_that_was_away_too_long_gets_a_snapshot() -> None:
 
     world = World(3, seed=5, node_settings=SMALL, observers=[watch])
     leader = elected(world)
-    away = next(name for name in world.names if name != leader)
-    world.crash(away)
+    lagging = next(name for name in world.names if name != leader)
+    world.crash(lagging)
     for number in range(40):
         assert world.ask(leader, put(f"key{number % 7}", str(number))).kind == OK
     assert restored == []
-    world.restart(away)
+    world.restart(lagging)
     assert world.run_until(lambda: converged(world), 5)
-    assert restored == [away]
+    assert restored == [lagging]
     assert all(len(found) == 1 for found in digests.values())
-    status = world.status(away)
+    status = world.status(lagging)
     assert status is not None
     assert status["snapshot_index"] >= 5
-    assert index_of(world.ask(away, get("key4"))) > 30
+    assert index_of(world.ask(lagging, get("key4"))) > 30
 
 
 def test_a_whole_cluster_starts_from_its_snapshots() -> None:
@@ -138,46 +138,46 @@ def test_a_whole_cluster_starts_from_its_snapshots() -> None:
     settle(world)
 
 
-# Recovery by peers.json after the loss of a quorum: a survivor gets a new list of members.
+# Recovery from quorum loss, in which peers.json gives a survivor a new member list
 
 
 def survived(world: World) -> str:
-    """Make ten writes, then lose a majority. Returns the remaining server, stopped."""
+    """Write ten values and wipe a majority of the servers. Stop the survivor and return its name."""
     assert world.run_until(lambda: world.leader() is not None, 5)
     leader = world.leader() or ""
     for number in range(10):
         assert world.ask(leader, put(f"k{number}", "v")).kind == OK
     world.run(1)
-    one, *lost = (name for name in world.names if name != leader)
+    survivor, *lost = (name for name in world.names if name != leader)
     for name in (leader, *lost):
         world.wipe(name)
-    world.stop(one)
-    return one
+    world.stop(survivor)
+    return survivor
 
 
 @pytest.mark.parametrize("threshold", [3, 1000])
 def test_a_survivor_keeps_its_data(threshold: int) -> None:
     world = World(3, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=1))
-    one = survived(world)
-    world.write_peers_json(one, {one: True})
-    world.restart(one)
-    assert world.run_until(lambda: world.leader() == one, 5)
-    found = [world.ask(one, get(f"k{number}")).value["variable"] for number in range(10)]
+    survivor = survived(world)
+    world.write_peers_json(survivor, {survivor: True})
+    world.restart(survivor)
+    assert world.run_until(lambda: world.leader() == survivor, 5)
+    found = [world.ask(survivor, get(f"k{number}")).value["variable"] for number in range(10)]
     assert all(found)
     world.add("new")
     world.run(1)
-    status = world.status(one)
+    status = world.status(survivor)
     assert status is not None
-    assert [server["id"] for server in status["configuration"]["servers"]] == [world.ids[one]]
+    assert [server["id"] for server in status["configuration"]["servers"]] == [world.ids[survivor]]
 
 
-def test_recovery_is_refused_while_a_server_is_up() -> None:
+def test_recovery_is_rejected_while_a_server_is_up() -> None:
     world = World(3, seed=1)
-    one = survived(world)
-    other = next(name for name in world.names if name != one)
+    survivor = survived(world)
+    other = next(name for name in world.names if name != survivor)
     world.restart(other)
-    with pytest.raises(ValueError, match=f"{other} must be stopped first, or there would be two clusters"):
-        world.write_peers_json(one, {one: True})
+    with pytest.raises(ValueError, match=f"{other} must be stopped first, or the cluster would split in two"):
+        world.write_peers_json(survivor, {survivor: True})
 
 
 def test_a_server_that_returns_with_the_old_members_is_a_violation() -> None:
@@ -191,8 +191,8 @@ def test_a_server_that_returns_with_the_old_members_is_a_violation() -> None:
     assert [violation.invariant for violation in world.violations][:1] == ["log matching"]
 
 
-def test_the_members_of_a_disk_of_bytes_are_not_replaced() -> None:
+def test_peers_json_recovery_requires_a_record_store() -> None:
     world = World(1, seed=1, disk=DiskModel(form=BYTES))
     world.stop("n1")
-    with pytest.raises(ValueError, match="on disks of records only"):
+    with pytest.raises(ValueError, match="requires a disk that stores records"):
         world.write_peers_json("n1", {"n1": True})

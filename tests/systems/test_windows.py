@@ -89,7 +89,7 @@ def test_a_raft_is_judged_and_its_endless_loop_is_ended() -> None:
     raftsim("test -new raft.go")
     raftsim(f"test {MY_RAFT} -only=elections -seeds=2")
     Path("loop.py").write_text(f"{Path(MY_RAFT).read_text()}\nRaft.timeout = lambda *_: any(0 for _ in iter(int, 1))\n")
-    assert "did not return within" in raftsim("test loop.py -only=elections -seed=1", code=1)
+    assert "didn't return within" in raftsim("test loop.py -only=elections -seed=1", code=1)
 
 
 @pytest.mark.slow
@@ -104,7 +104,7 @@ def test_the_page_and_simulated_servers() -> None:
             endless = thread.submit(search, page, "run", ENDLESS)
             while wait([endless], 0.2).not_done:  # the command may not have started yet
                 search(page, "stop")
-        assert json.loads(endless.result().body) == {"error": "it was stopped"}
+        assert json.loads(endless.result().body) == {"error": "the command was stopped"}
 
 
 _TESTS_OF_A_USER = """

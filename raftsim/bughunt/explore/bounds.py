@@ -6,15 +6,20 @@ from dataclasses import dataclass, fields
 
 from raftsim.bughunt.explore.errors import InvalidBound
 
-LEAST = {"nodes": 1, "terms": 1, "entries": 0, "crashes": 0, "inflight": 1, "max_states": 1}
-MOST_NODES = 5  # symmetry multiplies the work of a new state by the factorial of this
+MINIMUMS = {"nodes": 1, "terms": 1, "entries": 0, "crashes": 0, "inflight": 1, "max_states": 1}
+NODE_LIMIT = 5  # With n servers, symmetry reduction multiplies the cost of each new state by n factorial.
 
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """`terms`: no server starts an election beyond this term. `entries`: the number of proposed commands. `crashes`: of
-    all servers together. `drop`: messages may get lost (without it they may only be delayed for ever); `duplicate`:
-    they may arrive any number of times. `max_states`: the search ends there. Raises InvalidBound for invalid bounds.
+    """The limits of a search. Raises InvalidBound if a value is out of range.
+
+    - `terms`: the highest term in which a server may start an election.
+    - `entries`: the number of commands that clients propose.
+    - `crashes`: the total number of crashes across all servers.
+    - `drop`: whether messages can be lost. Otherwise, they can only be delayed indefinitely.
+    - `duplicate`: whether a message can arrive any number of times.
+    - `max_states`: the number of states at which the search gives up.
     """
 
     nodes: int = 3
@@ -28,9 +33,9 @@ class Bounds:
 
     def __post_init__(self) -> None:
         for bound in fields(self):
-            least = LEAST.get(bound.name)
+            minimum = MINIMUMS.get(bound.name)
             value = getattr(self, bound.name)
-            if least is not None and value < least:
-                raise InvalidBound(bound.name, f"must be at least {least}, got {value}")
-        if self.nodes > MOST_NODES:
-            raise InvalidBound("nodes", f"must be at most {MOST_NODES}, got {self.nodes}")
+            if minimum is not None and value < minimum:
+                raise InvalidBound(bound.name, f"must be at least {minimum}, got {value}")
+        if self.nodes > NODE_LIMIT:
+            raise InvalidBound("nodes", f"must be at most {NODE_LIMIT}, got {self.nodes}")

@@ -1,15 +1,17 @@
 """The states of a small cluster, and the actions that are possible in each.
 
-A state has the states of the servers, the set of messages on their way (unordered, without duplicates), the history
-that is checked, and the remaining bounds. Three rules keep the number of states small:
+A cluster state consists of the server states, the set of in-flight messages (unordered, with no duplicates), the
+history that the invariants check, and the remaining crash and entry budgets. Three rules keep the state space small:
 
-- A message that would change no server if it arrived now is idle. It is delivered only when it would change one.
-- An idle message is forgotten, as if it could change nothing later either. After a search, `await_reactions` tries
-  every forgotten message in all later states of its receiver. Those that do change one are `awaited` in the next
-  search: it keeps them when they are idle. So a bug may react to any message, however old.
-- A leader's heartbeat timer fires only when all of its messages are idle: a heartbeat serves to repeat lost messages
-  and to announce a commit. A link holds a limited number of messages that are not idle; more are lost, as may happen
-  anyway.
+- A message is *idle* if delivering it now wouldn't change any server, and *active* otherwise. Only active messages are
+  delivered.
+- Idle messages are discarded, on the assumption that they can't have an effect later. After a search,
+  `retain_reactivated` tests that assumption by trying each discarded message in every later state of its receiver. Any
+  message that has an effect is added to `retained`, and the next search keeps it even while it's idle. This catches
+  bugs that react to a message, no matter how old it is.
+- A leader's heartbeat timer fires only when all of the leader's messages are idle, because the purpose of a heartbeat
+  is to resend lost messages and announce commits. Each link holds a limited number of active messages. Any more are
+  dropped, which a real network can do as well.
 """
 
 from __future__ import annotations
@@ -19,32 +21,47 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.bughunt.explore.bounds import Bounds
-from raftsim.bughunt.explore.invariants import History, Violation, judge
-from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT, Servers, Step, View
+from raftsim.bughunt.explore.invariants import History, Violation, check_invariants
+from raftsim.bughunt.explore.server_transitions import (
+    CRASH,
+    HEARTBEAT,
+    PROPOSE,
+    TIMEOUT,
+    ServerSummary,
+    Step,
+    TransitionTable,
+)
 from raftsim.raft.config import of
 
 NAMES: Final = ("n1", "n2", "n3", "n4", "n5")
 DELIVER: Final = "deliver"
-DUPLICATE: Final = "duplicate"  # a message arrives, and a copy of it is still on its way
+DUPLICATE: Final = "duplicate"  # the message is delivered, and a copy stays in flight
 DROP: Final = "drop"
 NO_MESSAGE: Final = -1
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """`place`: the position of the server. `message`: its number. `step`: the result; None for a lost message."""
+    """An event at one server.
+
+    `position` is the server's position in the cluster, and `message` is the message's number. `step` is the result, or
+    None if the message is lost.
+    """
 
     kind: str
-    place: int
+    position: int
     message: int
     step: Step | None
 
 
 @dataclass(slots=True)
 class World:
-    """A state of the cluster. `messages`: those on their way that would change a server now, a set as bits; `idle`: the
-    others. `crashes` and `entries`: the remaining bounds. `print`: the print of everything else. `number`: its position
-    in the order of discovery."""
+    """A state of the whole cluster.
+
+    `messages` and `idle` are bit sets of the active and idle in-flight messages. `crashes` and `entries` are the
+    remaining budgets, and `fingerprint` covers everything except those budgets. States are assigned a `number` in the
+    order in which they're discovered.
+    """
 
     servers: tuple[int, ...]
     messages: int
@@ -52,32 +69,32 @@ class World:
     history: History
     crashes: int
     entries: int
-    print: int
+    fingerprint: int
     number: int = 0
 
 
 class Worlds:
-    """`awaited`: the messages that are never forgotten, a set as bits."""
+    """The state space of a cluster. `retained` is a bit set of the messages that are never discarded."""
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:
         self.bounds = bounds
         self.names = NAMES[: bounds.nodes]
-        self.table = Servers(self.names, of(*self.names), reduced=reduced)
-        self.awaited = 0
-        self._forgotten: defaultdict[int, int] = defaultdict(int)  # by the state of the receiver
-        self._next: defaultdict[int, set[int]] = defaultdict(set)  # state of a server -> the states that followed it
-        self.prints = self.table.prints
-        self._history_prints: dict[History, int] = {}
+        self.table = TransitionTable(self.names, of(*self.names), reduced=reduced)
+        self.retained = 0
+        self._discarded: defaultdict[int, int] = defaultdict(int)  # keyed by the receiver's state
+        self._successors: defaultdict[int, set[int]] = defaultdict(set)  # server state -> its successor states
+        self.fingerprints = self.table.fingerprints
+        self._history_fingerprints: dict[History, int] = {}
         self._idle: dict[tuple[int, int, int], bool] = {}
-        self._own_actions: dict[tuple[str, int, int], list[Action]] = {}
+        self._local_actions: dict[tuple[str, int, int], list[Action]] = {}
         self._deliveries: dict[tuple[int, int], list[Action]] = {}
 
-    def first(self) -> World:
-        """The first state: all servers start with only the configuration in their logs."""
-        servers = self.table.first()
-        print = 0
+    def initial(self) -> World:
+        """Return the initial state, in which each server's log contains only the configuration."""
+        servers = self.table.initial()
+        fingerprint = 0
         for state in servers:
-            print ^= self.table.state_prints[state]
+            fingerprint ^= self.table.state_fingerprints[state]
         return World(
             servers,
             messages=0,
@@ -85,112 +102,116 @@ class Worlds:
             history=History(),
             crashes=self.bounds.crashes,
             entries=self.bounds.entries,
-            print=print,
+            fingerprint=fingerprint,
         )
 
-    def views(self, world: World) -> list[View]:
-        views = self.table.views
-        return [views[state] for state in world.servers]
+    def summaries(self, world: World) -> list[ServerSummary]:
+        summaries = self.table.summaries
+        return [summaries[state] for state in world.servers]
 
-    # actions
+    # Actions
 
     def actions(self, world: World) -> list[Action]:
-        """All possible actions, always in the same order."""
+        """Return all possible actions in a deterministic order."""
         table = self.table
         bounds = self.bounds
         servers = world.servers
         actions: list[Action] = []
-        for message in members(world.messages):
+        for message in message_numbers(world.messages):
             actions += self._deliver(servers[table.receivers[message]], message)
-        for place, state in enumerate(servers):
-            if table.views[state].term < bounds.terms:
-                actions += self._own(TIMEOUT, place, state)
-            if bounds.inflight > 1 or not world.messages & table.sent_by[place]:
-                actions += self._own(HEARTBEAT, place, state)
+        for position, state in enumerate(servers):
+            if table.summaries[state].term < bounds.terms:
+                actions += self._local(TIMEOUT, position, state)
+            if bounds.inflight > 1 or not world.messages & table.sent_by[position]:
+                actions += self._local(HEARTBEAT, position, state)
             if world.entries:
-                actions += self._own(PROPOSE, place, state)
+                actions += self._local(PROPOSE, position, state)
             if world.crashes:
-                actions += self._own(CRASH, place, state)
+                actions += self._local(CRASH, position, state)
         return actions
 
     def _deliver(self, state: int, message: int) -> list[Action]:
         key = (state, message)
         actions = self._deliveries.get(key)
         if actions is None:
-            place = self.table.receivers[message]
+            position = self.table.receivers[message]
             steps = self.table.deliver(state, message)
             kinds = (DELIVER, DUPLICATE) if self.bounds.duplicate else (DELIVER,)
-            actions = self._deliveries[key] = [Action(kind, place, message, step) for step in steps for kind in kinds]
+            actions = self._deliveries[key] = [
+                Action(kind, position, message, step) for step in steps for kind in kinds
+            ]
             if self.bounds.drop:
-                actions.append(Action(DROP, place, message, None))
+                actions.append(Action(DROP, position, message, None))
         return actions
 
-    def _own(self, kind: str, place: int, state: int) -> list[Action]:
-        key = (kind, place, state)
-        actions = self._own_actions.get(key)
+    def _local(self, kind: str, position: int, state: int) -> list[Action]:
+        key = (kind, position, state)
+        actions = self._local_actions.get(key)
         if actions is None:
             steps = self.table.crash(state) if kind == CRASH else self.table.act(state, kind)
-            actions = self._own_actions[key] = [Action(kind, place, NO_MESSAGE, step) for step in steps]
+            actions = self._local_actions[key] = [Action(kind, position, NO_MESSAGE, step) for step in steps]
         return actions
 
-    # the next state
-    def after(self, world: World, action: Action) -> World | Violation | None:
-        """The next state; None if nothing changes, or if the bounds forbid the action."""
+    # Successor states
+    def successor(self, world: World, action: Action) -> World | Violation | None:
+        """Return the next state or a violation. Return None if the action has no effect or exceeds the bounds."""
         table = self.table
         step = action.step
-        place = action.place
-        on_way = world.messages
+        position = action.position
+        active = world.messages
         idle = world.idle
         if step is None:
-            print = world.print ^ table.message_prints[action.message]
-            on_way ^= 1 << action.message
-            return World(world.servers, on_way, idle, world.history, world.crashes, world.entries, print)
+            fingerprint = world.fingerprint ^ table.message_fingerprints[action.message]
+            active ^= 1 << action.message
+            return World(world.servers, active, idle, world.history, world.crashes, world.entries, fingerprint)
         if step.crashed and not world.crashes:
             return None
-        servers, print = world.servers, world.print
-        old = servers[place]
+        servers, fingerprint = world.servers, world.fingerprint
+        old = servers[position]
         if action.kind == DELIVER:
-            on_way ^= 1 << action.message
+            active ^= 1 << action.message
         if step.state != old:
-            servers = (*servers[:place], step.state, *servers[place + 1 :])
-            self._next[old].add(step.state)
-            print ^= table.state_prints[old] ^ table.state_prints[step.state]
-            for message in members((on_way | idle) & table.touching[place]):
-                on_way, idle = self._put(servers, on_way, idle, message)
+            servers = (*servers[:position], step.state, *servers[position + 1 :])
+            self._successors[old].add(step.state)
+            fingerprint ^= table.state_fingerprints[old] ^ table.state_fingerprints[step.state]
+            for message in message_numbers((active | idle) & table.involving[position]):
+                active, idle = self._classify(servers, active, idle, message)
         for message in step.sent:
-            if (on_way | idle) >> message & 1:
-                continue  # an equal message is already on its way
-            is_full = (on_way & table.on_link[table.links[message]]).bit_count() >= self.bounds.inflight
+            if (active | idle) >> message & 1:
+                continue  # an identical message is already in flight
+            is_full = (active & table.on_link[table.links[message]]).bit_count() >= self.bounds.inflight
             if not is_full or self._is_idle(servers, message):
-                on_way, idle = self._put(servers, on_way, idle, message)
-        if (on_way, idle) == (world.messages, world.idle) and step.state == old and not step.error and not step.crashed:
+                active, idle = self._classify(servers, active, idle, message)
+        if (active, idle) == (world.messages, world.idle) and step.state == old and not step.error and not step.crashed:
             return None
-        for message in members((on_way | idle) ^ (world.messages | world.idle)):
-            print ^= table.message_prints[message]
+        for message in message_numbers((active | idle) ^ (world.messages | world.idle)):
+            fingerprint ^= table.message_fingerprints[message]
         history = world.history
-        if step.shows:
-            judged = judge(history, [table.views[state] for state in servers], place, step, table.views[old])
-            if isinstance(judged, Violation):
-                return judged
-            if judged is not history:
-                print ^= self._history_print(history) ^ self._history_print(judged)
-                history = judged
+        if step.needs_check:
+            checked = check_invariants(
+                history, [table.summaries[state] for state in servers], position, step, table.summaries[old]
+            )
+            if isinstance(checked, Violation):
+                return checked
+            if checked is not history:
+                fingerprint ^= self._history_fingerprint(history) ^ self._history_fingerprint(checked)
+                history = checked
         crashes = world.crashes - 1 if step.crashed else world.crashes
         entries = world.entries - 1 if action.kind == PROPOSE else world.entries
-        return World(servers, on_way, idle, history, crashes, entries, print)
+        return World(servers, active, idle, history, crashes, entries, fingerprint)
 
-    def _put(self, servers: tuple[int, ...], on_way: int, idle: int, message: int) -> tuple[int, int]:
-        """The two sets with `message` in the right one, or in none if it is forgotten."""
+    def _classify(self, servers: tuple[int, ...], active: int, idle: int, message: int) -> tuple[int, int]:
+        """Return the active and idle sets with `message` in the appropriate one, or in neither if it's discarded."""
         bit = 1 << message
         if not self._is_idle(servers, message):
-            return on_way | bit, idle & ~bit
-        if self.awaited & bit:
-            return on_way & ~bit, idle | bit
-        self._forgotten[servers[self.table.receivers[message]]] |= bit
-        return on_way & ~bit, idle
+            return active | bit, idle & ~bit
+        if self.retained & bit:
+            return active & ~bit, idle | bit
+        self._discarded[servers[self.table.receivers[message]]] |= bit
+        return active & ~bit, idle
 
     def _is_idle(self, servers: tuple[int, ...], message: int) -> bool:
-        """Whether this message would change no server if it arrived now."""
+        """Return whether delivering this message now would leave every server unchanged."""
         table = self.table
         receiver, sender = table.receivers[message], table.senders[message]
         key = (servers[receiver], servers[sender], message)
@@ -201,37 +222,37 @@ class Worlds:
             self._idle[key] = idle
         return idle
 
-    def await_reactions(self) -> bool:
-        """Await the forgotten messages that would have changed their receiver later. Returns whether there are any."""
-        forgotten = self._forgotten.copy()
-        waiting = list(self._forgotten)
-        found = 0
-        while waiting:
-            state = waiting.pop()
-            for message in members(forgotten[state] & ~found):
+    def retain_reactivated(self) -> bool:
+        """Retain the discarded messages that would have affected their receiver later. Return whether any exist."""
+        discarded = self._discarded.copy()
+        worklist = list(self._discarded)
+        reactivated = 0
+        while worklist:
+            state = worklist.pop()
+            for message in message_numbers(discarded[state] & ~reactivated):
                 if self.table.unchanged(state, message) is None:
-                    found |= 1 << message
-            for after in self._next[state]:
-                if forgotten[state] & ~forgotten[after]:
-                    forgotten[after] |= forgotten[state]
-                    waiting.append(after)
-        self.awaited |= found
-        self._forgotten.clear()
-        return found > 0
+                    reactivated |= 1 << message
+            for successor in self._successors[state]:
+                if discarded[state] & ~discarded[successor]:
+                    discarded[successor] |= discarded[state]
+                    worklist.append(successor)
+        self.retained |= reactivated
+        self._discarded.clear()
+        return reactivated > 0
 
-    def _history_print(self, history: History) -> int:
-        print = self._history_prints.get(history)
-        if print is None:
+    def _history_fingerprint(self, history: History) -> int:
+        fingerprint = self._history_fingerprints.get(history)
+        if fingerprint is None:
             rest = (history.committed, history.committed_in)
-            print = self._history_prints[history] = self.prints.history(history.leaders, rest)
-        return print
+            fingerprint = self._history_fingerprints[history] = self.fingerprints.history(history.leaders, rest)
+        return fingerprint
 
 
-def members(messages: int) -> list[int]:
-    """The numbers in a set of messages, ascending."""
-    places = []
+def message_numbers(messages: int) -> list[int]:
+    """Return the message numbers in a bit set, in ascending order."""
+    numbers = []
     while messages:
         lowest = messages & -messages
-        places.append(lowest.bit_length() - 1)
+        numbers.append(lowest.bit_length() - 1)
         messages ^= lowest
-    return places
+    return numbers

@@ -1,8 +1,8 @@
-"""Writes the path to a violation as a scenario file, which repeats the same steps on a simulated cluster.
+"""Converts the path to a violation into a scenario that repeats the same steps on a simulated cluster.
 
-The scenario holds every message between two servers and delivers it in the step in which the path does. To make a
-timer fire, it lets the clock jump by more than any timeout. A crash before a write is durable becomes a power cut at
-the next operation of the disk.
+The scenario holds back every message between servers and delivers it at the same step as the path does. To fire a
+timer, it advances the server's clock by more than any timeout. A crash before a write is durable is expressed as a
+power loss at the next disk operation.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from textwrap import fill
 
-from raftsim.bughunt.explore.action_text import sentence
+from raftsim.bughunt.explore.action_text import describe_action
 from raftsim.bughunt.explore.cluster_states import DELIVER, DROP, DUPLICATE, Action, World, Worlds
 from raftsim.bughunt.explore.invariants import Violation
 from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT
@@ -21,7 +21,7 @@ WIDTH = 110
 HEAD = """\
 name: counterexample
 about: >
-  Found by exploring every run of a small cluster. Timeouts are so long that nothing happens but what is told here.
+  Found by exploring every run of a small cluster. Timeouts are very long, so only the steps below take place.
 violates: "{invariant}"
 
 cluster: {{nodes: {nodes}, heartbeat: 10m, election: [20m, 30m], prevote: false, check_quorum: false}}
@@ -29,7 +29,7 @@ settings: {{stickiness: false, fast_failover: false, max_inflight_appends: 1, co
 network: {{delay: 1ms, reorder: false}}
 
 steps:
-  # The servers find each other.
+  # Let the servers discover each other.
   - run: 11m
 """
 HOLD = """\
@@ -41,87 +41,92 @@ ENDING = """\
   - run: 60m
   - until: {condition}
     within: 60m"""
-A_MOMENT = "  - run: 100ms"
+SHORT_RUN = "  - run: 100ms"
 
 
-class CannotBeTold(Exception):
-    """The scenario language cannot express this path. The message of the exception is one sentence."""
+class InexpressiblePath(Exception):
+    """The scenario language can't express this path. The exception's message is a single sentence."""
 
 
 @dataclass(slots=True)
 class _Sent:
-    """A message that is held on its link. `wanted`: a later step delivers or drops it."""
+    """A message that's being held on its link. `needed_later` means that a later step delivers or drops it."""
 
     message: int
-    wanted: bool = False
+    needed_later: bool = False
 
 
-def as_scenario(
-    worlds: Worlds, story: Sequence[tuple[World, Action]], violation: Violation, condition: str = ""
-) -> str:
-    """The text of a scenario file. `condition`: for a dead end, the condition that the cluster must still reach. Raises
-    CannotBeTold."""
+def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation: Violation, condition: str = "") -> str:
+    """Return the text of a scenario file.
+
+    For a dead end, `condition` is the condition that the cluster must still be able to reach. Raises CannotBeTold if
+    the path can't be expressed as a scenario.
+    """
     if worlds.bounds.nodes == 1:
-        raise CannotBeTold("a cluster of one server elects itself at once: its timers cannot be told in a scenario")
-    teller = _Teller(worlds, story)
-    steps = list(teller.steps())
-    ways = teller.ways()
-    holds = [HOLD.format(src=src, dst=dst) for src, dst in ways]
+        raise InexpressiblePath(
+            "a single-server cluster elects its leader immediately, so a scenario can't control its timers"
+        )
+    writer = _ScenarioWriter(worlds, path)
+    steps = list(writer.steps())
+    links = writer.used_links()
+    holds = [HOLD.format(src=src, dst=dst) for src, dst in links]
     if condition:
-        steps += [f"  - deliver: {src}-{dst}" for src, dst in ways]
+        steps += [f"  - deliver: {src}-{dst}" for src, dst in links]
         steps.append(ENDING.format(condition=condition))
     head = HEAD.format(invariant=violation.invariant, nodes=worlds.bounds.nodes)
     return head + "".join(holds) + "\n".join(steps) + "\n"
 
 
-class _Teller:
-    def __init__(self, worlds: Worlds, story: Sequence[tuple[World, Action]]) -> None:
+class _ScenarioWriter:
+    def __init__(self, worlds: Worlds, path: Sequence[tuple[World, Action]]) -> None:
         self._worlds = worlds
-        self._story = story
-        self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in story]
-        self._met = self._match()
-        self._waiting = defaultdict[int, list[_Sent]](list)  # the held messages of each link, the oldest first
+        self._path = path
+        self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in path]
+        self._handled = self._match()
+        self._held = defaultdict[int, list[_Sent]](list)  # each link's held messages, oldest first
 
-    def ways(self) -> list[tuple[str, str]]:
-        """The links on which messages are sent, as (sender, receiver)."""
-        return [self._way(link) for link in sorted(self._waiting)]
+    def used_links(self) -> list[tuple[str, str]]:
+        """Return the (sender, receiver) pairs of the links that carry messages."""
+        return [self._endpoints(link) for link in sorted(self._held)]
 
-    def _way(self, link: int) -> tuple[str, str]:
+    def _endpoints(self, link: int) -> tuple[str, str]:
         names = self._worlds.names
         return names[link // len(names)], names[link % len(names)]
 
     def _match(self) -> list[_Sent | None]:
-        """For each action, the sent message that it delivers or drops."""
+        """Return the sent message that each action delivers or drops, if any."""
         table = self._worlds.table
-        waiting = defaultdict[int, list[_Sent]](list)
-        met: list[_Sent | None] = []
-        for (_, action), sent in zip(self._story, self._sent, strict=True):
+        held = defaultdict[int, list[_Sent]](list)
+        handled_by_action: list[_Sent | None] = []
+        for (_, action), sent in zip(self._path, self._sent, strict=True):
             handled = None
             if action.kind in (DELIVER, DUPLICATE, DROP):
                 link = table.links[action.message]
-                handled = next(copy for copy in waiting[link] if copy.message == action.message)  # the oldest one
-                handled.wanted = True
+                handled = next(copy for copy in held[link] if copy.message == action.message)  # the oldest copy
+                handled.needed_later = True
                 if action.kind != DUPLICATE:
-                    waiting[link].remove(handled)
-            met.append(handled)
+                    held[link].remove(handled)
+            handled_by_action.append(handled)
             for message in sent:
-                waiting[table.links[message.message]].append(message)
-        return met
+                held[table.links[message.message]].append(message)
+        return handled_by_action
 
     def steps(self) -> Iterator[str]:
-        for number, ((before, action), sent, met) in enumerate(zip(self._story, self._sent, self._met, strict=True), 1):
-            text = f"{number}. {sentence(self._worlds, before, action)}"
+        for number, ((before, action), sent, handled) in enumerate(
+            zip(self._path, self._sent, self._handled, strict=True), 1
+        ):
+            text = f"{number}. {describe_action(self._worlds, before, action)}"
             yield "\n" + fill(text, WIDTH, initial_indent="  # ", subsequent_indent="  # ")
-            yield from self._step(before, action, met)
-            yield A_MOMENT
+            yield from self._step(before, action, handled)
+            yield SHORT_RUN
             if action.step is not None and action.step.crashed:
-                yield f"  - restart: {self._worlds.names[action.place]}"
-                yield A_MOMENT
+                yield f"  - restart: {self._worlds.names[action.position]}"
+                yield SHORT_RUN
             for message in sent:
-                self._waiting[self._worlds.table.links[message.message]].append(message)
+                self._held[self._worlds.table.links[message.message]].append(message)
 
-    def _step(self, before: World, action: Action, met: _Sent | None) -> Iterator[str]:
-        name, step = self._worlds.names[action.place], action.step
+    def _step(self, before: World, action: Action, handled: _Sent | None) -> Iterator[str]:
+        name, step = self._worlds.names[action.position], action.step
         if action.kind == CRASH:
             yield f"  - crash: {name}"
             return
@@ -132,38 +137,46 @@ class _Teller:
             yield f"  - clock: {{node: {name}, jump: 31m}}"
         elif action.kind == PROPOSE:
             yield f"  - put: 1\n    via: {name}\n    wait: false"
-        elif met is not None:
-            yield from self._hand_over(action, met)
+        elif handled is not None:
+            yield from self._release(action, handled)
 
     def _check_crash(self, before: World, action: Action) -> None:
-        (lost,) = self._worlds.table.crash(before.servers[action.place])
+        (lost,) = self._worlds.table.crash(before.servers[action.position])
         if action.step is None or action.step.state != lost.state:
-            name = self._worlds.names[action.place]
-            raise CannotBeTold(f"{name} crashes between two writes of one step, which no scenario can tell")
+            name = self._worlds.names[action.position]
+            raise InexpressiblePath(
+                f"{name} crashes between two writes in the same step, which a scenario can't express"
+            )
 
-    def _hand_over(self, action: Action, met: _Sent) -> Iterator[str]:
-        """Deliver or drop a held message. Only the oldest or newest can be released, so others are dropped before."""
-        link = self._worlds.table.links[met.message]
-        waiting = self._waiting[link]
-        place = next(place for place, sent in enumerate(waiting) if sent is met)
-        older, newer = waiting[:place], waiting[place + 1 :]
-        src, dst = self._way(link)
-        way = f"{src}-{dst}"
+    def _release(self, action: Action, handled: _Sent) -> Iterator[str]:
+        """Deliver or drop a held message.
+
+        A scenario can only release a link's oldest or newest message, so any messages in the way are dropped first.
+        """
+        link = self._worlds.table.links[handled.message]
+        held = self._held[link]
+        index = next(index for index, sent in enumerate(held) if sent is handled)
+        older, newer = held[:index], held[index + 1 :]
+        src, dst = self._endpoints(link)
+        hold_name = f"{src}-{dst}"
         which = ""
-        if not any(sent.wanted for sent in older):
-            yield from _drop(way, len(older), "")
-            del waiting[:place]
-        elif not any(sent.wanted for sent in newer):
+        if not any(sent.needed_later for sent in older):
+            yield from _drop(hold_name, len(older), "")
+            del held[:index]
+        elif not any(sent.needed_later for sent in newer):
             which = "\n    which: newest"
-            yield from _drop(way, len(newer), which)
-            del waiting[place + 1 :]
+            yield from _drop(hold_name, len(newer), which)
+            del held[index + 1 :]
         else:
-            raise CannotBeTold(f"of the messages that wait from {src} to {dst}, one in the middle is next")
-        yield f"  - {action.kind}: {way}\n    count: 1{which}"
+            raise InexpressiblePath(
+                f"the next message from {src} to {dst} is neither the oldest nor the newest on that link, so a "
+                "scenario can't select it"
+            )
+        yield f"  - {action.kind}: {hold_name}\n    count: 1{which}"
         if action.kind != DUPLICATE:
-            waiting.remove(met)
+            held.remove(handled)
 
 
-def _drop(way: str, count: int, which: str) -> Iterator[str]:
+def _drop(hold_name: str, count: int, which: str) -> Iterator[str]:
     if count:
-        yield f"  - drop: {way}\n    count: {count}{which}"
+        yield f"  - drop: {hold_name}\n    count: {count}{which}"

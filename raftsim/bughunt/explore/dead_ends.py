@@ -1,11 +1,12 @@
 """Finds dead ends: states from which no run can reach a goal, such as electing a leader.
 
-A goal need not be reached in every run: a run in which no message is delivered reaches none. But from every state,
-some run must reach it. The search records all steps between states and follows them backwards from the states in
-which the goal is reached. The states that it does not mark are dead ends.
+Not every run has to reach a goal. For example, a run that never delivers a message reaches none. However, each goal
+must be reachable from every state. The search records every transition, then walks backward from the states that
+satisfy the goal. Any state that it doesn't visit is a dead end.
 
-Only states in which every server may still start an election count. Otherwise the bounds would make dead ends. A
-recorded step takes about 12 bytes and a state 250 bytes; the states themselves are not kept.
+Only states in which every server can still start an election are checked. Otherwise, the bounds themselves would create
+dead ends. The search uses about 12 bytes per transition and 250 bytes per state, and doesn't store the states
+themselves.
 """
 
 from __future__ import annotations
@@ -18,50 +19,53 @@ from typing import Final
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import Action, World
 from raftsim.bughunt.explore.invariants import LEADER, Violation
-from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Report, Result
 
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """`holds`: whether a state has reached the goal. `condition`: the same as a condition of a scenario."""
+    """A property that must stay reachable.
+
+    `holds` tests whether a state satisfies the goal. `condition` is the equivalent scenario condition.
+    """
 
     name: str
-    holds: Callable[[Sequence[View]], bool]
+    holds: Callable[[Sequence[ServerSummary]], bool]
     condition: str
 
 
-def _led(views: Sequence[View]) -> bool:
-    return any(view.role == LEADER for view in views)
+def _has_leader(summaries: Sequence[ServerSummary]) -> bool:
+    return any(summary.role == LEADER for summary in summaries)
 
 
-def _settled(views: Sequence[View]) -> bool:
-    """All servers have committed the same log, and the leader has committed an entry of its own term."""
-    first = views[0]
-    same = all(view.log == first.log and view.commit == len(first.log) for view in views)
-    return same and any(view.role == LEADER and view.log[-1] == view.term for view in views)
+def _settled(summaries: Sequence[ServerSummary]) -> bool:
+    """Return whether all servers have committed the same log, and it ends with an entry from the leader's term."""
+    first = summaries[0]
+    same = all(summary.log == first.log and summary.commit == len(first.log) for summary in summaries)
+    return same and any(summary.role == LEADER and summary.log[-1] == summary.term for summary in summaries)
 
 
 GOALS: Final = (
-    Goal("a leader can still be elected", _led, "{leader: one}"),
+    Goal("a leader can still be elected", _has_leader, "{leader: one}"),
     Goal("all logs can still be committed everywhere", _settled, "{converged: true}"),
 )
 
 
-class Mapper(Explorer):
-    """An exploration that records every step and looks for dead ends at the end."""
+class DeadEndExplorer(Explorer):
+    """An explorer that records every transition and looks for dead ends after the search."""
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:
-        # A state with more crashes left does not cover one with fewer: a crash may be the only way to the goal.
+        # A state with more crashes remaining doesn't subsume one with fewer: a crash may be the only way to the goal.
         super().__init__(bounds, reduced=reduced, covering=False)
-        self.goal: Goal | None = None  # the goal that cannot be reached from the end of the story
+        self.goal: Goal | None = None  # the goal that's unreachable from the end of the reported path
 
-    def _begin(self) -> None:
-        super()._begin()
+    def _reset(self) -> None:
+        super()._reset()
         self._numbers: dict[int, int] = {}
         self._sources, self._targets = array("I"), array("I")
         self._reached = [bytearray() for _ in GOALS]
-        self._asked = bytearray()
+        self._eligible = bytearray()
 
     def run(self, report: Report | None = None) -> Result:
         result = super().run(report)
@@ -69,10 +73,10 @@ class Mapper(Explorer):
             self._look_for_dead_ends(result)
         return result
 
-    def _meet(
-        self, world: World, choice: int, action: Action, after: World, following: list[World], result: Result
+    def _visit(
+        self, world: World, choice: int, action: Action, after: World, next_level: list[World], result: Result
     ) -> None:
-        super()._meet(world, choice, action, after, following, result)
+        super()._visit(world, choice, action, after, next_level, result)
         self._sources.append(world.number)
         self._targets.append(self._numbers[self._key(after)])
 
@@ -81,35 +85,35 @@ class Mapper(Explorer):
         if key in self._numbers:
             return False
         self._numbers[key] = len(self._numbers)
-        views = self.worlds.views(world)
+        summaries = self.worlds.summaries(world)
         for goal, reached in zip(GOALS, self._reached, strict=True):
-            reached.append(goal.holds(views))
-        self._asked.append(max(view.term for view in views) < self.bounds.terms)
+            reached.append(goal.holds(summaries))
+        self._eligible.append(max(summary.term for summary in summaries) < self.bounds.terms)
         return True
 
     def _key(self, world: World) -> int:
-        lefts = (self.bounds.crashes + 1) * (self.bounds.entries + 1)
-        return self.worlds.prints.least(world.print) * lefts + self._left(world)
+        budget_count = (self.bounds.crashes + 1) * (self.bounds.entries + 1)
+        return self.worlds.fingerprints.key_of(world.fingerprint) * budget_count + self._budget(world)
 
     def _look_for_dead_ends(self, result: Result) -> None:
-        """Report the first dead end. States that were not explored count as reaching the goal."""
-        back = _Backwards(self._sources, self._targets, len(self._numbers))
+        """Report the first dead end. Unexplored states are assumed to reach the goal."""
+        reverse_graph = _ReverseGraph(self._sources, self._targets, len(self._numbers))
         for goal, reached in zip(GOALS, self._reached, strict=True):
             for world in self.unexplored:
                 reached[world.number] = True
-            back.mark(reached)
-            dead_ends = (number for number, asked in enumerate(self._asked) if asked and not reached[number])
+            reverse_graph.mark(reached)
+            dead_ends = (number for number, eligible in enumerate(self._eligible) if eligible and not reached[number])
             dead_end = next(dead_ends, None)
             if dead_end is not None:
                 self.goal = goal
                 result.complete = False
-                result.violation = Violation(goal.name, "not from here, whatever happens")
-                result.story = self._story(dead_end)
+                result.violation = Violation(goal.name, "no run can reach this goal after these steps")
+                result.story = self._path(dead_end)
                 return
 
 
-class _Backwards:
-    """The steps by target: the steps to state `n` come from `_sources[_first[n]:_first[n + 1]]`."""
+class _ReverseGraph:
+    """The reversed transition graph. The predecessors of state `n` are `_sources[_first[n]:_first[n + 1]]`."""
 
     def __init__(self, sources: array[int], targets: array[int], states: int) -> None:
         self._first = array("Q", bytes(8 * (states + 2)))
@@ -123,11 +127,11 @@ class _Backwards:
             self._first[target + 1] += 1
 
     def mark(self, reached: bytearray) -> None:
-        """Mark all states from which a run leads to a marked state."""
-        waiting = [number for number, mark in enumerate(reached) if mark]
-        while waiting:
-            number = waiting.pop()
+        """Mark every state from which a marked state is reachable."""
+        worklist = [number for number, mark in enumerate(reached) if mark]
+        while worklist:
+            number = worklist.pop()
             for source in self._sources[self._first[number] : self._first[number + 1]]:
                 if not reached[source]:
                     reached[source] = True
-                    waiting.append(source)
+                    worklist.append(source)

@@ -1,7 +1,7 @@
 """The invariants that every explored state must satisfy. They're checked on the logs, and share no code with raft/.
 
-The history keeps the leader of each term and the committed entries. It is a part of the explored state, so that
-entries which a crash erased from the servers are still checked.
+The history records each term's leader and the committed entries. It's part of the explored state, so entries are still
+checked after a crash has erased them from the servers.
 """
 
 from __future__ import annotations
@@ -10,11 +10,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.bughunt.explore.server_transitions import Step, View
+from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 
 LEADER: Final = "leader"
 
-# The events of SOMETIMES that were seen, with the depth of the first. Bounds that exclude them prove little.
+# Maps each SOMETIMES event that occurred to the depth at which it first did. Bounds that exclude these events prove
+# little. The event names are JSON keys in the output of `raftsim explore`.
 Seen = dict[str, int]
 
 ELECTED: Final = "a leader is elected"
@@ -28,8 +29,11 @@ SOMETIMES: Final = (ELECTED, COMMITTED, REELECTED, TWO_LEADERS, OLD_COMMITTED, T
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """`leaders`: (term, position of the server), ascending. `committed`: the terms of the committed entries.
-    `committed_in`: for each of them, the term of the leader that committed it."""
+    """The leaders and commits on the path to a state.
+
+    `leaders` holds (term, server position) pairs in ascending order. `committed` holds the term of each committed
+    entry, and `committed_in` holds the term of the leader that committed it.
+    """
 
     leaders: tuple[tuple[int, int], ...] = ()
     committed: tuple[int, ...] = ()
@@ -38,71 +42,93 @@ class History:
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """`invariant`: the name of the broken invariant. `text`: how the state breaks it."""
+    """A violation of the invariant named `invariant`. `text` explains how the state violates it."""
 
     invariant: str
     text: str
 
 
-def judge(history: History, views: Sequence[View], place: int, step: Step, old: View) -> History | Violation:
-    """Check the state after a step of the server at `place`, whose state was `old`. Returns the new history, or the
-    broken invariant.
+def check_invariants(
+    history: History, summaries: Sequence[ServerSummary], position: int, step: Step, old: ServerSummary
+) -> History | Violation:
+    """Check the state after a step by the server at `position`, whose previous state was `old`.
+
+    Returns the updated history, or a violation.
     """
-    view = views[place]
+    summary = summaries[position]
     if step.error:
         return Violation("no exception", step.error)
-    if view.commit < old.commit and not step.crashed:
-        return Violation("ordering", f"it went back from commit index {old.commit} to {view.commit}")
+    if summary.commit < old.commit and not step.crashed:
+        return Violation("ordering", f"the commit index decreased from {old.commit} to {summary.commit}")
     leaders = history.leaders
     committed = history.committed
     committed_in = history.committed_in
-    if step.led:
-        before = dict(leaders).get(view.term)
-        if before is not None and before != place:
-            return Violation("election safety", f"term {view.term} had another leader before")
-        kept = sum(term < view.term for term in history.committed_in)
-        if view.log[:kept] != committed[:kept]:
-            return Violation("leader completeness", f"its log {view.log} lacks what is committed: {committed}")
-        leaders = tuple(sorted({*leaders, (view.term, place)}))
+    if step.became_leader:
+        earlier_leader = dict(leaders).get(summary.term)
+        if earlier_leader is not None and earlier_leader != position:
+            return Violation("election safety", f"term {summary.term} already had a different leader")
+        required = sum(term < summary.term for term in history.committed_in)
+        if summary.log[:required] != committed[:required]:
+            return Violation(
+                "leader completeness",
+                f"the new leader's log {summary.log} is missing entries from the committed log {committed}",
+            )
+        leaders = tuple(sorted({*leaders, (summary.term, position)}))
     if step.committed:
-        violation = _judge_commit(views, view, step.committed)
+        violation = _check_commit(summaries, summary, step.committed)
         if violation is not None:
             return violation
-    if view.commit:
-        known = min(view.commit, len(committed))
-        if view.log[:known] != committed[:known]:
-            return Violation("state machine safety", f"{view.log[:known]} here, {committed[:known]} elsewhere")
-        if view.commit > known:
-            committed = view.log[: view.commit]
-            committed_in += (view.term,) * (view.commit - known)
-    for other in views:
-        if other is not view and not _match(view.log, other.log):
-            return Violation("log matching", f"{view.log} and {other.log}")
-    after = History(leaders, committed, committed_in)
-    return history if after == history else after
+    if summary.commit:
+        overlap = min(summary.commit, len(committed))
+        if summary.log[:overlap] != committed[:overlap]:
+            return Violation(
+                "state machine safety",
+                f"this server committed {summary.log[:overlap]}, but {committed[:overlap]} was committed earlier",
+            )
+        if summary.commit > overlap:
+            committed = summary.log[: summary.commit]
+            committed_in += (summary.term,) * (summary.commit - overlap)
+    for other in summaries:
+        if other is not summary and not _logs_match(summary.log, other.log):
+            return Violation("log matching", f"the logs {summary.log} and {other.log} diverge before a matching entry")
+    new_history = History(leaders, committed, committed_in)
+    return history if new_history == history else new_history
 
 
-def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation | None:
-    """A leader may only commit entries of its own term that a majority holds (paper 5.4.2). All logs are durable."""
+def _check_commit(summaries: Sequence[ServerSummary], leader: ServerSummary, index: int) -> Violation | None:
+    """Check that a leader only commits an entry from its own term that's on a majority (paper 5.4.2).
+
+    All logs are durable at this point.
+    """
     if leader.log[index - 1] != leader.term:
-        return Violation("commit of the own term", f"index {index} is of term {leader.log[index - 1]}")
-    copies = sum(view.log[:index] == leader.log[:index] for view in views)
-    if 2 * copies <= len(views):
-        return Violation("commit on a quorum", f"index {index} is on {copies} of {len(views)} servers")
+        return Violation(
+            "commit of the own term",
+            f"the entry at index {index} is from term {leader.log[index - 1]}, not the leader's term",
+        )
+    copies = sum(summary.log[:index] == leader.log[:index] for summary in summaries)
+    if 2 * copies <= len(summaries):
+        return Violation("commit on a quorum", f"index {index} is on only {copies} of {len(summaries)} servers")
     return None
 
 
-def _match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
-    """Log Matching: two logs with the same term at an index are equal up to that index (paper 5.3)."""
+def _logs_match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
+    """Check Log Matching: two logs with the same term at an index are identical up to that index (paper 5.3)."""
     for index in range(min(len(log), len(other)), 0, -1):
         if log[index - 1] == other[index - 1]:
             return log[:index] == other[:index]
     return True
 
 
-def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence[View], place: int, depth: int) -> None:
-    """Note the events of SOMETIMES in a new state. `place`: the position of the server that acted."""
-    old, new = before[place], after[place]
+def record_sometimes_events(
+    seen: Seen,
+    history: History,
+    before: Sequence[ServerSummary],
+    after: Sequence[ServerSummary],
+    position: int,
+    depth: int,
+) -> None:
+    """Record the SOMETIMES events that occur in a new state. `position` identifies the server that took the step."""
+    old, new = before[position], after[position]
     if new.role == LEADER and old.role != LEADER:
         seen.setdefault(ELECTED, depth)
         if len({leader for _, leader in history.leaders}) > 1:
@@ -113,5 +139,5 @@ def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence
             seen.setdefault(OLD_COMMITTED, depth)
     if new.log[: len(old.log)] != old.log:
         seen.setdefault(TRUNCATED, depth)
-    if new.role == LEADER and sum(view.role == LEADER for view in after) > 1:
+    if new.role == LEADER and sum(summary.role == LEADER for summary in after) > 1:
         seen.setdefault(TWO_LEADERS, depth)

@@ -1,7 +1,7 @@
-"""Explores an own state machine: every order of its sample commands, with a snapshot and a restart after each.
+"""Explores a custom state machine by running every sequence of its sample commands, then restoring it from a snapshot.
 
-Raft gives all servers the same commands, whatever they are, and the other modules explore that. Two servers with the
-same commands can only differ in where a snapshot was restored.
+Raft delivers the same commands to every server regardless of their contents, which the other modules verify. Given the
+same commands, two servers can only differ in the point at which they restored a snapshot.
 """
 
 from __future__ import annotations
@@ -17,42 +17,46 @@ from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, requ
 
 @dataclass(frozen=True, slots=True)
 class Orders:
-    """`count`: the explored orders. `violation`: what differs after the shortest order, empty for nothing."""
+    """The result of exploring a state machine.
+
+    `count` is the number of sequences explored. `violation` describes the mismatch after the shortest failing sequence,
+    and is empty if there was none.
+    """
 
     count: int
     complete: bool
     violation: str
 
 
-def explore_orders(make: Callable[[], Machine], entries: int, most: int) -> Orders:
-    """Explore all orders of up to `entries` commands, and `most` of them at most."""
-    samples = Samples(make())
+def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> Orders:
+    """Explore every sequence of up to `entries` commands, stopping after `limit` sequences."""
+    samples = Samples(factory())
     count = 0
     orders = (order for length in range(entries + 1) for order in product(samples.commands, repeat=length))
-    for order in islice(orders, most):
+    for order in islice(orders, limit):
         count += 1
-        if violation := _difference(make, samples, order):
+        if violation := _difference(factory, samples, order):
             return Orders(count, complete=False, violation=violation)
     return Orders(count, complete=next(orders, None) is None, violation="")
 
 
-def _difference(make: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
-    """What a machine answers otherwise when it was restored from its snapshot after these commands."""
-    machine, restored = make(), make()
+def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
+    """Apply the commands, then describe how a copy restored from a snapshot responds differently, if it does."""
+    machine, restored = factory(), factory()
     for index, data in enumerate(order, 1):
         machine.apply(index, data)
     at_once(restored.restore(iter([b"".join(machine.snapshot())])))
     queries = [query for query in samples.queries if query != ANY_MACHINE]
     requests: list[bytes | tuple[Any, ...]] = [*queries, *samples.commands, *queries]
     for index, request in enumerate(requests, len(order) + 1):
-        expected = plain_answer(_ask(machine, index, request))
-        answer = plain_answer(_ask(restored, index, request))
-        if answer != expected:
-            before = ", ".join(f"'{request_text(data)}'" for data in order) or "no command"
-            answers = f"'{request_text(request)}' with {answer!r}, not with {expected!r}"
-            return f"after {before} and a restart from its snapshot, it answers {answers}"
+        expected = plain_answer(_execute(machine, index, request))
+        actual = plain_answer(_execute(restored, index, request))
+        if actual != expected:
+            commands = ", ".join(f"'{request_text(data)}'" for data in order) or "no commands"
+            mismatch = f"'{request_text(request)}' returned {actual!r} instead of {expected!r}"
+            return f"after applying {commands} and restarting from a snapshot, {mismatch}"
     return ""
 
 
-def _ask(machine: Machine, index: int, request: bytes | tuple[Any, ...]) -> Any:
+def _execute(machine: Machine, index: int, request: bytes | tuple[Any, ...]) -> Any:
     return machine.query(request) if isinstance(request, tuple) else machine.apply(index, request)

@@ -1,4 +1,4 @@
-"""The breadth-first search over all states of a cluster. The first violation that it finds has the shortest story."""
+"""A breadth-first search over all cluster states. The first violation that it finds has the shortest possible path."""
 
 from __future__ import annotations
 
@@ -8,16 +8,19 @@ from dataclasses import dataclass, field
 
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import Action, World, Worlds
-from raftsim.bughunt.explore.invariants import Seen, Violation, notice
+from raftsim.bughunt.explore.invariants import Seen, Violation, record_sometimes_events
 
 Report = Callable[[int, int, int], None]
 
 
 @dataclass(slots=True)
 class Result:
-    """`states`: the number of different states. `steps`: the number of steps; most lead to a known state. `complete`:
-    all states within the bounds were explored. `story`: the actions that lead to `violation`, with the state before
-    each."""
+    """The result of a search.
+
+    `states` counts distinct states. `steps` counts transitions, most of which lead to a known state. `complete` means
+    that every state within the bounds was explored. `story` lists the actions that lead to `violation`, each paired
+    with the state before it.
+    """
 
     states: int = 1
     steps: int = 0
@@ -29,38 +32,42 @@ class Result:
 
 
 class Explorer:
-    """One exploration. `reduced`: skip states that another one covers: see `forget_unread` and, if `covering`,
-    `_covered`. `unexplored`: after the run, the states whose steps were not explored."""
+    """A single exploration.
+
+    With `reduced`, it skips states that another state subsumes. See `reset_unread_fields` and, if `covering` is set,
+    `_covered`. After the run, `unexplored` holds the states whose transitions weren't explored.
+    """
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True, covering: bool = True) -> None:
         self.worlds = Worlds(bounds, reduced=reduced)
         self.bounds = bounds
         self._covered = _covered(bounds, covering=reduced and covering)
-        self._begin()
+        self._reset()
 
-    def _begin(self) -> None:
-        """Forget all states."""
+    def _reset(self) -> None:
+        """Clear all known states."""
         self.unexplored: list[World] = []
-        # for each known state: the remaining bounds with which it need not be explored again, as a set of bits
+        # Maps each known state to a bit set of the remaining budgets with which it doesn't need to be explored again.
         self._known: dict[int, int] = {}
-        # for each state, by number: the state before it on the first path to it, and the index of the action there
+        # Indexed by state number: the state's parent on the first path that reached it, and which action was taken.
         self._parents = array("I", [0])
         self._choices = array("H", [0])
 
     def run(self, report: Report | None = None) -> Result:
-        """Explore. `report` gets the depth and the numbers of states and steps after every level of the search.
+        """Run the search. After each level, call `report` with the depth, state count, and step count.
 
-        The search is repeated while it has forgotten messages that matter, unless there are too many states anyway.
+        The search is repeated as long as it turns out to have discarded messages that matter, unless it has already
+        exceeded the state limit.
         """
         result = self._search(report)
-        while (result.complete or result.violation) and self.worlds.await_reactions():
-            self._begin()
+        while (result.complete or result.violation) and self.worlds.retain_reactivated():
+            self._reset()
             result = self._search(report)
         return result
 
     def _search(self, report: Report | None) -> Result:
         result = Result()
-        level = [self.worlds.first()]
+        level = [self.worlds.initial()]
         self._is_new(level[0])
         while level and result.violation is None and result.states <= self.bounds.max_states:
             level = self._next_level(level, result)
@@ -72,76 +79,76 @@ class Explorer:
         return result
 
     def _next_level(self, level: list[World], result: Result) -> list[World]:
-        following: list[World] = []
+        next_level: list[World] = []
         level.reverse()
         while level:
-            world = level.pop()  # frees its memory
+            world = level.pop()  # popping lets the state be freed
             for choice, action in enumerate(self.worlds.actions(world)):
-                after = self.worlds.after(world, action)
+                after = self.worlds.successor(world, action)
                 if isinstance(after, Violation):
                     result.violation = after
-                    result.story = [*self._story(world.number), (world, action)]
-                    return following
+                    result.story = [*self._path(world.number), (world, action)]
+                    return next_level
                 if after is not None:
                     result.steps += 1
-                    self._meet(world, choice, action, after, following, result)
-        return following
+                    self._visit(world, choice, action, after, next_level, result)
+        return next_level
 
-    def _meet(
-        self, world: World, choice: int, action: Action, after: World, following: list[World], result: Result
+    def _visit(
+        self, world: World, choice: int, action: Action, after: World, next_level: list[World], result: Result
     ) -> None:
         if not self._is_new(after):
             return
         after.number = len(self._parents)
         self._parents.append(world.number)
         self._choices.append(choice)
-        following.append(after)
+        next_level.append(after)
         result.states += 1
-        if action.step is not None and (world.servers[action.place] != after.servers[action.place]):
-            views = self.worlds.views(world), self.worlds.views(after)
-            notice(result.seen, after.history, *views, action.place, result.depth + 1)
+        if action.step is not None and (world.servers[action.position] != after.servers[action.position]):
+            summaries = self.worlds.summaries(world), self.worlds.summaries(after)
+            record_sometimes_events(result.seen, after.history, *summaries, action.position, result.depth + 1)
 
     def _is_new(self, world: World) -> bool:
-        """Whether neither this state was explored before nor the same one with more of the bounds left."""
-        least = self.worlds.prints.least(world.print)
-        left = self._left(world)
-        known = self._known.get(least, 0)
-        if known >> left & 1:
+        """Return whether this state hasn't been explored yet, with either the same or a larger remaining budget."""
+        key = self.worlds.fingerprints.key_of(world.fingerprint)
+        budget = self._budget(world)
+        known = self._known.get(key, 0)
+        if known >> budget & 1:
             return False
-        self._known[least] = known | self._covered[left]
+        self._known[key] = known | self._covered[budget]
         return True
 
-    def _left(self, world: World) -> int:
-        """The remaining crashes and entries as one number."""
+    def _budget(self, world: World) -> int:
+        """Encode the remaining crashes and entries as a single number."""
         return world.crashes * (self.bounds.entries + 1) + world.entries
 
-    def _story(self, number: int) -> list[tuple[World, Action]]:
-        """The path to the state with this number. It repeats the recorded actions from the first state on."""
+    def _path(self, number: int) -> list[tuple[World, Action]]:
+        """Reconstruct the path to a state by replaying the recorded actions from the initial state."""
         choices = []
         while number:
             choices.append(self._choices[number])
             number = self._parents[number]
-        story = []
-        here: World | Violation | None = self.worlds.first()
+        path = []
+        current: World | Violation | None = self.worlds.initial()
         for choice in reversed(choices):
-            assert isinstance(here, World)
-            action = self.worlds.actions(here)[choice]
-            story.append((here, action))
-            here = self.worlds.after(here, action)
-        return story
+            assert isinstance(current, World)
+            action = self.worlds.actions(current)[choice]
+            path.append((current, action))
+            current = self.worlds.successor(current, action)
+        return path
 
 
 def _covered(bounds: Bounds, *, covering: bool) -> list[int]:
-    """For each value of `_left`, the set of values that it covers, as bits.
+    """For each value of `_budget`, return a bit set of the values that it subsumes.
 
-    A state with more crashes and entries left allows every run that it allows with fewer, and no invariant looks at the
-    bounds. So an explored state need not be explored again with fewer left. The shortest story is still found: in a
-    breadth-first search the state with more left comes first.
+    A state with more crashes and entries remaining allows every run that it would allow with fewer, and no invariant
+    depends on the bounds. An explored state therefore doesn't need to be explored again with a smaller budget. The
+    shortest path is still found, because a breadth-first search reaches the state with the larger budget first.
     """
-    lefts = [(crashes, entries) for crashes in range(bounds.crashes + 1) for entries in range(bounds.entries + 1)]
+    budgets = [(crashes, entries) for crashes in range(bounds.crashes + 1) for entries in range(bounds.entries + 1)]
     if not covering:
-        return [1 << place for place in range(len(lefts))]
+        return [1 << index for index in range(len(budgets))]
     return [
-        sum(1 << place for place, less in enumerate(lefts) if less[0] <= left[0] and less[1] <= left[1])
-        for left in lefts
+        sum(1 << index for index, other in enumerate(budgets) if other[0] <= budget[0] and other[1] <= budget[1])
+        for budget in budgets
     ]

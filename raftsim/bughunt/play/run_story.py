@@ -1,16 +1,16 @@
-"""Summarizes a run in one sentence for the terminal: how long it had no leader and accepted no writes."""
+"""Summarizes a run in one sentence for the terminal: how long it had no leader, and how long writes stalled."""
 
 from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.report.client_results import calls_of
-from raftsim.report.client_waits import standstill
+from raftsim.report.client_results import calls_by_client
+from raftsim.report.client_waits import longest_write_stall
 from raftsim.report.read_faults import Faults
 from raftsim.report.read_roles import LEADER, Roles
 from raftsim.report.report_model import Election, Span, Trace, Traffic
 from raftsim.report.story import summary
-from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.status_types import ServerStatus
 from raftsim.trace import events
@@ -19,8 +19,8 @@ from raftsim.trace.events import Event
 from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
 
-_SILENCE_S: Final = 2.0  # of a follower on a busy machine
-_NOTED: Final = frozenset(
+_SILENCE_S: Final = 2.0  # how long a healthy follower can stay silent on a busy machine
+_RELEVANT_EVENTS: Final = frozenset(
     {
         *(events.ROLE, events.START, events.CRASH, events.HALT, events.ERROR),
         *(events.PAUSE, events.RESUME, events.WIPE, events.FAULT),
@@ -29,62 +29,67 @@ _NOTED: Final = frozenset(
 
 
 def _has_majority(leader: ServerStatus | None) -> bool:
-    """Whether a majority of the voters has answered this leader lately. Without it, the leader commits nothing."""
+    """Return whether a majority of voters responded to this leader recently. If not, it can't commit anything."""
     if leader is None:
         return False
     voters = {server["id"] for server in leader["configuration"]["servers"] if server["voter"]}
-    heard = {leader["id"]}
-    heard.update(follower["id"] for follower in leader["followers"] if (follower["last_contact_s"] or 0.0) < _SILENCE_S)
-    return 2 * len(voters & heard) > len(voters)
+    in_contact = {leader["id"]}
+    in_contact.update(
+        follower["id"] for follower in leader["followers"] if (follower["last_contact_s"] or 0.0) < _SILENCE_S
+    )
+    return 2 * len(voters & in_contact) > len(voters)
 
 
-class RunStory:
-    """Observes one run: a simulated one by its events, one of real servers by their statuses."""
+class RunSummarizer:
+    """Observes a run, using events if it's simulated and server statuses if it's live."""
 
     def __init__(self) -> None:
         self._roles = Roles()
         self._faults = Faults()
         self._servers: dict[str, None] = {}
         self._now = 0.0
-        self._leading: dict[str, float] = {}  # real servers: since when each leader has led
-        self._led: list[Span] = []
+        self._leader_since: dict[str, float] = {}  # live runs only: when each current leader took over
+        self._leader_spans: list[Span] = []
 
     def __call__(self, event: Event) -> None:
         self._now = event.time
-        if event.kind in _NOTED:
+        if event.kind in _RELEVANT_EVENTS:
             self._servers.setdefault(event.node)
-            # Of a start only the term matters, and the log can be long.
+            # Only the term is needed from a start event, and the event's log can be long.
             subject: Any = event.subject
             fields = {"hard": {"term": subject.hard.term}} if event.kind == events.START else plain(subject)
             record = Record(event.time, 0, event.node, event.kind, None, fields)
             self._roles.note(record)
             self._faults.note(record)
 
-    def look(self, now_s: float, _line: int, view: View) -> None:
-        """Note which real servers lead."""
+    def look(self, now_s: float, _line: int, view: ObservedState) -> None:
+        """Record which live servers are leaders."""
         self._now = now_s
         leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]
         for name in leaders:
-            self._leading.setdefault(name, now_s)
-        for name in self._leading.keys() - leaders:
-            self._led.append(Span(name, LEADER, "", self._leading.pop(name), now_s))
+            self._leader_since.setdefault(name, now_s)
+        for name in self._leader_since.keys() - leaders:
+            self._leader_spans.append(Span(name, LEADER, "", self._leader_since.pop(name), now_s))
 
-    def tell(self, report: Report) -> str:
-        """The sentence, once the run has ended."""
+    def summarize(self, report: Report) -> str:
+        """Return the summary. Call this after the run has ended."""
         self._roles.finish()
         self._faults.finish()
-        led = [*self._led, *(Span(name, LEADER, "", since, None) for name, since in self._leading.items())]
+        leader_spans = [
+            *self._leader_spans,
+            *(Span(name, LEADER, "", since, None) for name, since in self._leader_since.items()),
+        ]
         elections = self._roles.elections(Names({})) or tuple(
-            Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in led
+            Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in leader_spans
         )
         trace = Trace(
             servers=tuple(filter(None, self._servers)),
             end_s=self._now,
             events=0,
-            roles=(*self._roles.spans, *led),
+            roles=(*self._roles.spans, *leader_spans),
             faults=tuple(self._faults.spans),
             elections=elections,
             traffic=Traffic({}, {}, 0, 0, 0),
         )
-        text = summary(trace, standstill(calls_of(report.histories), self._now))
+        text = summary(trace, longest_write_stall(calls_by_client(report.histories), self._now))
         return text.replace("\N{NO-BREAK SPACE}", " ")

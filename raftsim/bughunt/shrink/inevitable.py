@@ -1,4 +1,4 @@
-"""Finds the moment when a failure became inevitable: the last one from which another future could still end well."""
+"""Finds when a failure became inevitable: the last point from which a different continuation could still pass."""
 
 from __future__ import annotations
 
@@ -6,78 +6,82 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.bughunt.shrink.other_future import Course, Otherwise, Turn
-from raftsim.bughunt.shrink.shrinker import DoesNotFail, Tell
+from raftsim.bughunt.shrink.other_future import Branch, PlayBranch, RunOutcome
+from raftsim.bughunt.shrink.shrinker import DoesNotFail, OnProgress
 
-CHANCES: Final = 8  # random futures for each moment, each with and without the later steps
-NOTHING_MORE: Final = "nothing more"  # the later steps are left out
-OTHER_CHANCES: Final = "other chances"  # the later steps are the same, with other random numbers
+ATTEMPTS: Final = 8  # random continuations to try at each point, each with and without the remaining steps
+NOTHING_MORE: Final = "nothing more"  # the remaining steps are skipped
+OTHER_CHANCES: Final = "other chances"  # the remaining steps run with different random numbers
 
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """A moment of a run, after so many events of its trace. `way`: a future that ends well; empty if none was found."""
+    """A point in a run, identified by the number of trace events before it.
+
+    `way` is the kind of continuation that passes from this point, or empty if none was found.
+    """
 
     events: int
     way: str
 
 
 class Search:
-    """A search in the run of the scenario in `text` with `seed`, which has `failed`. Raises DoesNotFail.
+    """Searches the run of the scenario in `text` with `seed`. Raises DoesNotFail if that run has no violation.
 
-    `play` is that of other_future.py, perhaps in a package with a planted bug. `runs` counts the runs so far.
+    `play` is the function from other_future.py, possibly from a package with a mutant. `failed` is the result of the
+    original run, and `runs` counts the runs so far.
     """
 
-    def __init__(self, text: str, seed: int, play: Otherwise, tell: Tell) -> None:
+    def __init__(self, text: str, seed: int, play: PlayBranch, progress: OnProgress) -> None:
         self._text = text
         self._seed = seed
         self._play = play
-        self._tell = tell
+        self._progress = progress
         self.runs = 1
-        self.failed: Course = play(text, seed, None)
+        self.failed: RunOutcome = play(text, seed, None)
         if not self.failed.judge:
-            raise DoesNotFail(f"nothing is violated with seed {seed}")
+            raise DoesNotFail(f"seed {seed} doesn't cause a violation")
 
     def run(self) -> tuple[Moment, Moment] | None:
-        """The last moment with a future that ends well, and the next one, which has none. None: not even the start has
-        one.
+        """Return the last point with a passing continuation, and the next point, which has none.
 
-        A moment with such a future has it at every earlier moment, too, so this is a binary search.
+        Returns None if the run can't pass even from the start. A continuation that passes from one point is also
+        available from every earlier point, so this uses binary search.
         """
-        last = next((moment for moment in map(self._look, self._beginnings()) if moment.way), None)
-        if last is None:
+        last_passing = next((moment for moment in map(self._probe, self._starting_points()) if moment.way), None)
+        if last_passing is None:
             return None
-        lost = self.failed.events
-        without = Moment(lost, "")
-        while last.events + 1 < lost:
-            middle = (last.events + lost) // 2
-            future = self._look(middle)
-            if future.way:
-                last = future
+        upper_bound = self.failed.events
+        first_failing = Moment(upper_bound, "")
+        while last_passing.events + 1 < upper_bound:
+            middle = (last_passing.events + upper_bound) // 2
+            probed = self._probe(middle)
+            if probed.way:
+                last_passing = probed
             else:
-                lost = middle
-                without = future
-        return last, without
+                upper_bound = middle
+                first_failing = probed
+        return last_passing, first_failing
 
-    def _beginnings(self) -> Iterator[int]:
-        """The start, then for a demand at one line also moments ever nearer to the end: it may need the steps before
-        it.
+    def _starting_points(self) -> Iterator[int]:
+        """Yield the points to try first, beginning with the start of the run.
+
+        An assertion on a specific line may depend on the steps before it, so in that case, also yield points that get
+        progressively closer to the end.
         """
         yield 0
         events = self.failed.events
         if self.failed.line is not None:
-            yield from (events - (events >> halved) for halved in range(1, events.bit_length()))
+            yield from (events - (events >> shift) for shift in range(1, events.bit_length()))
 
-    def _look(self, events: int) -> Moment:
-        """Search a future that ends well from the first moment with so many events, after the server has ended its
-        turn.
-        """
-        for chance in range(1, CHANCES + 1):
+    def _probe(self, events: int) -> Moment:
+        """Look for a passing continuation that branches off at the first turn boundary after `events` events."""
+        for attempt in range(1, ATTEMPTS + 1):
             for way in (NOTHING_MORE, OTHER_CHANCES):
-                turn = Turn(self.failed, events, chance, alone=way == NOTHING_MORE)
-                course = self._play(self._text, self._seed, turn)
+                branch = Branch(self.failed, events, attempt, skip_steps=way == NOTHING_MORE)
+                outcome = self._play(self._text, self._seed, branch)
                 self.runs += 1
-                self._tell(f"{self.runs} runs, at event {events:,} of {self.failed.events:,}")
-                if course.passed:
-                    return Moment(course.turned, way)
-        return Moment(course.turned or self.failed.events, "")
+                self._progress(f"run {self.runs}, at event {events:,} of {self.failed.events:,}")
+                if outcome.passed:
+                    return Moment(outcome.branched_at, way)
+        return Moment(outcome.branched_at or self.failed.events, "")

@@ -1,4 +1,4 @@
-"""Repeats a run up to a given point, and continues it from there with a different future."""
+"""Replays a run up to a given point, then branches off into a different continuation."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from math import inf
 from typing import Final
 
 from raftsim.scenario import runner
-from raftsim.scenario.language.load import drawn, parse
+from raftsim.scenario.language.load import parse, resolve_vary
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.simulated.sim_target import SimTarget
@@ -19,17 +19,19 @@ from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import PASS, VACUOUS, VIOLATED, Report
 from raftsim.trace.events import Event
 
-GRACE_S: Final = 2.0  # an invariant may be violated so much later than in the first run
+GRACE_S: Final = 2.0  # how much later than in the original run an invariant violation may still occur
 
 
 @dataclass(frozen=True, slots=True)
-class Course:
-    """The result of a run. `judge` and `reason`: the violation; empty if there was none. `passed`: the verdict was a
-    pass.
+class RunOutcome:
+    """The result of a run.
 
-    `time_s`: the time of the violation, or the time at which the file demanded this, in its `line`; None: a demand that
-    holds all the time. `events`: of its trace. `turned`: the number of events before the other future; 0: there was
-    none.
+    - `judge` and `reason`: the violation, or empty if there was none.
+    - `passed`: whether the verdict was a pass.
+    - `time_s`: when the violation occurred, or when the failing assertion started.
+    - `line`: that assertion's line in the scenario, or None for a check that applies at all times.
+    - `events`: the number of events in the trace.
+    - `branched_at`: the number of events before the run branched, or 0 if it didn't.
     """
 
     judge: str
@@ -38,127 +40,127 @@ class Course:
     time_s: float
     line: int | None
     events: int
-    turned: int
+    branched_at: int
 
 
 @dataclass(frozen=True, slots=True)
-class Turn:
-    """The moment of a run at which another future begins: after so many `events`, when the server has ended its turn.
+class Branch:
+    """The point at which a run branches: after `events` events, once the current server finishes its turn.
 
-    `failed` is the first run. `chance` is a seed for the random numbers of the future. `alone`: no further step is
-    taken; only steps that have begun go on, and the demands of the scenario still hold.
+    `failed` is the original run, and `attempt` seeds the continuation's random numbers. With `skip_steps`, no more
+    steps are started. Steps that are already in progress continue, and the scenario's assertions still apply.
     """
 
-    failed: Course
+    failed: RunOutcome
     events: int
-    chance: int
-    alone: bool
+    attempt: int
+    skip_steps: bool
 
 
-Otherwise = Callable[[str, int, Turn | None], Course]
+PlayBranch = Callable[[str, int, Branch | None], RunOutcome]
 
 
-class _Alone(BaseException):
-    """Ends the steps of a scenario. It is a BaseException, so that no step catches it."""
+class _SkipSteps(BaseException):
+    """Aborts a scenario's remaining steps. It's a BaseException so that no step catches it."""
 
 
-def play(text: str, seed: int, turn: Turn | None) -> Course:
-    """Play the scenario in `text`, with another future if there is a `turn`."""
+def play(text: str, seed: int, branch: Branch | None) -> RunOutcome:
+    """Run the scenario in `text`, switching to a different continuation at `branch` if one is given."""
     scenario = _scenario(text, seed)
 
-    def go_otherwise() -> None:
-        assert turn is not None
-        other = f"{seed}/{turn.chance}"
-        target.redraw(other)
-        stage.redraw(other)
-        if turn.alone:
-            raise _Alone
+    def diverge() -> None:
+        assert branch is not None
+        new_seed = f"{seed}/{branch.attempt}"
+        target.reseed(new_seed)
+        context.reseed(new_seed)
+        if branch.skip_steps:
+            raise _SkipSteps
 
-    target = _Target(scenario, seed, turn.events if turn else inf, go_otherwise)
-    stage = RunContext(target, Report(scenario.name, "", seed), lambda _: None)
+    target = _Target(scenario, seed, branch.events if branch else inf, diverge)
+    context = RunContext(target, Report(scenario.name, "", seed), lambda _: None)
     try:
-        report = run_until_complete(runner.play(scenario, stage, target.look))
-    except _Alone:
-        assert turn is not None
-        ends_well = run_until_complete(_ends_well(scenario, stage, turn.failed))
-        return Course(
+        report = run_until_complete(runner.play(scenario, context, target.branch_if_due))
+    except _SkipSteps:
+        assert branch is not None
+        passed = run_until_complete(_passes_without_steps(scenario, context, branch.failed))
+        return RunOutcome(
             judge="",
             reason="",
-            passed=ends_well,
+            passed=passed,
             time_s=target.now(),
             line=None,
             events=target.count,
-            turned=target.turned,
+            branched_at=target.branched_at,
         )
     violated = report.verdict == VIOLATED
-    line, time_s = _asked(scenario, report, target.now())
-    return Course(
+    line, time_s = _failure_position(scenario, report, target.now())
+    return RunOutcome(
         judge=report.judge if violated else "",
         reason=report.reason if violated else "",
         passed=report.verdict == PASS,
         time_s=time_s,
         line=line,
         events=target.count,
-        turned=target.turned,
+        branched_at=target.branched_at,
     )
 
 
 @lru_cache(maxsize=1)
 def _scenario(text: str, seed: int) -> Scenario:
-    return drawn(parse(text, ""), seed)
+    return resolve_vary(parse(text, ""), seed)
 
 
 class _Target(SimTarget):
-    """Calls `turn` once, between two events of the world or before a step, when its trace has so many `events`."""
+    """Calls `on_branch` once the trace has `events` events, either between two simulation events or before a step."""
 
-    def __init__(self, scenario: Scenario, seed: int, events: float, turn: Callable[[], None]) -> None:
+    def __init__(self, scenario: Scenario, seed: int, events: float, on_branch: Callable[[], None]) -> None:
         self.count = 0
-        self.turned = 0
+        self.branched_at = 0
         self._events = events
-        self._turn = turn
-        super().__init__(scenario, seed, [self._note])
+        self._on_branch = on_branch
+        super().__init__(scenario, seed, [self._count_event])
 
-    def _note(self, _: Event) -> None:
+    def _count_event(self, _: Event) -> None:
         self.count += 1
 
-    def look(self) -> None:
+    def branch_if_due(self) -> None:
         if self.count >= self._events:
             self._events = inf
-            self.turned = self.count
-            self._turn()
+            self.branched_at = self.count
+            self._on_branch()
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
-        def looked() -> bool:
-            self.look()
+        def branch_and_test() -> bool:
+            self.branch_if_due()
             return predicate()
 
-        return super().wait(looked, limit_s)
+        return super().wait(branch_and_test, limit_s)
 
 
-def _asked(scenario: Scenario, report: Report, now: float) -> tuple[int | None, float]:
-    """`line` and `time_s` of the course of a run that has just ended."""
+def _failure_position(scenario: Scenario, report: Report, now: float) -> tuple[int | None, float]:
+    """Return the `line` and `time_s` fields for the outcome of a run that has just ended."""
     if report.violation is not None or report.line in [condition.line for condition in scenario.always]:
         return None, now
-    began = [time_s for line, time_s in report.taken if line == report.line]
-    return report.line, began[-1] if began else now
+    start_times = [time_s for line, time_s in report.taken if line == report.line]
+    return report.line, start_times[-1] if start_times else now
 
 
-async def _ends_well(scenario: Scenario, stage: RunContext, failed: Course) -> bool:
-    """Whether the run reaches the time of the first run's failure without a violation, while no steps are taken."""
-    wait_s = max(0.0, failed.time_s - stage.target.now())
+async def _passes_without_steps(scenario: Scenario, context: RunContext, failed: RunOutcome) -> bool:
+    """Return whether the run gets past the time of the original failure without a violation if no more steps start."""
+    wait_s = max(0.0, failed.time_s - context.target.now())
     try:
         if failed.line is None:
-            await stage.spend(lambda _: False, wait_s + GRACE_S)
-            stage.view()
+            await context.spend(lambda _: False, wait_s + GRACE_S)
+            context.view()
             return True
-        await stage.spend(lambda _: False, wait_s)
-        asking = [step for step in scenario.steps if step.line == failed.line]
-        for step in asking:
-            await run_phases.take(stage, step)
-        if not asking:
-            await run_phases.finish(stage, scenario)
+        await context.spend(lambda _: False, wait_s)
+        asserting_steps = [step for step in scenario.steps if step.line == failed.line]
+        for step in asserting_steps:
+            await run_phases.take(context, step)
+        if not asserting_steps:
+            await run_phases.finish(context, scenario)
     except Ended as end:
-        return end.verdict == VACUOUS  # a fault had no time to take effect
+        return end.verdict == VACUOUS  # a fault didn't have time to take effect
     except InvariantBroken:
         return False
     return True

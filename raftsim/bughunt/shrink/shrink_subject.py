@@ -10,13 +10,18 @@ from math import ceil
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.shrink_swarm import first_that_replays, restart_scenario
 from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
-from raftsim.bughunt.sweep.subjects import Story, Swarm
-from raftsim.scenario.language.overrides import text_from_here
+from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
+from raftsim.scenario.language.overrides import with_resolved_machine_path
 from raftsim.sim.reference_machine import EQUAL_ANSWERS
 
 
 def shrink_subject(
-    subject: Swarm | Story, seed: int, runs: Budget, *, show: Callable[[str], None], hint: Callable[[str], None]
+    subject: Swarm | ScenarioSubject,
+    seed: int,
+    budget: Budget,
+    *,
+    show: Callable[[str], None],
+    hint: Callable[[str], None],
 ) -> tuple[Shrinker, bool]:
     """Search for the smallest scenario. Return the shrinker, which has the result, and whether Ctrl-C stopped it.
 
@@ -28,19 +33,22 @@ def shrink_subject(
         recording = runner.record(seed, subject.storm_s, subject.machine)
         if recording.judge == EQUAL_ANSWERS:
             with suppress(DoesNotFail):
-                simple = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, runs, show)
-                if simple.first.judge == EQUAL_ANSWERS:
-                    return simple, _is_interrupted(simple.run)
+                restart_shrinker = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, budget, show)
+                if restart_shrinker.first.judge == EQUAL_ANSWERS:
+                    return restart_shrinker, _is_interrupted(restart_shrinker.run)
         storm_s = min(subject.storm_s, ceil(recording.end_s))
         record = partial(runner.record, storm_s=storm_s, machine=subject.machine)
-        acts = first_that_replays(recording, seed, record, runner, runs, show)
-        if acts.seed != seed:
-            hint(f"Seed {seed} fails by a coincidence. This is -seed={acts.seed} -storm={storm_s:g}s instead.")
-        interrupted = _is_interrupted(acts.run)
-        text, seed = acts.scenario()
+        swarm_shrinker = first_that_replays(recording, seed, record, runner, budget, show)
+        if swarm_shrinker.seed != seed:
+            hint(
+                f"The failure of seed {seed} doesn't reproduce on replay. Shrinking -seed={swarm_shrinker.seed} "
+                f"-storm={storm_s:g}s instead, which fails the same way."
+            )
+        interrupted = _is_interrupted(swarm_shrinker.run)
+        text, seed = swarm_shrinker.scenario()
     else:
-        text = text_from_here(subject.text, subject.file)
-    shrinker = Shrinker(text, seed, runner, runs, show)
+        text = with_resolved_machine_path(subject.text, subject.file)
+    shrinker = Shrinker(text, seed, runner, budget, show)
     return shrinker, interrupted or _is_interrupted(shrinker.run)
 
 

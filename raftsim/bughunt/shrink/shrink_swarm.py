@@ -1,4 +1,4 @@
-"""Shrinks a failing run of the swarm to a scenario that fails by the same judge, with as few acts as possible."""
+"""Shrinks a failing swarm run to a scenario that fails the same check with as few actions as possible."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from typing import Final, TypeVar
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.play_candidate import Played
-from raftsim.bughunt.shrink.shrinker import TRIES, Budget, DoesNotFail, Spent, Tell
+from raftsim.bughunt.shrink.shrinker import TRIES, Budget, BudgetExhausted, DoesNotFail, OnProgress
 from raftsim.bughunt.shrink.swarm_recording import LEAD, Act, Recording
-from raftsim.bughunt.shrink.swarm_replay import OF_THE_END, Replayed
+from raftsim.bughunt.shrink.swarm_replay import FINAL_CHECKS, Replayed
 from raftsim.bughunt.swarm.final_repair import SERVICE
 from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
@@ -22,17 +22,17 @@ from raftsim.check.violation import violation_message
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Step, write
 
-SEEDS: Final = 50  # are tried if a recording does not fail with its own seed
+SEEDS: Final = 50  # seeds to try if a recording doesn't fail with its own seed
 OF_CLIENTS: Final = {SERVICE, *HISTORY_RULES} - {LOST}
 _Result = TypeVar("_Result", Played, Replayed)
 
 
 class NoScenario(Exception):
-    """This run cannot be written as a scenario; the message says why, in one sentence."""
+    """The run can't be expressed as a scenario. The message gives the reason in one sentence."""
 
 
 def restart_scenario(name: str, machine: str) -> str:
-    """A scenario that restarts a server between commands: most bugs of an own state machine need no more."""
+    """Return a scenario that restarts a server between commands, which triggers most custom state machine bugs."""
     steps: list[Step] = [
         {"until": {"leader": "one"}},
         {"put": 40},
@@ -45,42 +45,51 @@ def restart_scenario(name: str, machine: str) -> str:
 
 
 class SwarmShrinker:
-    """Leaves acts out of a recording as long as the rest still fails."""
+    """Removes actions from a recording for as long as the remaining ones still fail."""
 
-    def __init__(self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
-        """Find a seed with which the recording fails again. Raises DoesNotFail, NoScenario and Spent."""
+    def __init__(
+        self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, progress: OnProgress
+    ) -> None:
+        """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or Spent."""
         if not recording.judge:
-            raise DoesNotFail(f"nothing is violated in the swarm's run of seed {seed}")
-        self.judge = OF_THE_END.get(recording.judge, recording.judge)
+            raise DoesNotFail(f"seed {seed} doesn't cause a violation")
+        self.judge = FINAL_CHECKS.get(recording.judge, recording.judge)
         self._signature = _signature(recording)
         self.seed = seed
         self._head = recording.head
         self._runner = runner
         self._budget = budget
-        self._tell = tell
+        self._progress = progress
         seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
-        timed = [act for act in recording.acts if act.verb != LEAD]  # most failures need no particular leader
-        replays = (self._replay(acts, other) for acts in (timed, recording.acts) for other in seeds)
+        without_elections = [
+            act for act in recording.acts if act.verb != LEAD
+        ]  # most failures don't depend on who the leader is
+        replays = (self._replay(acts, other) for acts in (without_elections, recording.acts) for other in seeds)
         replayed = next(filter(None, replays), None)
         if replayed is None:
-            raise NoScenario(_why_not(recording))
+            raise NoScenario(_explain_no_replay(recording))
         self.best = replayed
 
     def scenario(self) -> tuple[str, int]:
-        """The text of a scenario with the remaining acts, and the seed with which it fails. Raises NoScenario."""
+        """Return the text of a scenario with the remaining actions, and a seed that fails it. Raises NoScenario."""
         document = scenario_of(self._head, self.best.acts, self.judge)
         if len(document["steps"]) > MAX_STEPS:
-            raise NoScenario(f"needs {len(document['steps'])} steps, and a scenario has {MAX_STEPS} at most")
+            raise NoScenario(
+                f"the failure takes {len(document['steps'])} steps to reproduce, but scenarios are limited to "
+                f"{MAX_STEPS}"
+            )
         text = write(document)
         seeds = [self.best.seed, *(other for other in range(SEEDS) if other != self.best.seed)]
-        failing_seed = next((seed for seed in seeds if self._fails_as(text, seed)), None)
+        failing_seed = next((seed for seed in seeds if self._reproduces(text, seed)), None)
         if failing_seed is None:
-            raise NoScenario(f"what the swarm did fails by {self.judge!r} in its own world, but not as a scenario")
+            raise NoScenario(
+                f"the recorded actions fail the {self.judge!r} check when replayed, but not when run as a scenario"
+            )
         return text, failing_seed
 
     def run(self) -> None:
-        """Leave out acts until no more can be left out or the budget is spent."""
-        with suppress(Spent):
+        """Remove actions until no more can be removed or the budget runs out."""
+        with suppress(BudgetExhausted):
             for tries in (0, TRIES):
                 for verb in sorted({act.verb for act in self.best.acts}):
                     self._accept([act for act in self.best.acts if act.verb != verb], tries)
@@ -94,15 +103,15 @@ class SwarmShrinker:
         return False
 
     def _replay(self, acts: Sequence[Act], seed: int) -> Replayed | None:
-        """The run, if it fails by the same judge."""
-        if self._budget.spent:
-            raise Spent
+        """Replay the actions, and return the result if it's the same failure."""
+        if self._budget.exhausted:
+            raise BudgetExhausted
         self._budget.done += 1
-        self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {len(acts)} acts of the swarm")
+        self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(acts)}")
         return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))
 
-    def _fails_as(self, text: str, seed: int) -> bool:
-        """Whether that scenario fails by the same judge."""
+    def _reproduces(self, text: str, seed: int) -> bool:
+        """Return whether the scenario in `text` reproduces the same failure."""
         self._budget.done += 1
         return self._if_same_failure(lambda runner: runner.play(text, seed)) is not None
 
@@ -110,38 +119,43 @@ class SwarmShrinker:
         result = run(self._runner)
         if result is None or result.judge != self.judge:
             return None
-        same = self.judge in OF_THE_END.values() or result.signature == self._signature
+        same = self.judge in FINAL_CHECKS.values() or result.signature == self._signature
         return result if same and self._runner.is_to_blame(self.judge, run) else None
 
 
 def _signature(recording: Recording) -> str:
-    judge = OF_THE_END.get(recording.judge, recording.judge)
+    judge = FINAL_CHECKS.get(recording.judge, recording.judge)
     return signature(judge, violation_message(judge, recording.text))
 
 
 def first_that_replays(
-    first: Recording, seed: int, record: Callable[[int], Recording], runner: CandidateRunner, budget: Budget, tell: Tell
+    first: Recording,
+    seed: int,
+    record: Callable[[int], Recording],
+    runner: CandidateRunner,
+    budget: Budget,
+    progress: OnProgress,
 ) -> SwarmShrinker:
-    """The shrinker of `first`, the recording of `seed`. Raises DoesNotFail, NoScenario and Spent.
+    """Return a shrinker for `first`, the recording of `seed`. Raises DoesNotFail, NoScenario, or Spent.
 
-    A failure that depends on single lost messages does not happen in a replay. Then half of the budget goes into a
-    search for a later seed that fails in the same way.
+    A failure that depends on individual lost messages won't recur in a replay. In that case, up to half of the budget
+    is spent looking for a later seed that fails the same way.
     """
     try:
-        return SwarmShrinker(first, seed, runner, budget, tell)
+        return SwarmShrinker(first, seed, runner, budget, progress)
     except NoScenario:
-        for other in range(seed + 1, seed + budget.runs):
+        for later_seed in range(seed + 1, seed + budget.runs):
             if first.judge in OF_CLIENTS or 2 * budget.done >= budget.runs:
                 break
             budget.done += 1
-            tell(f"{budget.done:,} of {budget.runs:,} runs, seed {seed} fails by a coincidence: trying seed {other}")
-            if _signature(recording := record(other)) == _signature(first):
+            progress(f"run {budget.done:,} of {budget.runs:,}, seed {seed} doesn't reproduce, trying seed {later_seed}")
+            if _signature(recording := record(later_seed)) == _signature(first):
                 with suppress(NoScenario):
-                    return SwarmShrinker(recording, other, runner, budget, tell)
+                    return SwarmShrinker(recording, later_seed, runner, budget, progress)
         raise
 
 
-def _why_not(recording: Recording) -> str:
+def _explain_no_replay(recording: Recording) -> str:
     if recording.judge in OF_CLIENTS:
-        return f"needs the judge {recording.judge!r}, which scenarios do not have"
-    return f"{recording.judge!r} finds nothing when the same is done again, with {SEEDS} seeds"
+        return f"the failure was found by the {recording.judge!r} check, which isn't available in scenarios"
+    return f"replaying the recorded actions with {SEEDS} seeds didn't reproduce the {recording.judge!r} failure"

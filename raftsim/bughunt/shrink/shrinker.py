@@ -1,4 +1,4 @@
-"""The search: makes a failing scenario smaller as long as it still fails by the same judge."""
+"""The search, which keeps simplifying a failing scenario for as long as it still fails the same check."""
 
 from __future__ import annotations
 
@@ -7,41 +7,41 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import Played, is_the_same
+from raftsim.bughunt.shrink.play_candidate import Played, is_same_failure
 from raftsim.bughunt.shrink.simplifications import fewer_servers, places
 from raftsim.check.ddmin import ddmin
 from raftsim.scenario.language.yaml_output import Document, read, with_steps, write
 
-TRIES: Final = 4  # other seeds, for a candidate that does not fail with the first one
+TRIES: Final = 4  # additional seeds to try when a candidate doesn't fail with the current seed
 
-SUFFIX: Final = "-shrunk"  # of the name of the shrunk scenario
+SUFFIX: Final = "-shrunk"  # appended to the name of the shrunk scenario
 
-Tell = Callable[[str], None]
+OnProgress = Callable[[str], None]
 
 
 class DoesNotFail(Exception):
-    """The run does not fail, so it cannot be shrunk. The message is one sentence."""
+    """The run doesn't fail, so there's nothing to shrink. The message is a single sentence."""
 
 
-class Spent(Exception):
-    """The budget of runs is used up."""
+class BudgetExhausted(Exception):
+    """The run budget is exhausted."""
 
 
 @dataclass(slots=True)
 class Budget:
-    """The limit for the number of runs, and the number of runs so far."""
+    """The maximum number of runs, and the number used so far."""
 
     runs: int
     done: int = 0
 
     @property
-    def spent(self) -> bool:
+    def exhausted(self) -> bool:
         return self.done >= self.runs
 
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A scenario that fails, and a run that shows the failure."""
+    """A failing scenario, along with a run that demonstrates the failure."""
 
     document: Document
     played: Played
@@ -52,57 +52,60 @@ class Failure:
 
 
 class Shrinker:
-    """`best` is the smallest failure found so far, also after `run` was interrupted.
+    """Shrinks one failing scenario.
 
-    `start` and `first`: the first document, and its run.
+    `best` is the smallest failure found so far, and remains valid if `run` is interrupted. `start` is the original
+    document, and `first` is the result of running it.
     """
 
-    def __init__(self, text: str, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
-        """Play the scenario once. Raises DoesNotFail."""
+    def __init__(self, text: str, seed: int, runner: CandidateRunner, budget: Budget, progress: OnProgress) -> None:
+        """Run the original scenario once. Raises DoesNotFail."""
         document = {key: value for key, value in read(text).items() if key not in ("about", "paper")}
         document["name"] = f"{document['name'].removesuffix(SUFFIX)[: 64 - len(SUFFIX)]}{SUFFIX}"
-        self.mutant = runner.mutant  # the id of the planted bug, empty for none
+        self.mutant = runner.mutant  # empty if there's no mutant
         self._runner = runner
         self._budget = budget
-        self._tell = tell
+        self._progress = progress
         self._tried: set[tuple[str, int]] = set()
         text = write(document)
         played = runner.play(text, seed)
         if played is None or not played.judge:
-            raise DoesNotFail(f"nothing is violated with seed {seed}")
+            raise DoesNotFail(f"seed {seed} doesn't cause a violation")
         if not self._is_to_blame(text, played):
-            raise DoesNotFail(f"{played.judge!r} is violated with seed {seed} without {runner.mutant} too")
+            raise DoesNotFail(f"seed {seed} fails the {played.judge!r} check even without the mutant {runner.mutant}")
         self.start = document
         self.first = played
         self.best = Failure(document, played)
 
     def run(self) -> bool:
-        """Shrink until no part can be left out or made simpler: True, or False when the budget is spent."""
+        """Shrink until nothing more can be removed or simplified. Return False if the budget runs out first."""
         try:
-            self._without_what_follows()
+            self._drop_unreached_steps()
             for tries in (0, TRIES):
-                while self._smaller(tries):
+                while self._simplify(tries):
                     pass
-        except Spent:
+        except BudgetExhausted:
             return False
         return True
 
-    def seeds(self, count: int) -> int:
-        """In how many of the first `count` seeds the same check fails. These runs do not count in the budget."""
+    def count_failing_seeds(self, count: int) -> int:
+        """Return how many of the first `count` seeds fail the same way. These runs don't count against the budget."""
         text, best = self.best.text, self.best.played
         results = [played for seed in range(count) if (played := self._runner.play(text, seed)) is not None]
-        failed = [played for played in results if (played.signature, played.demand) == (best.signature, best.demand)]
+        failed = [
+            played for played in results if (played.signature, played.assertion) == (best.signature, best.assertion)
+        ]
         return sum(self._is_to_blame(text, played) for played in failed)
 
-    def _without_what_follows(self) -> None:
-        """Leave out the steps that the run did not reach."""
+    def _drop_unreached_steps(self) -> None:
+        """Drop the steps that the run never reached."""
         document, step = self.best.document, self.best.played.step
         if step is not None:
             rest = {key: value for key, value in document.items() if key != "expect"}
             self._accept(with_steps(rest, document["steps"][: step + 1]), 0)
 
-    def _smaller(self, tries: int) -> bool:
-        """Try all simplifications once. Returns whether one of them succeeded."""
+    def _simplify(self, tries: int) -> bool:
+        """Try every simplification once, and return whether any of them succeeded."""
         before = self.best.document
         steps = before["steps"]
 
@@ -110,25 +113,24 @@ class Shrinker:
             return bool(numbers) and self._accept(with_steps(before, [steps[number] for number in numbers]), tries)
 
         ddmin(range(len(steps)), fails)
-        self._one_by_one(fewer_servers, tries)
-        self._one_by_one(places, tries)
+        self._try_variants(fewer_servers, tries)
+        self._try_variants(places, tries)
         return self.best.document != before
 
-    def _one_by_one(self, options: Callable[[Document], Iterable[Document]], tries: int) -> None:
-        """Accept the first option that still fails, then go on with the options of the new document, from the same
-        place.
-        """
-        place = 0
+    def _try_variants(self, variants: Callable[[Document], Iterable[Document]], tries: int) -> None:
+        """Accept the first variant that still fails, then resume at the same index in that document's variants."""
+        index = 0
         while True:
-            candidates = list(options(self.best.document))
-            while place < len(candidates) and not self._accept(candidates[place], tries):
-                place += 1
-            if place >= len(candidates):
+            candidates = list(variants(self.best.document))
+            while index < len(candidates) and not self._accept(candidates[index], tries):
+                index += 1
+            if index >= len(candidates):
                 return
 
     def _accept(self, document: Document, tries: int) -> bool:
-        """Whether the document still fails, with the present seed or one of some others. If it does, it becomes the
-        best.
+        """Return whether the document still fails with the current seed or one of `tries` others.
+
+        If it does, it becomes the new `best`.
         """
         text = write(document)
         if text == self.best.text:
@@ -139,7 +141,7 @@ class Shrinker:
             played = self._run(text, seed)
             if played is None:
                 return False
-            if is_the_same(self.first, played) and self._is_to_blame(text, played):
+            if is_same_failure(self.first, played) and self._is_to_blame(text, played):
                 self.best = Failure(document, played)
                 return True
         return False
@@ -148,13 +150,13 @@ class Shrinker:
         return self._runner.is_to_blame(played.judge, lambda runner: runner.play(text, played.seed))
 
     def _run(self, text: str, seed: int) -> Played | None:
-        if self._budget.spent:
-            raise Spent
+        if self._budget.exhausted:
+            raise BudgetExhausted
         self._tried.add((text, seed))
         played = self._runner.play(text, seed)
         if played is not None:
             self._budget.done += 1
         steps = len(self.best.document["steps"])
         noun = "step" if steps == 1 else "steps"
-        self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {steps} {noun}")
+        self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, {steps} {noun} left")
         return played

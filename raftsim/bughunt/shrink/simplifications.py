@@ -1,4 +1,4 @@
-"""Generates simpler variants of a scenario: one server, key, or item fewer, or a smaller number or duration."""
+"""Generates simpler variants of a scenario by removing a server, key, or item, or by reducing a number or duration."""
 
 from __future__ import annotations
 
@@ -8,18 +8,20 @@ from typing import Any, Final
 
 from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import ORDER, Document, Step, duration, verb_of, with_steps
-from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.scenario.model.scenario_model import ScenarioCluster
 
-WORLD: Final = tuple(key for key in ORDER if key not in ("name", "about", "violates", "machine", "steps", "expect"))
+CONFIG_KEYS: Final = tuple(
+    key for key in ORDER if key not in ("name", "about", "violates", "machine", "steps", "expect")
+)
 COUNTS: Final = ("put", "count", "keys", "clients", "limit", "fill", "cut_power", "slow")
-FEW: Final = 10
+SMALL_COUNT: Final = 10
 TIMES_S: Final = (0.01, 0.1, 1.0)
-_GONE: Final = object()
+_REMOVED: Final = object()
 
 
 def places(document: Document) -> Iterator[Document]:
-    """The variants of the document with one item less, or a smaller one. Whole steps are not left out here."""
-    for key in WORLD:
+    """Yield variants of the document with one item removed or reduced. This never removes whole steps."""
+    for key in CONFIG_KEYS:
         if key in document:
             rest = {name: value for name, value in document.items() if name != key}
             if not (key == "cluster" and "nodes" in document[key]):
@@ -32,44 +34,46 @@ def places(document: Document) -> Iterator[Document]:
         yield rest
         yield from ({**document, "expect": value} for value in _simpler(expect, "expect", times=False) if value)
     for number, step in enumerate(document["steps"]):
-        for other in _simpler_steps(step):
-            yield {**document, "steps": [*document["steps"][:number], other, *document["steps"][number + 1 :]]}
+        for simpler_step in _simpler_steps(step):
+            yield {**document, "steps": [*document["steps"][:number], simpler_step, *document["steps"][number + 1 :]]}
 
 
 def fewer_servers(document: Document) -> Iterator[Document]:
-    """The variants with one or two servers less. The rest is renumbered, unless the file itself names the servers."""
-    nodes = document.get("cluster", {}).get("nodes", Cluster().nodes)
-    names = list(Cluster.numbered(nodes)) if isinstance(nodes, int) else [server["id"] for server in nodes]
+    """Yield variants with one or two fewer servers. The rest are renumbered unless the scenario names its servers."""
+    nodes = document.get("cluster", {}).get("nodes", ScenarioCluster().nodes)
+    names = list(ScenarioCluster.numbered(nodes)) if isinstance(nodes, int) else [server["id"] for server in nodes]
     for count in (1, 2):
-        for gone in combinations(reversed(names), count):
-            if len(gone) < len(names):
-                yield _without_servers(document, nodes, names, set(gone))
+        for removed in combinations(reversed(names), count):
+            if len(removed) < len(names):
+                yield _without_servers(document, nodes, names, set(removed))
 
 
-def _without_servers(document: Document, nodes: Any, names: list[str], gone: set[str]) -> Document:
-    left = [name for name in names if name not in gone]
-    renamed = dict(zip(left, Cluster.numbered(len(left)), strict=True)) if isinstance(nodes, int) else {}
-    steps = [_without(step, gone) for step in document["steps"]]
-    smaller = with_steps(document, [step for step in steps if step is not _GONE])
-    expect = _without(smaller.pop("expect", []), gone)
-    if expect and expect is not _GONE:
+def _without_servers(document: Document, nodes: Any, names: list[str], removed: set[str]) -> Document:
+    remaining = [name for name in names if name not in removed]
+    renamed = (
+        dict(zip(remaining, ScenarioCluster.numbered(len(remaining)), strict=True)) if isinstance(nodes, int) else {}
+    )
+    steps = [_without(step, removed) for step in document["steps"]]
+    smaller = with_steps(document, [step for step in steps if step is not _REMOVED])
+    expect = _without(smaller.pop("expect", []), removed)
+    if expect and expect is not _REMOVED:
         smaller["expect"] = expect
     smaller = _renamed(smaller, renamed)
-    less = len(left) if isinstance(nodes, int) else [server for server in nodes if server["id"] in left]
-    return {**smaller, "cluster": {**smaller.get("cluster", {}), "nodes": less}}
+    new_nodes = len(remaining) if isinstance(nodes, int) else [server for server in nodes if server["id"] in remaining]
+    return {**smaller, "cluster": {**smaller.get("cluster", {}), "nodes": new_nodes}}
 
 
-def _without(value: Any, gone: set[str]) -> Any:
-    """The rest of a value when these servers are removed from it."""
+def _without(value: Any, removed: set[str]) -> Any:
+    """Return what's left of a value once these servers are removed from it."""
     if isinstance(value, list):
-        reduced = [_without(item, gone) for item in value]
-        left = [item for item in reduced if item is not _GONE]
-        return left if left or not value else _GONE
+        reduced = [_without(item, removed) for item in value]
+        remaining = [item for item in reduced if item is not _REMOVED]
+        return remaining if remaining or not value else _REMOVED
     if isinstance(value, dict):
-        items = {key: _without(item, gone) for key, item in value.items() if key not in gone}
-        items = {key: item for key, item in items.items() if not (item is _GONE and key in ("via", "not"))}
-        return items if items and _GONE not in items.values() else _GONE
-    return _GONE if value in gone else value
+        items = {key: _without(item, removed) for key, item in value.items() if key not in removed}
+        items = {key: item for key, item in items.items() if not (item is _REMOVED and key in ("via", "not"))}
+        return items if items and _REMOVED not in items.values() else _REMOVED
+    return _REMOVED if value in removed else value
 
 
 def _renamed(value: Any, names: dict[str, str]) -> Any:
@@ -89,7 +93,7 @@ def _simpler_steps(step: Step) -> Iterator[Step]:
 
 
 def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
-    """Simpler variants of the value at `key`. `times`: durations may become shorter, too."""
+    """Yield simpler variants of the value at `key`. With `times`, durations are also shortened."""
     if isinstance(value, dict):
         if key == "put" and value.keys() == {"count"}:
             yield value["count"]
@@ -104,19 +108,23 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
                 yield value[:number] + value[number + 1 :]
             yield from ([*value[:number], other, *value[number + 1 :]] for other in _simpler(item, key, times=times))
     elif isinstance(value, int) and not isinstance(value, bool) and key in COUNTS:
-        less = [1, int(_rounded(value / 2, 1)), value - 1 if value <= FEW else int(_rounded(value, 1))]
-        yield from dict.fromkeys(number for number in less if 0 < number < value)
+        smaller_values = [
+            1,
+            int(_rounded(value / 2, 1)),
+            value - 1 if value <= SMALL_COUNT else int(_rounded(value, 1)),
+        ]
+        yield from dict.fromkeys(number for number in smaller_values if 0 < number < value)
     elif times and isinstance(value, str) and (match := DURATION.fullmatch(value)) and match[2] in SECONDS:
         yield from _shorter(float(match[1]) * SECONDS[match[2]], value)
 
 
 def _shorter(seconds: float, text: str) -> Iterator[str]:
-    """Shorter round times, the shortest first; then the same time, rounded, if that makes the text shorter."""
+    """Yield shorter, round durations, shortest first, then the same duration rounded if that saves digits."""
     round_times = [time for time in TIMES_S if time < seconds]
     for time in [*round_times, seconds / 2]:
-        less = _rounded(time, 1)
-        if less < seconds:
-            yield duration(less)
+        shorter_s = _rounded(time, 1)
+        if shorter_s < seconds:
+            yield duration(shorter_s)
     for digits in (1, 2):
         rounded = duration(_rounded(seconds, digits))
         if len(rounded) < len(text):

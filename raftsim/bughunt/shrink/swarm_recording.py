@@ -1,4 +1,4 @@
-"""Records a swarm run as plain data: its settings, and its faults and requests with their times."""
+"""Records a swarm run as plain data: its settings, plus its faults and requests with their timestamps."""
 
 from __future__ import annotations
 
@@ -19,35 +19,39 @@ from raftsim.sim.disk import DiskModel
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
-MERGED: Final = ("cut", "mend")  # verbs whose acts at the same moment are merged into one
-LEAD: Final = "lead"  # the verb of a won election
-_FROM_FAULT: Final = ("crash", "wipe", "restart", "heal", "add")
-_FAULTS: Final[Mapping[str, Callable[..., tuple[str, Any]]]] = {  # disk faults: name in the trace -> name in a scenario
+MERGED: Final = ("cut", "mend")  # simultaneous actions with one of these verbs are merged
+LEAD: Final = "lead"  # the verb for winning an election
+_UNCHANGED_VERBS: Final = ("crash", "wipe", "restart", "heal", "add")
+# Maps the name of a disk fault in the trace to its name and value in a scenario.
+_FAULTS: Final[Mapping[str, Callable[..., tuple[str, Any]]]] = {
     "stall": lambda for_s: ("stall", float(for_s)),
     "slow": lambda factor: ("slow", int(factor)),
     "fail": lambda operation, _: ("fail", operation),
     "read-only": lambda: ("fail", "write"),
     "full": lambda room: ("fill", int(room)),
-    "rot": lambda _, offset: ("rot", int(offset)),  # always in the oldest file of the log
+    "rot": lambda _, offset: ("rot", int(offset)),  # always in the oldest log segment
     "power cut": lambda after: ("cut_power", int(after)),
 }
 
 
 @dataclass(frozen=True, slots=True)
 class Act:
-    """A fault or a request. `what`: its servers and values, by names. `time_s` is rounded to microseconds, as in a
-    file.
+    """A fault or a request.
+
+    `args` holds its server names and values. `time_s` is rounded to microseconds, as it would be in a scenario file.
     """
 
     time_s: float
     verb: str
-    what: tuple[Any, ...] = ()
+    args: tuple[Any, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """`head`: a scenario without steps that has the world of the run. `judge` and `text`: its violation; empty: it
-    passed.
+    """A recorded swarm run.
+
+    `head` is a scenario with the run's configuration but no steps. `judge` and `text` describe the violation, and are
+    empty if there was none.
     """
 
     head: Document
@@ -61,11 +65,11 @@ Record = Callable[..., Recording]  # the type of `record`
 
 
 def record(seed: int, storm_s: float, machine: str = "") -> Recording:
-    """Play the swarm's run of `seed` and record it. `machine`: the name of an own state machine, or empty."""
+    """Run the swarm with `seed` and record it. `machine` is the name of a custom state machine, or empty."""
     recorder = _Recorder()
     run = Run(seed, [recorder.observe], machine=NamedMachine(machine) if machine else None)
     recorder.name_of = run.world.name_of
-    head = head_of(run.storm, f"swarm-{seed}")
+    head = scenario_head(run.storm, f"swarm-{seed}")
     if machine:
         head["machine"] = machine
     ending = run.play(storm_s)
@@ -76,8 +80,8 @@ def record(seed: int, storm_s: float, machine: str = "") -> Recording:
 class _Recorder:
     def __init__(self) -> None:
         self.acts: list[Act] = []
-        self.name_of: Callable[[str], str] = str  # by id; the world does not exist yet
-        self._relayed: dict[str, Any] = {}  # server -> the request that another server has just relayed to it
+        self.name_of: Callable[[str], str] = str  # maps a server ID to its name, once the simulation exists
+        self._relayed: dict[str, Any] = {}  # server -> the request that another server just forwarded to it
 
     def observe(self, event: Event) -> None:
         node, subject = event.node, event.subject
@@ -92,19 +96,19 @@ class _Recorder:
         elif event.kind == events.REQUEST and self._relayed.pop(node, None) is not subject[1]:
             self._request(event, node, subject[1])
 
-    def _fault(self, event: Event, verb: str, *what: str) -> None:
-        if verb in _FROM_FAULT:
-            self._act(event, verb, *what)
+    def _fault(self, event: Event, verb: str, *args: str) -> None:
+        if verb in _UNCHANGED_VERBS:
+            self._act(event, verb, *args)
         elif verb == "stop":
-            self._act(event, "crash", *what)
+            self._act(event, "crash", *args)
         elif verb == "cut":
-            self._act(event, verb, what)
+            self._act(event, verb, args)
         elif verb == "clog":
-            self._act(event, verb, what[0], what[1], float(what[2]))
+            self._act(event, verb, args[0], args[1], float(args[2]))
         elif verb == "clock":
-            self._act(event, verb, what[0], round(float(what[1]), 9))
+            self._act(event, verb, args[0], round(float(args[1]), 9))
         elif verb == "disk":
-            name, fault, *value = what
+            name, fault, *value = args
             if fault == "mend":
                 self._act(event, "mend", name)
             else:
@@ -119,15 +123,15 @@ class _Recorder:
             changes = tuple((op, self.name_of(id)) for op, id, _ in request.changes)
             self._act(event, "change", node, changes)
 
-    def _act(self, event: Event, verb: str, *what: Any) -> None:
+    def _act(self, event: Event, verb: str, *args: Any) -> None:
         time_s = round(event.time, 6)
         if verb in MERGED and self.acts and (self.acts[-1].time_s, self.acts[-1].verb) == (time_s, verb):
-            what = self.acts.pop().what + what
-        self.acts.append(Act(time_s, verb, what))
+            args = self.acts.pop().args + args
+        self.acts.append(Act(time_s, verb, args))
 
 
-def head_of(storm: Storm, name: str) -> Document:
-    """The beginning of a scenario that has the world of a storm."""
+def scenario_head(storm: Storm, name: str) -> Document:
+    """Return the sections of a scenario that reproduce a storm's cluster, settings, network, and disks."""
     weather = storm.weather
     settings = weather.settings
     times = (settings.election_timeout_min_s, settings.election_timeout_max_s)
@@ -139,24 +143,24 @@ def head_of(storm: Storm, name: str) -> Document:
         "check_quorum": settings.check_quorum,
         "raft_protocol": storm.raft_protocol,
     }
-    parts = {type(part): part for part in (settings, weather.node_settings)}
-    given = {}
-    for key, (of, field, _) in SETTINGS.items():
-        value = getattr(parts[of], field)
-        if value != getattr(of(), field):
-            given[key] = duration(value) if field.endswith("_s") else value
+    settings_by_class = {type(part): part for part in (settings, weather.node_settings)}
+    overrides = {}
+    for key, (settings_class, field, _) in SETTINGS.items():
+        value = getattr(settings_by_class[settings_class], field)
+        if value != getattr(settings_class(), field):
+            overrides[key] = duration(value) if field.endswith("_s") else value
     return {
         "name": name,
         "cluster": cluster,
-        **({"settings": given} if given else {}),
+        **({"settings": overrides} if overrides else {}),
         "network": _network(weather.network),
         "disks": _disks(weather.disk, storm.form),
     }
 
 
 def _network(model: NetworkModel) -> Document:
-    shares = {"loss": model.loss, "duplicate": model.duplicate}
-    network = {"delay": _delay(model.delay), **{key: share for key, share in shares.items() if share}}
+    rates = {"loss": model.loss, "duplicate": model.duplicate}
+    network = {"delay": _delay(model.delay), **{key: rate for key, rate in rates.items() if rate}}
     if model.fifo:
         network["reorder"] = False
     return network

@@ -1,4 +1,4 @@
-"""A random schedule of faults, drawn from a seed, while all checkers watch."""
+"""Injects a random schedule of faults, generated from a seed, with all checkers enabled."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Final
 
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import write
-from raftsim.bughunt.swarm.coverage import ROTTEN, TORN, Coverage
+from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
 from raftsim.bughunt.swarm.fault_mix import Weather
 from raftsim.bughunt.swarm.leader_faults import LeaderFaults
 from raftsim.bughunt.swarm.losses import Losses
@@ -27,20 +27,20 @@ from raftsim.sim.world import World
 
 MAX_SERVERS: Final = 7
 SIZES: Final = (3, 4, 5)
-BURST: Final = 25  # requests to one server: a leader that is cut off appends entries that are never committed
-LARGEST_BYTES: Final = 2_000  # of a command; servers must refuse larger ones
-FEW: Final = 0.2  # the share of runs with a low limit of uncommitted bytes on leaders
-CHANGING: Final = 0.25  # the share of runs with leases, many membership changes and many lost disks
-DEATHS: Final = (0, 1, 1, 2)  # how many servers crash for good in a run with membership changes
+BURST: Final = 25  # requests sent to one server at a time, so that an isolated leader appends entries that never commit
+COMMAND_LIMIT_BYTES: Final = 2_000  # the maximum command size; servers must reject anything larger
+LOW_LIMIT_SHARE: Final = 0.2  # the fraction of runs in which leaders have a low limit on uncommitted bytes
+CHANGING_SHARE: Final = 0.25  # the fraction of runs with leases, frequent membership changes, and frequent disk loss
+DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with membership changes
 OPS: Final = (VOTER, VOTER, LEARNER, REMOVE)
 
 
 @dataclass(frozen=True, slots=True)
 class Steadiness:
-    """The least time that a server stays up, or down.
+    """The minimum time that a server stays up or down.
 
-    `windows`: the probability that a crash lasts from half of the shortest election timeout to twice that. When the
-    server comes back, there may be a new leader just then, or none yet.
+    `windows` is the probability that a crash lasts between half and twice the minimum election timeout. The server then
+    returns just before or just as a new leader is elected.
     """
 
     up_s: float = 0.0
@@ -49,10 +49,11 @@ class Steadiness:
 
 
 class Storm:
-    """A world with faults. `seen` counts rare events. `sizes`: possible numbers of first servers.
+    """A simulation with random faults.
 
-    `keep_copies`: lost disks and dead servers always leave a quorum (losses.py).
-    `machine` makes an own state machine, whose answers are compared.
+    `sizes` lists the possible numbers of initial servers. With `keep_copies`, lost disks and dead servers always leave
+    a quorum intact (see losses.py). `machine` creates a custom state machine, whose responses are compared with a
+    reference copy. `seen` counts rare events.
     """
 
     def __init__(
@@ -67,8 +68,8 @@ class Storm:
     ) -> None:
         self.rng = Random(f"{seed}/chaos")
         self._clocks = Random(f"{seed}/clocks")
-        self.drift = self._clocks.choice([0, 0, 0.01, 0.2, 1])  # 0: no leases
-        self.changing = Random(f"{seed}/disks").random() < CHANGING
+        self.drift = self._clocks.choice([0, 0, 0.01, 0.2, 1])  # 0 disables leases
+        self.changing = Random(f"{seed}/disks").random() < CHANGING_SHARE
         if self.changing:
             self.drift = self.drift or 0.01
         self._disk_rng = Random(f"{seed}/disk faults")
@@ -79,15 +80,17 @@ class Storm:
             weather = replace(weather, change=0.2, wipe=0.05)
         if self.drift:
             weather = weather.with_leases(self.drift)
-        if Random(f"{seed}/limits").random() < FEW:
-            weather = weather.with_little_room()
+        if Random(f"{seed}/limits").random() < LOW_LIMIT_SHARE:
+            weather = weather.with_low_uncommitted_limit()
         self._sizes = Random(f"{seed}/sizes")
-        largest = LARGEST_BYTES if machine is None else NodeSettings().max_command_bytes
-        weather = weather.with_sizes(apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=largest)
+        max_command_bytes = COMMAND_LIMIT_BYTES if machine is None else NodeSettings().max_command_bytes
+        weather = weather.with_sizes(
+            apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=max_command_bytes
+        )
         self.weather = weather
         self.steadiness = steadiness or Steadiness()
         self._windows = Random(f"{seed}/windows")
-        self._until: dict[str, float] = {}  # server -> when it may go up, or down, again
+        self._until: dict[str, float] = {}  # server -> the earliest time at which it may crash or restart again
         self._storming = False
         self._coverage = Coverage()
         self.seen = self._coverage.seen
@@ -113,15 +116,15 @@ class Storm:
         self.losses = Losses(self.world, self._loss_rng, timeout_s, keep_quorum=keep_copies, founded=self.founded)
 
     def storm(self, for_s: float) -> None:
-        """Inject faults and send requests until `for_s` seconds of virtual time. Raises InvariantViolated."""
+        """Inject faults and send requests until virtual time reaches `for_s` seconds. Raises InvariantViolated."""
         self._storming = True
         deaths = self._loss_rng.choice(DEATHS) if self.weather.change else 0
         death_times = sorted(self._loss_rng.uniform(0, 0.6 * for_s) for _ in range(deaths))
         while self.world.now < for_s:
             self.world.run(self.rng.choice([0.001, 0.01, 0.1, 0.4]))
-            if death_times and self.world.now >= death_times[0] and self._kill_for_good():
+            if death_times and self.world.now >= death_times[0] and self._kill_permanently():
                 del death_times[0]
-            self._break_or_mend()
+            self._break_or_repair()
             if self._disk_rng.random() < self.disk_faults:
                 self._break_a_disk()
             if self.drift and self._clocks.random() < 0.1:
@@ -132,21 +135,23 @@ class Storm:
         self._storming = False
 
     def ask(self) -> None:
-        """Send requests between two faults."""
+        """Send requests between faults."""
         if self.rng.random() < self.weather.burst:
             name = self.rng.choice(self.world.names)
             for number in range(BURST):
                 self.world.submit(name, write(self.world, f"burst/{number}", f"{self.world.now}-{number}"))
         if self._sizes.random() < 0.02:
-            self.world.submit(self._sizes.choice(self.world.names), write(self.world, "large", "x" * LARGEST_BYTES))
+            self.world.submit(
+                self._sizes.choice(self.world.names), write(self.world, "large", "x" * COMMAND_LIMIT_BYTES)
+            )
 
-    def _break_or_mend(self) -> None:
-        """Repair the cluster, or inject at most one fault. Each fault has its probability in `weather`."""
+    def _break_or_repair(self) -> None:
+        """Either repair the cluster or inject at most one fault, using the probabilities in `weather`."""
         weather = self.weather
-        luck = self.rng.random()
+        roll = self.rng.random()
         name = self.rng.choice(self.world.names)
-        if luck > 0.85:
-            self._mend()
+        if roll > 0.85:
+            self._repair()
             return
         faults: list[tuple[float, Callable[[str], None]]] = [
             (weather.crash, self._crash),
@@ -157,10 +162,10 @@ class Storm:
             (weather.wipe, lambda _: self._lose_disks()),
         ]
         for probability, inject in faults:
-            if luck < probability:
+            if roll < probability:
                 inject(name)
                 return
-            luck -= probability
+            roll -= probability
 
     def _cut_links(self, name: str) -> None:
         lose_links = partial(self.world.isolate, refused=True)
@@ -173,16 +178,16 @@ class Storm:
 
     def _crash(self, name: str) -> None:
         world, steadiness = self.world, self.steadiness
-        if name not in world.alive or not self._may_move(name):
+        if name not in world.alive or not self._may_change_state(name):
             return
         world.crash(name)
         down_s = steadiness.down_s
         if steadiness.windows and self._windows.random() < steadiness.windows:
             down_s = self.weather.settings.election_timeout_min_s * self._windows.uniform(0.5, 2)
-            world.after(down_s, lambda: self._come_back(name))
+            world.after(down_s, lambda: self._restart_after_window(name))
         self._until[name] = world.now + down_s
 
-    def _come_back(self, name: str) -> None:
+    def _restart_after_window(self, name: str) -> None:
         if self._storming and name not in self.world.alive and name not in self.losses.dead:
             self._restart(name)
 
@@ -193,11 +198,11 @@ class Storm:
         if isinstance(store, ByteStore) and store.torn:
             self.seen[TORN] += 1
 
-    def _may_move(self, name: str) -> bool:
+    def _may_change_state(self, name: str) -> bool:
         return self.world.now >= self._until.get(name, 0)
 
     def _break_a_disk(self) -> None:
-        """Inject a disk fault that a server survives, or from which it recovers when the disk is mended."""
+        """Inject a disk fault that the server either survives or recovers from once the fault is cleared."""
         rng = self._disk_rng
         disk = self.world.disk(rng.choice(self.world.names))
         slow: list[Callable[[], None]] = [
@@ -214,13 +219,13 @@ class Storm:
         ]
         rng.choice(slow if self.form == RECORDS else slow + broken)()
 
-    def _mend(self) -> None:
+    def _repair(self) -> None:
         world = self.world
         world.heal()
         for name in world.names:
             world.disk(name).mend()
         down = [name for name in world.names if name not in world.alive and name not in self.losses.dead]
-        next_up = next((name for name in down if self._may_move(name)), None)
+        next_up = next((name for name in down if self._may_change_state(name)), None)
         if next_up is not None:
             if next_up in self.losses.corrupt:
                 self.losses.wipe(next_up)
@@ -230,7 +235,7 @@ class Storm:
                 world.resume(name)
 
     def _set_clock(self) -> None:
-        """Change the rate of a clock. The difference between two clocks stays within the limit of leases."""
+        """Change a clock's rate, keeping the drift between any two clocks within the limit that leases assume."""
         name = self._clocks.choice(self.world.names)
         rate = self._clocks.choice([1, 1 + self.drift, self._clocks.uniform(1, 1 + self.drift)])
         self.world.set_clock(name, rate=rate)
@@ -241,45 +246,45 @@ class Storm:
     def _cut(self, name: str) -> None:
         self.world.cut(name, self.rng.choice(self.world.names))
 
-    def _kill_for_good(self) -> bool:
-        """Kill a member that never restarts. Return False if the cluster can't tolerate that now."""
+    def _kill_permanently(self) -> bool:
+        """Kill a member permanently. Return False if the cluster can't tolerate that right now."""
         name = self.losses.choose_server()
         if name is None:
             return False
-        self.losses.kill_for_good(name)
+        self.losses.kill_permanently(name)
         return True
 
     def _lose_disks(self) -> None:
-        """Wipe some disks, or corrupt their logs where recovery must notice it and refuse to start."""
+        """Wipe some disks, or corrupt their logs at a point where recovery must detect it and refuse to start."""
         for name in self.losses.choose_disks():
-            corruptible_bytes = self.world.disk(name).rottable() if name in self.world.alive else 0
+            corruptible_bytes = self.world.disk(name).corruptible_bytes() if name in self.world.alive else 0
             if corruptible_bytes and self._loss_rng.random() < 0.5:
                 self.losses.corrupt_log(name, self._loss_rng.randrange(corruptible_bytes))
-                self.seen[ROTTEN] += int(name in self.losses.corrupt)
+                self.seen[CORRUPT_LOG] += int(name in self.losses.corrupt)
             else:
                 self.losses.wipe(name)
                 if self._loss_rng.random() < 0.5:
                     self._restart(name)
 
     def _change(self, name: str) -> None:
-        """Make one to three changes at once; changes of more than one vote need joint consensus."""
+        """Request one to three membership changes together. Changing more than one vote requires joint consensus."""
         world, rng = self.world, self.rng
         if len(world.names) < MAX_SERVERS and rng.random() < 0.3:
-            new = f"n{len(world.names) + 1}"
-            world.add(new)
-            chosen = {new: LEARNER}
+            new_server = f"n{len(world.names) + 1}"
+            world.add(new_server)
+            ops_by_name = {new_server: LEARNER}
         else:
             count = min(rng.choice([1, 1, 2, 3]), len(world.names))
-            chosen = {other: rng.choice(OPS) for other in rng.sample(world.names, count)}
-        if list(chosen.values()) == [REMOVE]:
-            (peer,) = chosen
+            ops_by_name = {other: rng.choice(OPS) for other in rng.sample(world.names, count)}
+        if list(ops_by_name.values()) == [REMOVE]:
+            (peer,) = ops_by_name
             self._remove_with_retry(name, peer)
             return
-        changes = [(op, world.ids[other], world.hosts[other].info.address) for other, op in chosen.items()]
+        changes = [(op, world.ids[other], world.hosts[other].info.address) for other, op in ops_by_name.items()]
         world.submit(name, ChangeMembership(tuple(changes)))
 
     def _remove_with_retry(self, via: str, peer: str) -> None:
-        """Remove a peer the way an impatient script does, which sometimes repeats its request."""
+        """Remove a peer, sometimes repeating the request as an impatient script would."""
         remove_peer(self.world, via, peer)
         if self.rng.random() < 0.5:
             delay_s = self.rng.uniform(0, self.weather.settings.election_timeout_min_s)

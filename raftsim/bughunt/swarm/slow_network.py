@@ -1,4 +1,4 @@
-"""Checks that a healthy cluster replaces its leader when messages take a large part of an election timeout."""
+"""Checks that a healthy cluster replaces its leader when latency is a large fraction of the election timeout."""
 
 from __future__ import annotations
 
@@ -7,27 +7,27 @@ from random import Random
 from typing import Final
 
 from raftsim.bughunt.swarm.cluster_queries import leading, members
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, require
 from raftsim.bughunt.swarm.losses import has_quorum
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
-DELAYS: Final = (0.05, 0.15, 0.25)  # one way, as fractions of the shortest election timeout
+DELAYS: Final = (0.05, 0.15, 0.25)  # one-way, as fractions of the minimum election timeout
 JITTERS: Final = (0.05, 0.5)  # as fractions of the delay
 
-# How many of the longest election timeouts a failover may take. Randomized timeouts split the vote repeatedly by
-# chance, so their limit is far above the usual time. Fast failover doesn't depend on chance to break a tie.
+# How long a failover may take, in maximum election timeouts. Randomized timeouts can split the vote several times in a
+# row, so their limit is far above the typical time. Fast failover doesn't rely on chance to break a tie.
 FAST_FAILOVER_TIMEOUTS: Final = 12
 PLAIN_TIMEOUTS: Final = 60
 
 
 def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, broken: Collection[str] = ()) -> None:
-    """Slow the network down, kill the leader, and demand a new one that commits. Raises InvariantViolated.
+    """Slow down the network, kill the leader, and require a new leader that can commit. Raises InvariantViolated.
 
-    The cluster must have converged, apart from the `broken` servers. If it has no quorum without the leader, the leader
-    restarts immediately.
+    The cluster must already have converged, apart from the `broken` servers. If there's no quorum without the old
+    leader, it's restarted immediately.
     """
     old_leader = world.name_of(leading(world).id)
     config = leading(world).config
@@ -45,7 +45,7 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
     limit_s = (FAST_FAILOVER_TIMEOUTS if is_fast else PLAIN_TIMEOUTS) * settings.election_timeout_max_s
     recovered = world.run_until(lambda: _has_ready_leader(world, broken), limit_s)
     problem = f"no leader {limit_s:g} s after {old_leader} crashed, with a one-way delay of {delay_s * 1000:.0f} ms"
-    demand(world, recovered, CONVERGENCE, problem)
+    require(world, recovered, CONVERGENCE, problem)
 
     world.network.model = NetworkModel()
     if stays_down:
@@ -54,7 +54,7 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
 
 
 def _shortest_timeout_s(settings: Settings) -> float:
-    """Return the shortest election timeout in true time. Runs with leases have clocks that run fast."""
+    """Return the minimum election timeout in true time. In runs with leases, clocks can run fast."""
     return settings.lease_s if settings.lease_reads else settings.election_timeout_min_s
 
 

@@ -1,4 +1,4 @@
-"""A swarm fault: a server restarts with a data directory from an earlier cluster on the same addresses."""
+"""A swarm fault in which a server restarts with data from an earlier cluster that used the same addresses."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from typing import Final
 
 from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.client_requests import read, write
-from raftsim.bughunt.swarm.final_repair import demand
+from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
 
 SHARE_OF_RUNS: Final = 0.2
-ROUNDS: Final = 10  # of requests while the stale server is up
+ROUNDS: Final = 10  # rounds of requests while the stale server is up
 KEY: Final = "stale"
 
 
 def maybe_restart_with_stale_data(world: World, losses: Losses, initial_size: int, seed: int) -> None:
     """Inject the fault in some runs, if the cluster can tolerate losing a disk. The cluster must be healthy.
 
-    Skips clusters that started with one server. That server's stale data is a working cluster of its own.
+    Clusters that started with one server are skipped, because that server's stale data is itself a working cluster.
     """
     rng = Random(f"{seed}/stale data")
     if rng.random() >= SHARE_OF_RUNS or initial_size < 2:
@@ -47,7 +47,7 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
             world.submit(rng.choice(others), TransferLeadership(id=world.ids[name]))
         world.run(rng.choice([0.01, 0.1, 0.5]))
     served = any(request.outcome is not None and request.outcome.kind == OK for request in sent_to_stale)
-    demand(world, not served, final_repair.SERVICE, f"{name} served a request with data from an earlier cluster")
+    require(world, not served, final_repair.SERVICE, f"{name} served a request with data from an earlier cluster")
 
     # Do what the rejection message tells the operator to do.
     world.wipe(name)
@@ -57,5 +57,7 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
     has_vote_again = world.run_until(
         lambda: cluster_queries.all_voters_have_their_disks(world, dead), final_repair.STUCK_S
     )
-    demand(world, has_vote_again, final_repair.CONVERGENCE, f"{name} didn't regain its vote after its data was removed")
+    require(
+        world, has_vote_again, final_repair.CONVERGENCE, f"{name} didn't regain its vote after its data was removed"
+    )
     final_repair.serve(world, dead)

@@ -1,4 +1,4 @@
-"""Writes results as JUnit XML, which CI servers read."""
+"""Writes results as JUnit XML for CI servers."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from typing import Final, NamedTuple
 FAILURE: Final = "failure"
 ERROR: Final = "error"
 SKIPPED: Final = "skipped"
-_NO_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_INVALID_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
 class Case(NamedTuple):
-    """One run. `kind`: FAILURE, ERROR, SKIPPED, or empty for a pass. The last three fields give the reason."""
+    """A single run. `kind` is FAILURE, ERROR, SKIPPED, or empty for a pass. The last three fields give the reason."""
 
     group: str
     name: str
@@ -25,7 +25,7 @@ class Case(NamedTuple):
 
 
 def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
-    """The whole file."""
+    """Return the complete XML document."""
     kinds = [case.kind for case in cases]
     totals = {"tests": str(len(cases)), "failures": str(kinds.count(FAILURE)), "errors": str(kinds.count(ERROR))}
     if SKIPPED in kinds:
@@ -34,8 +34,8 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
     for case in cases:
         element = ET.SubElement(suite, "testcase", {"classname": case.group, "name": case.name})
         if case.kind:
-            why = {"type": _printable(case.judge), "message": _printable(case.message)}
-            ET.SubElement(element, case.kind, why).text = _printable(case.text)
+            attributes = {"type": _printable(case.judge), "message": _printable(case.message)}
+            ET.SubElement(element, case.kind, attributes).text = _printable(case.text)
     suites = ET.Element("testsuites")
     suites.append(suite)
     ET.indent(suites)
@@ -43,5 +43,5 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
 
 
 def _printable(text: str) -> str:
-    """The text without characters that XML does not allow."""
-    return _NO_XML.sub("�", text)
+    """Replace any characters that XML doesn't allow."""
+    return _INVALID_XML.sub("�", text)

@@ -1,4 +1,4 @@
-"""The subjects of a sweep: the swarm, or a scenario. A subject is plain data, because it is sent to other processes."""
+"""What a sweep can run: the swarm or a scenario. Subjects are plain data, because they're sent to other processes."""
 
 from __future__ import annotations
 
@@ -11,23 +11,23 @@ from time import perf_counter
 from typing import Any, ClassVar, Final, Protocol
 
 from raftsim.bughunt.mutants.mutant import flag
-from raftsim.bughunt.mutants.run_with_mutant import Planted, package, player
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, package, player
 from raftsim.bughunt.swarm.coverage import FACTS, Coverage
 from raftsim.bughunt.swarm.swarm_run import STORM_S
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Result
 from raftsim.machine.base import Machine
 from raftsim.scenario.language.load import PROGRAM, parse
-from raftsim.scenario.library import shell_word
+from raftsim.scenario.library import shell_quote
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.steps import run_report as reports
 
 SWARM: Final = "swarm"
 EXCEPTION: Final = "exception"
-_VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # a run with another verdict proves nothing
+_VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # any other verdict is treated as vacuous
 
 
 class Subject(Protocol):
-    """`name` is for people; `facts` are the rare events that its runs may show."""
+    """Something that a sweep can run. `name` is for display, and `facts` lists the rare events that can occur."""
 
     @property
     def name(self) -> str: ...
@@ -36,34 +36,34 @@ class Subject(Protocol):
     def facts(self) -> Sequence[str]: ...
 
     def identity(self) -> dict[str, Any]:
-        """The values that two sweeps of the same subject have in common."""
+        """Return the values that must match for two sweeps to have the same subject."""
 
     def run(self, seed: int) -> Result:
-        """The run of `seed`."""
+        """Run one seed."""
 
     def replay(self, seed: int) -> str:
-        """The command line that plays the run again."""
+        """Return the command that repeats the run."""
 
     def shrink(self, seed: int) -> str:
-        """The command line that shrinks the run, empty if it cannot be shrunk."""
+        """Return the command that shrinks the run, or an empty string if it can't be shrunk."""
 
 
 @dataclass(frozen=True, slots=True)
 class Swarm:
     storm_s: float = STORM_S
-    mutant: str = ""  # the planted bug
-    machine: str = ""  # the name of an own state machine
+    mutant: str = ""  # empty if there's no mutant
+    machine: str = ""  # the name of a custom state machine
     name: ClassVar[str] = SWARM
     facts: ClassVar[Sequence[str]] = FACTS
 
     def identity(self) -> dict[str, Any]:
-        own = {"machine": self.machine} if self.machine else {}
-        return {"subject": SWARM, "storm_s": self.storm_s, "mutant": self.mutant, **own}
+        custom_machine = {"machine": self.machine} if self.machine else {}
+        return {"subject": SWARM, "storm_s": self.storm_s, "mutant": self.mutant, **custom_machine}
 
     def run(self, seed: int) -> Result:
-        there = package(self.mutant)
-        ending = there.module("bughunt.swarm.swarm_run").play(
-            seed, self.storm_s, machine=machine_in(there, self.machine)
+        target_package = package(self.mutant)
+        ending = target_package.module("bughunt.swarm.swarm_run").play(
+            seed, self.storm_s, machine=load_machine(target_package, self.machine)
         )
         verdict = {"pass": PASS, "violated": FAILED, "blocked": BLOCKED}.get(ending.verdict, VACUOUS)
         return Result(
@@ -90,22 +90,22 @@ class Swarm:
         return storm + flag(self.mutant) + machine_flag(self.machine)
 
 
-def machine_in(there: Planted, name: str) -> Callable[[], Machine] | None:
-    """The own state machine `name`, with the classes of that package; None for an empty name."""
+def load_machine(target_package: MutatedPackage, name: str) -> Callable[[], Machine] | None:
+    """Load the custom state machine `name` using the classes in `target_package`. Return None if `name` is empty."""
     if not name:
         return None
-    machine: Callable[[], Machine] = there.module("agent.import_state_machine").NamedMachine(name)
+    machine: Callable[[], Machine] = target_package.module("agent.import_state_machine").NamedMachine(name)
     return machine
 
 
 def machine_flag(name: str) -> str:
-    """The option that names an own state machine in a command. Empty for an empty name."""
+    """Return the command-line flag that selects a custom state machine, or an empty string if `name` is empty."""
     return f" -machine={shlex.quote(name)}" if name else ""
 
 
 @dataclass(frozen=True, slots=True)
-class Story:
-    """A scenario, as the text of its file: the file may not exist on the machine that runs it."""
+class ScenarioSubject:
+    """A scenario to sweep. It includes the file's text, because the file may not exist on the machine that runs it."""
 
     file: str
     text: str
@@ -139,28 +139,28 @@ class Story:
         )
 
     def replay(self, seed: int) -> str:
-        return f"raftsim run {shell_word(self.file)} -seed={seed}{flag(self.mutant)}"
+        return f"raftsim run {shell_quote(self.file)} -seed={seed}{flag(self.mutant)}"
 
     def shrink(self, seed: int) -> str:
         if self.file.endswith(PROGRAM):
             return ""
-        return f"raftsim shrink {shell_word(self.file)} -seed={seed}{flag(self.mutant)}"
+        return f"raftsim shrink {shell_quote(self.file)} -seed={seed}{flag(self.mutant)}"
 
 
 def run_seeds(subject: Subject, seeds: Sequence[int]) -> list[Result]:
-    """Run some seeds in this process. A run that raises an exception is a failure like any other."""
+    """Run seeds in the current process. An exception in a run is reported like any other failure."""
     return [_run(subject, seed) for seed in seeds]
 
 
 def _run(subject: Subject, seed: int) -> Result:
-    began = perf_counter()
+    start = perf_counter()
     try:
         result = subject.run(seed)
     except Exception as error:  # noqa: BLE001 - an exception that escapes a run is a failure
         frame = traceback.extract_tb(error.__traceback__)[-1]
         text = f"{type(error).__name__}: {error} ({frame.name}, line {frame.lineno})"
         result = Result(seed, FAILED, EXCEPTION, text)
-    return replace(result, wall_s=perf_counter() - began)
+    return replace(result, wall_s=perf_counter() - start)
 
 
 @lru_cache(maxsize=4)

@@ -9,9 +9,9 @@ from contextlib import contextmanager
 from typing import Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
-from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
-from raftsim.bughunt.sweep.saved_state import BadState, Folder
+from raftsim.bughunt.sweep.saved_state import BadState, SweepDirectory
 from raftsim.bughunt.sweep.seed_result import PASS, Result
 from raftsim.bughunt.sweep.subjects import Subject, Swarm
 from raftsim.bughunt.sweep.tally import Tally
@@ -20,18 +20,18 @@ SAVE_EVERY_S: Final = 5.0
 
 
 class SweepJob:
-    """One sweep: its subject, its seeds, the results so far, and their directory.
+    """A single sweep, with its subject, seeds, results so far, and output directory.
 
-    `keep` selects the results that are saved as files: "failures", "all", or "none". `flags` are the options that a
+    `keep` selects which results are saved as files: "failures", "all", or "none". `flags` holds the options that a
     replay with `raftsim sweep` must repeat.
     """
 
-    def __init__(self, subject: Subject, seeds: range, folder: Folder, *, keep: str, flags: str) -> None:
+    def __init__(self, subject: Subject, seeds: range, folder: SweepDirectory, *, keep: str, flags: str) -> None:
         self.subject = subject
         self.seeds = seeds
         self.folder = folder
         self.tally = Tally()
-        self.alone: Result | None = None  # the result, if the sweep has only one seed
+        self.single_result: Result | None = None  # the result, if the sweep has only one seed
         self._keep = keep
         self._flags = flags
         self._started_at = time.monotonic()
@@ -44,8 +44,8 @@ class SweepJob:
             try:
                 self.folder.begin()
             except OSError as error:
-                reason = f"{self.folder.path} cannot be written: {error.strerror}"
-                raise Failure(f"{reason}. -dir chooses another folder", code=BAD_INPUT) from None
+                reason = f"can't write to {self.folder.path}: {error.strerror}"
+                raise Failure(f"{reason}. Use -dir to choose a different directory.", code=BAD_INPUT) from None
             return
         with failing(BadState, code=BAD_INPUT):
             self.tally = self.folder.load()
@@ -54,14 +54,14 @@ class SweepJob:
     def run(self, executor: Executor, workers: int, on_result: Callable[[], None]) -> None:
         """Run the remaining seeds, and call `on_result` after each one. Raises BrokenExecutor."""
 
-        def take(result: Result) -> None:
+        def handle_result(result: Result) -> None:
             self._add(result)
             on_result()
             if time.monotonic() - self._saved_at > SAVE_EVERY_S:
                 self.save()
 
         remaining = (seed for seed in self.seeds if seed not in self.tally.done)
-        spread(self.subject, remaining, executor, workers, take)
+        spread(self.subject, remaining, executor, workers, handle_result)
 
     def save(self) -> None:
         """Save the results so far, so that the sweep can resume from here."""
@@ -74,7 +74,7 @@ class SweepJob:
         return line + self._flags if isinstance(self.subject, Swarm) else line
 
     @property
-    def rest(self) -> int:
+    def remaining_seeds(self) -> int:
         """The number of seeds that haven't run yet."""
         return len(self.seeds) - len(self.tally.done)
 
@@ -88,7 +88,7 @@ class SweepJob:
 
     def _add(self, result: Result) -> None:
         self.tally.add(result)
-        self.alone = result if len(self.seeds) == 1 else None
+        self.single_result = result if len(self.seeds) == 1 else None
         if self._keep == "all" or (self._keep == "failures" and result.verdict != PASS):
             self.folder.keep(result)
 
@@ -100,5 +100,5 @@ def open_executor(name: str, workers: int) -> Iterator[Executor]:
         with Inline() if workers == 1 else processes(workers) as executor:
             yield executor
         return
-    with failing(BadExecutor, "-executor", code=BAD_INPUT), executor_of(name) as executor:
+    with failing(BadExecutor, "-executor", code=BAD_INPUT), create_executor(name) as executor:
         yield executor

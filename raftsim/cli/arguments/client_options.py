@@ -14,12 +14,13 @@ from raftsim.cli.arguments.go_style_options import F, option
 
 
 def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F], F]]:
-    """Decorators that add the options. `writes` adds -allow-real-nomad.
+    """Return the decorators that add Nomad's general options to a command.
 
-    `namespace`: whether -namespace has an effect. None: the command has an option of this name itself.
+    `namespace` specifies whether -namespace has any effect. Pass None if the command defines its own -namespace option.
+    If `writes` is true, -allow-real-nomad is also added.
     """
 
-    def text(name: str, value: str, variable: str, help: str, default: str = "") -> Callable[[F], F]:
+    def string_option(name: str, value: str, variable: str, help: str, default: str = "") -> Callable[[F], F]:
         return option(
             name,
             value=value,
@@ -30,29 +31,58 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
         )
 
     options = [
-        text(
-            "address", "<addr>", "NOMAD_ADDR", f"The server to talk to, by default {DEFAULT_ADDRESS}.", DEFAULT_ADDRESS
+        string_option(
+            "address",
+            "<addr>",
+            "NOMAD_ADDR",
+            f"The address of the server. Default: {DEFAULT_ADDRESS}.",
+            DEFAULT_ADDRESS,
         ),
-        text("region", "<region>", "NOMAD_REGION", "The region to send the request to, by default the server's own."),
+        string_option(
+            "region",
+            "<region>",
+            "NOMAD_REGION",
+            "The region to send the request to. Defaults to the server's own region.",
+        ),
     ]
     if namespace:
-        about = 'The namespace of the variables, by default "default".'
-        options.append(text("namespace", "<namespace>", "NOMAD_NAMESPACE", about))
-    elif namespace is False:  # every command of Nomad has this option, also those that have no use for it
+        description = 'The namespace that contains the variables. Default: "default".'
+        options.append(string_option("namespace", "<namespace>", "NOMAD_NAMESPACE", description))
+    elif namespace is False:  # Every Nomad command accepts this option, even if it doesn't use it.
         options.append(option("namespace", value="<namespace>", help="", hidden=True, expose_value=False))
-    options.append(text("token", "<secret id>", "NOMAD_TOKEN", "The token to authenticate with."))
+    options.append(
+        string_option("token", "<secret id>", "NOMAD_TOKEN", "The secret ID of the ACL token to authenticate with.")
+    )
     options += [
-        text("ca-cert", "<path>", "NOMAD_CACERT", "The CA in PEM form that has signed the server's certificate."),
-        text("ca-path", "<path>", "NOMAD_CAPATH", "A directory of such CAs; -ca-cert comes first."),
-        text("client-cert", "<path>", "NOMAD_CLIENT_CERT", "The certificate to show, with -client-key."),
-        text("client-key", "<path>", "NOMAD_CLIENT_KEY", "The key of -client-cert."),
-        text("tls-server-name", "<name>", "NOMAD_TLS_SERVER_NAME", "The server's name, by default that of -address."),
+        string_option("ca-cert", "<path>", "NOMAD_CACERT", "A PEM-encoded CA certificate for verifying the server."),
+        string_option(
+            "ca-path",
+            "<path>",
+            "NOMAD_CAPATH",
+            "A directory of PEM-encoded CA certificates. -ca-cert takes precedence.",
+        ),
+        string_option(
+            "client-cert",
+            "<path>",
+            "NOMAD_CLIENT_CERT",
+            "A client certificate for TLS authentication. Requires -client-key.",
+        ),
+        string_option("client-key", "<path>", "NOMAD_CLIENT_KEY", "The private key for -client-cert."),
+        string_option(
+            "tls-server-name",
+            "<name>",
+            "NOMAD_TLS_SERVER_NAME",
+            "The name to verify the server's certificate against. Defaults to the host in -address.",
+        ),
         option(
             "tls-skip-verify",
             "insecure",
             envvar="NOMAD_SKIP_VERIFY",
             general=True,
-            help="Trust any server. Overrides the NOMAD_SKIP_VERIFY environment variable if set.",
+            help=(
+                "Don't verify the server's TLS certificate. Overrides the NOMAD_SKIP_VERIFY environment variable if "
+                "set."
+            ),
         ),
     ]
     options += [
@@ -60,54 +90,63 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
             name,
             general=True,
             expose_value=False,
-            help="Accepted as by Nomad, without effect: the output has no colours.",
+            help="Accepted for compatibility with Nomad. Has no effect, because the output is never colored.",
         )
         for name in ("no-color", "force-color")
     ]
     if writes:
-        about = "Send the change even to a server that is not raftsim, which is refused otherwise."
-        options.append(option("allow-real-nomad", general=True, help=about))
+        description = (
+            "Send the change even if the server isn't raftsim. By default, only raftsim servers can be changed."
+        )
+        options.append(option("allow-real-nomad", general=True, help=description))
     return options
 
 
 def with_client(
     problem: str = "Error", *, namespace: bool | None = False, writes: bool = False, several: bool = False
 ) -> Callable[[F], F]:
-    """Give a command Nomad's general options, and call it with the `Client` they describe as first argument.
+    """Add Nomad's general options to a command, and pass it the resulting `Client` as its first argument.
 
-    An ApiError of the command is `reported` with the prefix `problem`. `several`: the address may be a list with
-    commas, and the argument is a list. The other parameters are those of `general_options`.
+    If the command raises ApiError, the error is reported with `problem` as its prefix. If `several` is true, the
+    address can be a comma-separated list, and the command receives a list of clients. See `general_options` for the
+    other parameters.
     """
 
     def decorate(function: F) -> F:
         @functools.wraps(function)
         def call(
-            *, address: str, region: str, token: str, namespace: str = "", allow_real_nomad: bool = False, **rest: Any
+            *,
+            address: str,
+            region: str,
+            token: str,
+            namespace: str = "",
+            allow_real_nomad: bool = False,
+            **options: Any,
         ) -> Any:
-            tls = TlsOptions(**{name: _without_line_end(rest.pop(name)) for name in TlsOptions._fields})
-            address = _without_line_end(address or os.environ.get("NOMAD_ADDR", "")) or DEFAULT_ADDRESS
+            tls = TlsOptions(**{name: _strip_newlines(options.pop(name)) for name in TlsOptions._fields})
+            address = _strip_newlines(address or os.environ.get("NOMAD_ADDR", "")) or DEFAULT_ADDRESS
             clients = [
                 Client(
                     server.strip() if several else server,
-                    region=_without_line_end(region),
-                    namespace=_without_line_end(namespace),
-                    token=_without_line_end(token),
+                    region=_strip_newlines(region),
+                    namespace=_strip_newlines(namespace),
+                    token=_strip_newlines(token),
                     allow_real_nomad=allow_real_nomad,
                     tls=tls,
                 )
                 for server in (address.split(",") if several else [address])
             ]
             with reported(problem):
-                return function(clients if several else clients[0], **rest)
+                return function(clients if several else clients[0], **options)
 
         command: Any = call
-        for add in reversed(general_options(namespace=namespace, writes=writes)):
-            command = add(command)
+        for add_option in reversed(general_options(namespace=namespace, writes=writes)):
+            command = add_option(command)
         return command  # type: ignore[no-any-return]
 
     return decorate
 
 
-def _without_line_end(value: Any) -> Any:
-    """A text without the line ends of a file from which a variable was read."""
+def _strip_newlines(value: Any) -> Any:
+    """Strip newlines from a string, since an environment variable's value may have been read from a file."""
     return value.strip("\r\n") if isinstance(value, str) else value

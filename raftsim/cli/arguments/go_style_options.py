@@ -1,11 +1,12 @@
-"""Go-style command lines on click: `-json`, `--json`, `-peer-id=x`, `-peer-id x`, `-stale`, `-stale=false`.
+"""Go-style options on top of click: `-json`, `--json`, `-peer-id=x`, `-peer-id x`, `-stale`, and `-stale=false`.
 
-An option is declared once, by its bare name, with `option`; commands are `GoCommand`s, groups are `GoGroup`s. Before
-click sees an argument, `_Go.parse_args` rewrites it: every option becomes `--name=value`, then comes `--`, then the
-rest. Click converts the types, reads environment variables and defaults, and calls the command.
+Declare each option once with `option`, using its name without dashes. Commands are instances of `GoCommand`, and groups
+are instances of `GoGroup`. `_Go.parse_args` rewrites the command line before click sees it. Every option becomes
+`--name=value`, followed by `--` and the positional arguments. Click then converts types, applies environment variables
+and defaults, and calls the command.
 
-A command returns its exit code, or None for 0. It reports a failure with `Failure`, and wrong usage with
-`click.get_current_context().fail(message)`.
+A command returns its exit code, or None for 0. It raises `Failure` to report an error, and calls
+`click.get_current_context().fail(message)` to report a usage error.
 """
 
 from __future__ import annotations
@@ -24,19 +25,20 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")
-_NUMBERS = ("no", "one", "two", "three", "four")
-_OFTEN_FROM_VARIABLES = ("region", "namespace", "token", "config")
-_PATHS = ("dir", "file", "path")  # placeholders of values that are paths
+_NUMBER_WORDS = ("no", "one", "two", "three", "four")
+_OFTEN_SET_FROM_ENV = ("region", "namespace", "token", "config")
+_PATH_PLACEHOLDERS = ("dir", "file", "path")  # placeholders that mark an option's value as a path
 
 
 class UnknownCommand(click.UsageError):
-    """The word after a group is none of its commands."""
+    """Raised when a group has no subcommand with the requested name."""
 
 
 class Lazy(NamedTuple):
-    """A command that is imported when it is called: `target` is "module:attribute", `summary` its line in the help.
+    """A command that isn't imported until it's called.
 
-    `first`: a newcomer needs it. A group without arguments lists only these commands if it has any.
+    `target` has the form "module:attribute", and `summary` is the command's line in the help. `first` marks the
+    commands that new users need. If a group has any of those, it lists only them when it's run without arguments.
     """
 
     target: str
@@ -45,14 +47,17 @@ class Lazy(NamedTuple):
 
 
 class GoOption(click.Option):
-    """An option; boolean when it has no `metavar`. `general` puts its help under General Options."""
+    """A Go-style option, which is boolean if it has no `metavar`.
+
+    If `general` is true, the help lists it under General Options.
+    """
 
     def __init__(self, *args: Any, general: bool, **attributes: Any) -> None:
         super().__init__(*args, **attributes)
         self.general = general
         self.boolean = self.metavar is None
         if isinstance(self.type, click.IntRange | click.FloatRange):
-            self.type.name = self.type.name.removesuffix(" range")  # click says "not a valid integer range"
+            self.type.name = self.type.name.removesuffix(" range")  # Otherwise, click says "not a valid integer range".
 
     @property
     def names(self) -> list[str]:
@@ -60,13 +65,16 @@ class GoOption(click.Option):
 
     @property
     def ignores_empty(self) -> bool:
-        """Whether an empty value means the default, as in Nomad. Never for -name, which says what to change."""
+        """Whether an empty value selects the default, as it does in Nomad.
+
+        This never applies to -name, because that option specifies what to change.
+        """
         has_default = isinstance(self.default, str) and self.default != "" and self.name != "name"
-        return has_default or isinstance(self.type, click.Choice) or self.names[0] in _OFTEN_FROM_VARIABLES
+        return has_default or isinstance(self.type, click.Choice) or self.names[0] in _OFTEN_SET_FROM_ENV
 
     @property
     def forms(self) -> str:
-        """The option as the help shows it."""
+        """The option's spellings, as shown in the help."""
         return ", ".join(f"-{name}" if self.boolean else f"-{name}={self.metavar}" for name in self.names)
 
     def get_error_hint(self, ctx: click.Context | None) -> str:  # noqa: ARG002
@@ -76,47 +84,50 @@ class GoOption(click.Option):
 def option(
     *names: str, help: str, value: str = "", dest: str = "", general: bool = False, **attributes: Any
 ) -> Callable[[F], F]:
-    """Declare an option by its names without dashes. Messages use the first one.
+    """Declare an option, given its names without dashes.
 
-    `value` is the placeholder of its value in the help; without it the option is boolean. `dest` is the name of the
-    function's parameter, by default the first name with underscores. `attributes` go to `click.Option`. A `default` is
-    added to a help that names none.
+    Error messages use the first name. `value` is the placeholder shown in the help, and an option without one is
+    boolean. `dest` names the function's parameter, and defaults to the first name with underscores instead of dashes.
+    `attributes` are passed to `click.Option`. If there's a `default` and the help text doesn't mention one, it's
+    appended to the text.
     """
     if value and attributes.get("default") not in (None, "") and "default" not in help.lower():
         help += f" Default: {attributes['default']}."
-    kind = {} if value else {"type": click.BOOL, "default": False}
+    boolean_attributes = {} if value else {"type": click.BOOL, "default": False}
     declarations = [*(f"--{name}" for name in names), *([dest] if dest else [])]
-    attributes = {"metavar": value or None, **kind, **attributes}
+    attributes = {"metavar": value or None, **boolean_attributes, **attributes}
     return click.option(*declarations, cls=GoOption, help=help, general=general, **attributes)
 
 
-def number_option(name: str, least: int, most: int | None = None, *, value: str = "N", **rest: Any) -> Callable[[F], F]:
-    """Declare an option whose value is a whole number within these bounds."""
-    return option(name, value=value, type=click.IntRange(least, most), **rest)
+def number_option(
+    name: str, least: int, most: int | None = None, *, value: str = "N", **attributes: Any
+) -> Callable[[F], F]:
+    """Declare an option whose value is an integer within the given bounds."""
+    return option(name, value=value, type=click.IntRange(least, most), **attributes)
 
 
 jobs_option = number_option(
-    "j", 1, 1024, default=os.cpu_count() or 1, help="Processes to work in. Default: one for each core."
+    "j", 1, 1024, default=os.cpu_count() or 1, help="The number of worker processes. Default: one per core."
 )
 
 
 class _Go(click.Command):
-    """Base of commands and groups: reads their arguments and prints their help.
+    """Base class for commands and groups, which parses their arguments and formats their help.
 
-    `examples` are pairs of a sentence and a command line. `usage_code` is the exit code of wrong usage.
+    Each of the `examples` is a description and a command line. `usage_code` is the exit code for usage errors.
     """
 
     def __init__(
         self, *args: Any, examples: Sequence[tuple[str, str]] = (), usage_code: int = 1, **attributes: Any
     ) -> None:
-        super().__init__(*args, **{**attributes, "add_help_option": False})  # -help is read in _split
+        super().__init__(*args, **{**attributes, "add_help_option": False})  # _split handles -help.
         self.examples = examples
         self.usage_code = usage_code
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        options, rest = self._split(ctx, args)
-        self._accept(ctx, rest)
-        return super().parse_args(ctx, [*options, "--", *rest])
+        options, positional = self._split(ctx, args)
+        self._check_arguments(ctx, positional)
+        return super().parse_args(ctx, [*options, "--", *positional])
 
     def get_help(self, ctx: click.Context) -> str:
         options = [entry for entry in self.params if isinstance(entry, GoOption) and not entry.hidden]
@@ -134,10 +145,13 @@ class _Go(click.Command):
         return join(sections)
 
     def _split(self, ctx: click.Context, args: Sequence[str]) -> tuple[list[str], list[str]]:
-        """The options in one form each, and the other arguments. `-help` shows the help and exits."""
+        """Split `args` into normalized options and positional arguments.
+
+        If `-help` is present, print the help and exit instead.
+        """
         declared = {name: entry for entry in self.params if isinstance(entry, GoOption) for name in entry.names}
         options: list[str] = []
-        rest: list[str] = []
+        positional: list[str] = []
         queue = list(args)
         takes_arguments = any(isinstance(entry, click.Argument) for entry in self.params)
         while queue:
@@ -145,7 +159,7 @@ class _Go(click.Command):
             if arg == "--":
                 break
             if arg == "-" or not arg.startswith("-"):
-                rest.append(arg)
+                positional.append(arg)
                 if not ctx.allow_interspersed_args:
                     break
                 continue
@@ -165,16 +179,16 @@ class _Go(click.Command):
                     value = "true"
             elif not equals:
                 value = queue.pop(0) if queue else ctx.fail(f"flag needs an argument: -{name}")
-            elif value.startswith("~") and str(entry.metavar).strip("<>").lower() in _PATHS:
+            elif value.startswith("~") and str(entry.metavar).strip("<>").lower() in _PATH_PLACEHOLDERS:
                 from raftsim.agent.config_values import expand_home
 
                 value = expand_home(value)
             if value or not entry.ignores_empty:
                 options.append(f"{entry.opts[0]}={value}")
-        return options, rest + queue
+        return options, positional + queue
 
-    def _accept(self, ctx: click.Context, rest: list[str]) -> None:
-        """Check the arguments without the options. Raises UsageError."""
+    def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
+        """Validate the positional arguments, and raise UsageError if they're invalid."""
         raise NotImplementedError
 
     def _usage(self, ctx: click.Context) -> str:
@@ -185,34 +199,35 @@ class _Go(click.Command):
 
 
 class GoCommand(_Go):
-    """One command. Options may stand before, between and after its arguments.
+    """A command whose options can appear before, between, or after its arguments.
 
-    `ignores_arguments`: it has no arguments, and succeeds with some, as Nomad's command does.
+    If `ignores_arguments` is true, the command takes no arguments but still succeeds when given some, like its Nomad
+    counterpart.
     """
 
     def __init__(self, *args: Any, ignores_arguments: bool = False, **attributes: Any) -> None:
         super().__init__(*args, **attributes)
         self.ignores_arguments = ignores_arguments
 
-    def _accept(self, ctx: click.Context, rest: list[str]) -> None:
-        if rest and self.ignores_arguments:
-            click.echo(f"Ignored: {' '.join(rest)} (this command takes no arguments)", err=True)
-            rest.clear()
+    def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
+        if positional and self.ignores_arguments:
+            click.echo(f"Ignored: {' '.join(positional)} (this command takes no arguments)", err=True)
+            positional.clear()
         arguments = [entry for entry in self.params if isinstance(entry, click.Argument)]
-        least = sum(entry.required for entry in arguments)
-        most = None if any(entry.nargs < 0 for entry in arguments) else len(arguments)
-        if least <= len(rest) and (most is None or len(rest) <= most):
+        min_count = sum(entry.required for entry in arguments)
+        max_count = None if any(entry.nargs < 0 for entry in arguments) else len(arguments)
+        if min_count <= len(positional) and (max_count is None or len(positional) <= max_count):
             return
         names = " ".join(entry.make_metavar(ctx) for entry in arguments)
         if not arguments:
             ctx.fail("This command takes no arguments")
-        if least == 0 and most == 1:
+        if min_count == 0 and max_count == 1:
             ctx.fail(f"This command takes either no arguments or one: {names}")
-        if least == 0:
-            ctx.fail(f"This command takes at most {_NUMBERS[len(arguments)]} arguments: {names}")
-        at_least = "" if most == least else "at least "
-        noun = "arguments" if least > 1 else "argument"
-        ctx.fail(f"This command takes {at_least}{_NUMBERS[least]} {noun}: {names}")
+        if min_count == 0:
+            ctx.fail(f"This command takes at most {_NUMBER_WORDS[len(arguments)]} arguments: {names}")
+        at_least = "" if max_count == min_count else "at least "
+        noun = "arguments" if min_count > 1 else "argument"
+        ctx.fail(f"This command takes {at_least}{_NUMBER_WORDS[min_count]} {noun}: {names}")
 
     def _usage(self, ctx: click.Context) -> str:
         arguments = [entry.make_metavar(ctx) for entry in self.params if isinstance(entry, click.Argument)]
@@ -222,14 +237,17 @@ class GoCommand(_Go):
 def command(
     name: str, *examples: tuple[str, str], cls: type[GoCommand] = GoCommand, **attributes: Any
 ) -> Callable[[Callable[..., Any]], GoCommand]:
-    """Declare a function as a command with these examples. The other attributes are those of its class."""
+    """Declare a function as a command with the given examples.
+
+    Any other attributes are passed to `cls`.
+    """
     return click.command(name, cls=cls, examples=examples, **attributes)
 
 
 class GoGroup(_Go, click.Group):
-    """A group of commands, added with its decorators or given as `lazy`: name -> Lazy.
+    """A group of commands, which are either added with its decorators or passed by name in `lazy`.
 
-    `sections` holds more lazy commands, by the heading under which the help lists them.
+    `sections` contains additional lazy commands, grouped by their heading in the help.
     """
 
     command_class = GoCommand
@@ -243,15 +261,15 @@ class GoGroup(_Go, click.Group):
     ) -> None:
         super().__init__(*args, **attributes)
         self.sections = sections or {}
-        self._later = lazy or {}
-        self.lazy = dict(self._later)
+        self._unsectioned = lazy or {}
+        self.lazy = dict(self._unsectioned)
         for section in self.sections.values():
             self.lazy.update(section)
 
     def command(  # type: ignore[override]
         self, name: str, *examples: tuple[str, str], **attributes: Any
     ) -> Callable[[Callable[..., Any]], click.Command]:
-        """Declare a function as a command of this group, as `command` does."""
+        """Declare a function as a command in this group, like the module-level `command`."""
         return super().command(name, examples=examples, **attributes)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -280,19 +298,19 @@ class GoGroup(_Go, click.Group):
             raise UnknownCommand(f'Unknown command "{args[0]}".' + (f' Did you mean "{guess}"?' if guess else ""), ctx)
         return args[0], command, args[1:]
 
-    def _accept(self, ctx: click.Context, rest: list[str]) -> None:
-        if not rest:
+    def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
+        if not positional:
             has_first = any(entry.first for entry in self.lazy.values())
-            click.echo(self._first_help(ctx) if has_first else self.get_help(ctx), err=True)
+            click.echo(self._short_help(ctx) if has_first else self.get_help(ctx), err=True)
             ctx.exit(1)
 
-    def _first_help(self, ctx: click.Context) -> str:
+    def _short_help(self, ctx: click.Context) -> str:
         path = ctx.command_path
         sections = (
             f"Usage: {path} {self._usage(ctx)}",
             prose(self.help or ""),
             commands(self._listing(first=True)),
-            f"See all commands:       {path} help\nSee how to use one:     {path} help <command>",
+            f"Run '{path} help' to list all commands.\nRun '{path} help <command>' for help with a specific command.",
         )
         return join(sections)
 
@@ -305,8 +323,10 @@ class GoGroup(_Go, click.Group):
             for heading, section in self.sections.items()
         }
         loaded = {name: summary(command.help or "") for name, command in self.commands.items()}
-        own = dict(sorted({**loaded, **{name: entry.summary for name, entry in self._later.items()}}.items()))
-        return {**headings, "Subcommands:": own} if own else headings
+        subcommands = dict(
+            sorted({**loaded, **{name: entry.summary for name, entry in self._unsectioned.items()}}.items())
+        )
+        return {**headings, "Subcommands:": subcommands} if subcommands else headings
 
 
 def _unknown_option(ctx: click.Context, name: str, declared: Mapping[str, GoOption]) -> NoReturn:
@@ -314,14 +334,14 @@ def _unknown_option(ctx: click.Context, name: str, declared: Mapping[str, GoOpti
     ctx.fail(f"flag provided but not defined: -{name}" + (f" (did you mean -{guess}?)" if guess else ""))
 
 
-def _bool(ctx: click.Context, name: str, word: str) -> str:
-    if word not in _TRUE + _FALSE:
-        ctx.fail(f'invalid boolean value "{word}" for -{name}')
-    return "true" if word in _TRUE else "false"
+def _bool(ctx: click.Context, name: str, value: str) -> str:
+    if value not in _TRUE + _FALSE:
+        ctx.fail(f'invalid boolean value "{value}" for -{name}')
+    return "true" if value in _TRUE else "false"
 
 
 def closest(word: str, words: Sequence[str]) -> str:
-    """The most similar of `words`, or "" if none is similar."""
+    """Return the closest match in `words`, or "" if nothing is similar."""
     from difflib import get_close_matches
 
     return next(iter(get_close_matches(word, words, n=1)), "")

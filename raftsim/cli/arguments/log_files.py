@@ -1,4 +1,4 @@
-"""Reads logs of real servers for `explain` and `ui`, and tells them from traces and scenarios."""
+"""Reads server logs for `explain` and `ui`, and distinguishes them from traces and scenarios."""
 
 from __future__ import annotations
 
@@ -15,62 +15,71 @@ if TYPE_CHECKING:
     from raftsim.ops.logs.answers import Answer
     from raftsim.ops.logs.events import Logs
 
-_START_BYTES: Final = 1 << 16
-_BAR: Final = 20  # characters
+_HEAD_BYTES: Final = 1 << 16
+_BAR_WIDTH: Final = 20  # width of the progress bar, in characters
 
 
-def _start(path: str) -> bytes:
-    """The first bytes of a regular file. Nothing of a pipe, which can be read only once."""
-    from raftsim.trace.file import unpacked
+def _read_head(path: str) -> bytes:
+    """Return the first bytes of a regular file.
+
+    Returns nothing for a pipe, because a pipe can only be read once.
+    """
+    from raftsim.trace.file import open_decompressed
 
     try:
         if os.path.isfile(path):
-            with unpacked(path) as file:
-                return file.read(_START_BYTES)
+            with open_decompressed(path) as file:
+                return file.read(_HEAD_BYTES)
     except (OSError, EOFError, zlib.error):
-        pass  # the reader of traces names the cause
+        pass  # The trace reader reports the cause.
     return b""
 
 
 def are_logs(paths: Sequence[str]) -> bool:
-    """Whether the first file is for the reader of logs: a pipe, or a text that does not begin like a trace."""
+    """Return whether the first file should be read as a log.
+
+    That's the case for a pipe, and for text that doesn't start like a trace.
+    """
     if paths[0] == "-" or (os.path.exists(paths[0]) and not os.path.isfile(paths[0]) and not os.path.isdir(paths[0])):
         return True
-    start = next(filter(None, map(_start, paths)), b"").lstrip()
-    if not start or b'"schema"' in start.partition(b"\n")[0]:
+    head = next(filter(None, map(_read_head, paths)), b"").lstrip()
+    if not head or b'"schema"' in head.partition(b"\n")[0]:
         return False
     from raftsim.ops.logs.classify_lines import first_time
 
-    return not start.startswith(b"{") or first_time(start) is not None
+    return not head.startswith(b"{") or first_time(head) is not None
 
 
-def refuse_log(path: str) -> None:
-    """Raises Failure that names the right command, if `path` is a file with lines of a server."""
+def reject_log(path: str) -> None:
+    """Raise a Failure that suggests the right command if `path` is a server log."""
     if not os.path.isfile(path) or path.endswith((".yaml", ".yml")):
         return
     from raftsim.ops.logs.classify_lines import first_time, known_lines
 
-    start = _start(path)
-    if any(line.time for line in known_lines(start, 0)) or (first_time(start) and b"[INFO]" in start):
-        raise Failure(f"{path} is the log of a server. To understand it: raftsim explain {path}", code=BAD_INPUT)
+    head = _read_head(path)
+    if any(line.time for line in known_lines(head, 0)) or (first_time(head) and b"[INFO]" in head):
+        raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)
 
 
 def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs, list[Answer]]:
-    """Raises Failure for files that cannot be read or are no logs."""
+    """Read and analyze server logs.
+
+    Raises Failure if the files can't be read or aren't logs.
+    """
     from raftsim.ops.logs.answers import answers
     from raftsim.ops.logs.events import Unreadable, anonymize, read_logs
 
-    def show(path: str, done: int) -> None:
-        # The size of a pipe or of compressed content is not known.
+    def show(path: str, bytes_read: int) -> None:
+        # We don't know the size of a pipe, or the uncompressed size of a compressed file.
         size = os.path.getsize(path) if os.path.isfile(path) else 0
-        bar = f"[{'#' * (_BAR * done // size):{_BAR}}] " if size >= done else ""
-        progress.show(f"{bar}{done / 1e6:,.0f} MB of log {paths.index(path) + 1} of {len(paths)}")
+        bar = f"[{'#' * (_BAR_WIDTH * bytes_read // size):{_BAR_WIDTH}}] " if size >= bytes_read else ""
+        progress.show(f"{bar}{bytes_read / 1e6:,.0f} MB read (log {paths.index(path) + 1} of {len(paths)})")
 
     with failing(Unreadable, code=BAD_INPUT), Progress() as progress:
         logs = read_logs(paths, show)
     if not (logs.events or logs.is_log):
-        what = f"neither a trace of raftsim nor a log of {any_title()}" if logs.lines else "empty"
-        raise Failure(f"{', '.join(paths)}: this is {what}", code=BAD_INPUT)
+        description = f"not a raftsim trace or a log from {any_title()}" if logs.lines else "the input is empty"
+        raise Failure(f"{', '.join(paths)}: {description}", code=BAD_INPUT)
     if anonymous:
         anonymize(logs)
     return logs, answers(logs)

@@ -8,30 +8,36 @@ import click
 
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import F, option
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 
-TEMPLATE_HELP = "Output the same through a template, in the language of Go's text/template."
+TEMPLATE_HELP = "Format the output with a Go template (text/template)."
 
 
-def form_of(template: str | None, *, as_json: bool) -> Form | None:
-    """The format that `-t` and `-json` select, None without either. Raises Failure for both at once."""
+def form_of(template: str | None, *, as_json: bool) -> OutputFormat | None:
+    """Return the format selected by `-t` or `-json`, or None if neither is set.
+
+    Raises Failure if both are set or the template is empty.
+    """
     if template is None:
-        return Form() if as_json else None
+        return OutputFormat() if as_json else None
     if as_json:
-        raise Failure("Error formatting the data: -json and -t cannot both be given")
+        raise Failure("Error formatting the data: -json and -t can't be used together")
     if not template:
-        raise Failure("Error formatting the data: the template of -t is empty")
-    return Form(template)
+        raise Failure("Error formatting the data: the -t template is empty")
+    return OutputFormat(template)
 
 
-def document_options(about: str) -> Callable[[F], F]:
-    """Add `-json`, whose help is `about`, and `-t`. The command gets one parameter `form`, None without either."""
+def document_options(json_help: str) -> Callable[[F], F]:
+    """Add the `-json` and `-t` options to a command, using `json_help` as the help for `-json`.
 
-    def decide(ctx: click.Context, _: click.Parameter, template: str | None) -> Form | None:
+    The command receives a single `form` parameter, which is None if neither option is set.
+    """
+
+    def select_format(ctx: click.Context, _: click.Parameter, template: str | None) -> OutputFormat | None:
         return form_of(template, as_json=ctx.params.pop("as_json"))
 
     def decorate(function: F) -> F:
-        templated = option("t", dest="form", value="<template>", callback=decide, help=TEMPLATE_HELP)
-        return option("json", dest="as_json", is_eager=True, help=about)(templated(function))
+        add_template = option("t", dest="form", value="<template>", callback=select_format, help=TEMPLATE_HELP)
+        return option("json", dest="as_json", is_eager=True, help=json_help)(add_template(function))
 
     return decorate

@@ -17,19 +17,22 @@ mutant_option = option(
     value="ID",
     default="",
     shell_complete=shell_completion.mutants,
-    help="Plant this bug first; 'raftsim mutants' lists them.",
+    help="Inject this known bug before the run. Run 'raftsim mutants' to list the IDs.",
 )
 do_option = partial(option, "do", value="STEPS", multiple=True, callback=lambda _context, _option, do: "; ".join(do))
 machine_option = option(
     "machine",
     value="NAME",
     default="",
-    help="Test your own state machine, such as tickets.py:Tickets, in place of Nomad's variables.",
+    help="Test a custom state machine, such as tickets.py:Tickets, instead of Nomad's variables.",
 )
 
 
 def program_of(on: str) -> str:
-    """The path of the program that -on names, "" for raftsim itself. Raises Failure."""
+    """Return the path of the program specified by -on, or "" for raftsim itself.
+
+    Raises Failure if the program can't be found.
+    """
     if on in ("", "raftsim"):
         return ""
     from raftsim.local_cluster.errors import ClusterError
@@ -44,22 +47,23 @@ on_option = option(
     value="PRODUCT",
     default="",
     callback=lambda _context, _option, on: program_of(on),
-    help=f"Start the real servers of {any_program()}: a program on the PATH, or its path.",
+    help=f"Run real {any_program()} servers. Specify the program's path, or its name if it's on the PATH.",
 )
 
 
 def check_machine(name: str) -> None:
-    """Fail with wrong usage unless the value of -machine is empty or has the form of a machine's name."""
+    """Fail with a usage error unless the value of -machine is empty or a well-formed state machine name."""
     from raftsim.agent.import_state_machine import is_machine_name
 
     if name and not is_machine_name(name):
         click.get_current_context().fail(f"-machine: expected file.py:Class or package.module:factory, got {name!r}")
 
 
-def own_machine(name: str) -> dict[str, str]:
-    """The settings with which all servers of a local cluster run this state machine. Raises Failure.
+def custom_machine_settings(name: str) -> dict[str, str]:
+    """Return the settings that make every server in a local cluster run this state machine.
 
-    The machine is imported once, so that a mistake is reported at once. The servers find it from any folder.
+    The state machine is imported here so that any error is raised immediately, as a Failure. Its path is made absolute
+    so that the servers can find it from any directory.
     """
     if not name:
         return {}
@@ -73,30 +77,30 @@ def own_machine(name: str) -> dict[str, str]:
     return {MACHINE: absolute(name)}
 
 
-def check_clients_of(machine: str) -> None:
-    """Import an own state machine, if one is named. Raises Failure if clients cannot use it."""
+def check_machine_for_clients(machine: str) -> None:
+    """Import the custom state machine, if there is one, and raise Failure if clients can't use it."""
     from raftsim.agent import ConfigError
     from raftsim.agent.import_state_machine import NamedMachine
 
     if machine:
         with failing(ConfigError, code=BAD_INPUT):
-            NamedMachine(machine).for_clients()
+            NamedMachine(machine).check_for_clients()
 
 
 def check_mutant(id: str) -> None:
-    """Fail with wrong usage unless the id is empty or in the catalogue."""
+    """Fail with a usage error unless the ID is empty or belongs to a known mutant."""
     if not id:
         return
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     if id not in CATALOGUE:
         guess = closest(id, list(CATALOGUE))
-        end = f" (did you mean {guess}?)" if guess else "; 'raftsim mutants' lists them"
-        click.get_current_context().fail(f"-mutant: there is no mutant {id!r}{end}")
+        hint = f" (did you mean {guess}?)" if guess else ". Run 'raftsim mutants' for a list."
+        click.get_current_context().fail(f"-mutant: unknown mutant {id!r}{hint}")
 
 
-def seconds_of(option: str, text: str, most_s: float = inf) -> float:
-    """The seconds of an option whose value is a duration. Fails with wrong usage."""
+def duration_option(option: str, text: str, max_s: float = inf) -> float:
+    """Parse a duration option into seconds, or fail with a usage error."""
     from raftsim.agent.config_values import parse_duration
 
     try:
@@ -104,7 +108,7 @@ def seconds_of(option: str, text: str, most_s: float = inf) -> float:
     except ValueError as error:
         click.get_current_context().fail(f"-{option}: {error}")
     if seconds <= 0:
-        click.get_current_context().fail(f"-{option}: must be more than 0s, got {text}")
-    if seconds > most_s:
-        click.get_current_context().fail(f"-{option}: must be at most {most_s / 3600:g}h, got {text}")
+        click.get_current_context().fail(f"-{option}: must be greater than 0s, got {text}")
+    if seconds > max_s:
+        click.get_current_context().fail(f"-{option}: must be at most {max_s / 3600:g}h, got {text}")
     return seconds

@@ -18,64 +18,68 @@ ALL: Final = "all"
 SWARM: Final = "swarm"
 
 
-def typed(environ: Mapping[str, str]) -> str:
-    """The line up to the cursor."""
+def line_before_cursor(environ: Mapping[str, str]) -> str:
+    """Return the command line up to the cursor."""
     line = environ["COMP_LINE"]
     point = environ.get("COMP_POINT", "")
     return line[: int(point)] if point.isdigit() else line
 
 
 def candidates(root: GoGroup, line: str) -> list[str]:
-    """The candidates for the last word of `line`."""
+    """Return the completions for the last word of `line`."""
     words = _words(line)
     with root.make_context("raftsim", ["-"], resilient_parsing=True) as ctx:
         command: click.Command = root
         arguments: list[str] = []
-        waiting: GoOption | None = None  # the option whose value comes next
+        pending_option: GoOption | None = None  # the option that's expecting a value
         for word in words[1:-1]:
-            if waiting:
-                ctx.params[str(waiting.name)] = word
-                waiting = None
+            if pending_option:
+                ctx.params[str(pending_option.name)] = word
+                pending_option = None
             elif word.startswith("-") and word != "-":
-                waiting = _takes_next(command, ctx, word)
+                pending_option = _option_expecting_value(command, ctx, word)
             elif isinstance(command, GoGroup):
-                below = command.get_command(ctx, word)
-                if below is None:
+                subcommand = command.get_command(ctx, word)
+                if subcommand is None:
                     return []
-                command = below
-                ctx = click.Context(below, ctx, word)
+                command = subcommand
+                ctx = click.Context(subcommand, ctx, word)
             else:
                 arguments.append(word)
-        return _of(command, ctx, waiting, arguments, words[-1])
+        return _complete(command, ctx, pending_option, arguments, words[-1])
 
 
-def _of(
-    command: click.Command, ctx: click.Context, waiting: GoOption | None, arguments: Sequence[str], incomplete: str
+def _complete(
+    command: click.Command,
+    ctx: click.Context,
+    pending_option: GoOption | None,
+    arguments: Sequence[str],
+    incomplete: str,
 ) -> list[str]:
-    if waiting:
-        return _values(waiting, ctx, incomplete)
+    if pending_option:
+        return _values(pending_option, ctx, incomplete)
     if incomplete.startswith("-"):
         name, equals, value = incomplete.lstrip("-").partition("=")
         declared = _declared(command)
         if equals:
             return _values(declared[name], ctx, value) if name in declared else []
-        listed = {option for option, entry in declared.items() if not entry.hidden} | {"help"}
-        return [f"-{option}" for option in sorted(listed) if option.startswith(name)]
+        visible = {option for option, entry in declared.items() if not entry.hidden} | {"help"}
+        return [f"-{option}" for option in sorted(visible) if option.startswith(name)]
     if isinstance(command, GoGroup):
         return [name for name in command.list_commands(ctx) if name.startswith(incomplete)]
     positional = [entry for entry in command.params if isinstance(entry, click.Argument)]
     if not positional:
         return []
     entry = positional[min(len(arguments), len(positional) - 1)]
-    full = len(arguments) >= len(positional) and entry.nargs == 1
-    return [] if full else _values(entry, ctx, incomplete)
+    all_supplied = len(arguments) >= len(positional) and entry.nargs == 1
+    return [] if all_supplied else _values(entry, ctx, incomplete)
 
 
 def _values(entry: click.Parameter, ctx: click.Context, incomplete: str) -> list[str]:
     return [item.value for item in entry.shell_complete(ctx, incomplete) if item.type == "plain"]
 
 
-def _takes_next(command: click.Command, ctx: click.Context, word: str) -> GoOption | None:
+def _option_expecting_value(command: click.Command, ctx: click.Context, word: str) -> GoOption | None:
     name, equals, value = word.lstrip("-").partition("=")
     entry = _declared(command).get(name)
     if entry is None or entry.boolean:
@@ -91,7 +95,10 @@ def _declared(command: click.Command) -> dict[str, GoOption]:
 
 
 def _words(line: str) -> list[str]:
-    """The words of `line`, the last of which is being typed. An open quote ends with the line."""
+    """Split `line` into words, ending with the word that's being typed.
+
+    An unclosed quote extends to the end of the line.
+    """
     for closing in ("", '"', "'"):
         try:
             words = shlex.split(line + closing)
@@ -102,42 +109,45 @@ def _words(line: str) -> list[str]:
 
 
 def scenarios(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """The names of scenarios; a shell completes files by itself."""
+    """Complete scenario names. The shell takes care of filenames."""
     from raftsim.scenario.library import groups, names
 
     return starting_with(incomplete, [*names(), *(name for group in groups().values() for name in group)])
 
 
 def scenarios_or_all(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """The arguments of `raftsim run`."""
+    """Complete the arguments of `raftsim run`."""
     return [*scenarios(ctx, param, incomplete), *starting_with(incomplete, [ALL])]
 
 
 def subjects(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """The subjects of `raftsim sweep`."""
+    """Complete the argument of `raftsim sweep`."""
     return [*scenarios(ctx, param, incomplete), *starting_with(incomplete, [SWARM])]
 
 
 def mutants(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """The ids of the planted bugs."""
+    """Complete mutant IDs."""
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     return starting_with(incomplete, CATALOGUE)
 
 
 def clusters(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """The names of the local clusters."""
-    from raftsim.local_cluster.state_folder import cluster_names
+    """Complete the names of local clusters."""
+    from raftsim.local_cluster.state_dir import cluster_names
 
     return starting_with(incomplete, cluster_names())
 
 
 def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
-    """The nodes of the cluster of -name, by default of the only cluster, and `leader` and `follower`."""
+    """Complete server names, plus `leader` and `follower`.
+
+    The servers come from the cluster specified by -name, or from the only cluster if -name isn't set.
+    """
     from raftsim.local_cluster.cluster import SELECTORS
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.state_folder import existing_cluster
+    from raftsim.local_cluster.state_dir import existing_cluster
 
     try:
         plan = load_plan(existing_cluster(ctx.params.get("name")))
@@ -147,5 +157,5 @@ def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
 
 
 def starting_with(incomplete: str, words: Iterable[str]) -> list[str]:
-    """The candidates for a word that is being typed, sorted."""
+    """Return the words that start with `incomplete`, in sorted order."""
     return sorted(word for word in words if word.startswith(incomplete))

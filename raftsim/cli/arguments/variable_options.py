@@ -1,4 +1,4 @@
-"""The options and `key=value` arguments of `raftsim var`. A value may come from a file (@file) or stdin (-)."""
+"""Options and `key=value` arguments for `raftsim var`. A value can come from a file (@file) or stdin (-)."""
 
 from __future__ import annotations
 
@@ -12,17 +12,20 @@ from raftsim.api_client.client import Client
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import F, option
 from raftsim.cli.arguments.output_options import TEMPLATE_HELP, form_of
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import is_terminal
 from raftsim.cli.printing.variable_output import JSON
 from raftsim.http.go_values import quote
 
-MAX_VALUE_BYTES = 64 << 10  # the limit of a whole variable
+MAX_VALUE_BYTES = 64 << 10  # the size limit for an entire variable
 _TEMPLATE = "go-template"
 
 
 def parse_items(pairs: Sequence[str], *, removes: bool = False) -> dict[str, str]:
-    """The items that `pairs` describe, in their order. `removes`: values may be empty. Raises Failure."""
+    """Parse `key=value` pairs into items, preserving their order.
+
+    Empty values are only allowed if `removes` is true. Raises Failure if a pair is invalid.
+    """
     items: dict[str, str] = {}
     for pair in pairs:
         try:
@@ -30,7 +33,7 @@ def parse_items(pairs: Sequence[str], *, removes: bool = False) -> dict[str, str
             if not value and not removes:
                 raise ValueError("the value is empty")
             if key in items:
-                raise ValueError("the key is given twice")
+                raise ValueError("duplicate key")
         except (ValueError, OSError) as error:
             reason = error.strerror if isinstance(error, OSError) else str(error)
             raise Failure(f"Failed to parse K=V data: invalid key/value pair {quote(pair)}: {reason}") from error
@@ -58,41 +61,46 @@ def _read_text(data: bytes) -> str:
     try:
         return data.decode()
     except UnicodeDecodeError as error:
-        raise ValueError("the value is not UTF-8 text") from error
+        raise ValueError("the value isn't valid UTF-8") from error
 
 
 def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
-    """-out, -template, -json and -t as one parameter `out`: a Form, or the word of -out.
+    """Add -out, -template, -json, and -t to a command, combined into a single `out` parameter.
 
-    The default is `on_terminal` on a terminal, else JSON.
+    `out` is either a Form or the value of -out. It defaults to `on_terminal` if stdout is a terminal, and to JSON
+    otherwise.
     """
     choices = (on_terminal, *others, JSON, _TEMPLATE)
 
-    def decide(ctx: click.Context, _: click.Parameter, out: str | None) -> str | Form:
+    def select_output(ctx: click.Context, _: click.Parameter, out: str | None) -> str | OutputFormat:
         template = ctx.params.pop("go_template")
         form = form_of(ctx.params.pop("template"), as_json=ctx.params.pop("as_json"))
         if out == _TEMPLATE and not template:
-            raise Failure("-out=go-template needs a template: add -template")
+            raise Failure("-out=go-template requires -template")
         if out != _TEMPLATE and template:
-            raise Failure("-template is only for -out=go-template")
+            raise Failure("-template can only be used with -out=go-template")
         if form is not None or template:
-            return form or Form(template)
+            return form or OutputFormat(template)
         return out or (on_terminal if is_terminal(sys.stdout) else JSON)
 
     def decorate(function: F) -> F:
-        about = f'The form of the output. Defaults to "{on_terminal}" on a terminal and to "json" elsewhere.'
-        add = option("out", value="|".join(choices), type=click.Choice(choices), callback=decide, help=about)
-        full = option(
+        description = (
+            f'The output format. Defaults to "{on_terminal}" if stdout is a terminal, and to "json" otherwise.'
+        )
+        out_option = option(
+            "out", value="|".join(choices), type=click.Choice(choices), callback=select_output, help=description
+        )
+        template_option = option(
             "template",
             dest="go_template",
             value="<template>",
             default="",
             is_eager=True,
-            help="The template for -out=go-template.",
+            help="The template to use with -out=go-template.",
         )
         as_json = option("json", dest="as_json", is_eager=True, help="Output JSON.")
         template = option("t", dest="template", value="<template>", is_eager=True, help=TEMPLATE_HELP)
-        return add(full(as_json(template(function))))
+        return out_option(template_option(as_json(template(function))))
 
     return decorate
 

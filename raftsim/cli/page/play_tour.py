@@ -18,10 +18,13 @@ if TYPE_CHECKING:
 
 @cache
 def play(name: str) -> bytes | None:
-    """The trace of a run, None if there is no such one. Raises OSError if the trace cannot be written."""
-    from raftsim.base.data_files import shipped
+    """Return the trace of the named run, or None if there's no such run.
+
+    Raises OSError if the trace can't be written.
+    """
+    from raftsim.base.data_files import bundled_directory
     from raftsim.scenario.language.load import load
-    from raftsim.scenario.library import FOLDER
+    from raftsim.scenario.library import DIRECTORY
     from raftsim.scenario.record_replay import play_traced
     from raftsim.scenario.run_options import LECTURE_SEED
     from raftsim.scenario.runner import play_simulated
@@ -30,25 +33,28 @@ def play(name: str) -> bytes | None:
         return None
     scenario, mutant = scenario_and_mutant(name)
     file = f"{scenario}.yaml"
-    path = TOUR / file if (TOUR / file).exists() else shipped(FOLDER) / file
-    loaded = replace(load(str(path)), file=file)  # a site shows no path of this machine
-    player = _playing_on(mutant) if mutant else play_simulated
+    path = TOUR / file if (TOUR / file).exists() else bundled_directory(DIRECTORY) / file
+    loaded = replace(load(str(path)), file=file)  # Don't leak local paths into a published site.
+    player = _mutant_runner(mutant) if mutant else play_simulated
     with TemporaryDirectory(prefix="raftsim-tour-") as directory:
         trace = Path(directory) / "run.jsonl"
         play_traced(loaded, LECTURE_SEED, lambda _: None, str(trace), player, mutant)
         return trace.read_bytes()
 
 
-def _playing_on(mutant: str) -> Play:
-    """Plays a run with a planted bug beyond its violation, to show the consequences. The report has the violation."""
-    from raftsim.bughunt.mutants.run_with_mutant import Planted, player_in
+def _mutant_runner(mutant: str) -> Play:
+    """Return a function that runs a scenario with a mutant, continuing past the violation to show its effects.
 
-    copy = Planted(mutant)  # never closed, so no other run gets this copy
+    The returned report still contains the violation.
+    """
+    from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, player_in
 
-    def play_twice(scenario: Scenario, seed: int, *others: Any, **named: Any) -> Report:
+    copy = MutatedPackage(mutant)  # Never closed, so that no other run reuses this copy.
+
+    def run_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:
         report = player_in(copy)(scenario, seed, lambda _: None)
         copy.module("scenario.simulated.sim_target").SimTarget.stops_at_violation = False
-        player_in(copy)(scenario, seed, *others, **named)
+        player_in(copy)(scenario, seed, *args, **kwargs)
         return report
 
-    return play_twice
+    return run_twice

@@ -9,7 +9,7 @@ from raftsim.base import system
 
 
 def export_line(environment: Mapping[str, str]) -> str:
-    """The line that sets these variables in a shell, on Windows in PowerShell."""
+    """Return a shell command that sets these environment variables. On Windows, it uses PowerShell syntax."""
     if system.IS_WINDOWS:
         return "; ".join(f"$env:{name}='" + value.replace("'", "''") + "'" for name, value in environment.items())
     return " ".join(["export", *(f"{name}={shlex.quote(value)}" for name, value in environment.items())])
@@ -18,13 +18,12 @@ def export_line(environment: Mapping[str, str]) -> str:
 LIST_PEERS = "raftsim operator raft list-peers"
 
 
-def show_next_steps(page: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
-
-    print(f"==> See it in the browser: {page}")
-    print("==> In another terminal:")
+def show_next_steps(ui_url: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
+    print(f"==> Web UI: {ui_url}")
+    print("==> In another terminal, run:")
     print(f"      {export_line(environment)}")
     if acl:
-        print("      raftsim acl bootstrap   # then: export NOMAD_TOKEN=<its Secret ID>")
+        print("      raftsim acl bootstrap   # then: export NOMAD_TOKEN=<Secret ID>")
     for line in commands:
         print(f"      {line}")
-    print("==> Ctrl-C to stop.", flush=True)
+    print("==> Press Ctrl-C to stop.", flush=True)

@@ -1,7 +1,7 @@
-"""Fills templates in the language of Go's text/template: text, pipelines, `if`, `with`, `range`, variables.
+"""Renders Go text/template templates, with support for text, pipelines, `if`, `with`, `range`, and variables.
 
-The parser makes a function of each value and each action. It takes the dot: what `.` means at this place of the
-template. There are no templates within templates.
+The parser compiles each value and action to a function. That function takes "dot," the value of `.` at that point in
+the template. Nested templates aren't supported.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 from raftsim.cli.printing.go_fmt import kind, text
 from raftsim.cli.printing.go_structs import Struct
-from raftsim.cli.printing.go_template_functions import FUNCTIONS, Misuse
+from raftsim.cli.printing.go_template_functions import FUNCTIONS, BadArguments
 
-MAX_DEPTH: Final = 50  # of actions, and of parentheses, within each other
-_MISSING: Final = "<no value>"  # printed for a missing key or field, and for an empty field
+MAX_DEPTH: Final = 50  # nesting limit for actions and for parentheses
+_MISSING: Final = "<no value>"  # printed for a missing key, or a missing or empty field
 _BRANCHES: Final = ("if", "with", "range")
 _CONSTANTS: Final = {"true": True, "false": False, "nil": None}
-_DECIDES: Final = {"and": False, "or": True}  # the truth at which the function stops
+_SHORT_CIRCUITS: Final = {"and": False, "or": True}  # the truth value that short-circuits each function
 
 _COMMENT: Final = r"(?:\s*\{\{-\s+|\{\{\s*)/\*(?:.*?\*/(?:\s-\}\}\s*|\}\})|(?P<open>))"
 _OPEN: Final = re.compile(rf"(?P<comment>{_COMMENT})|\s*\{{\{{-(?=\s)|\{{\{{", re.DOTALL)
@@ -46,14 +46,14 @@ Action = Callable[[Any], None]
 
 
 class TemplateError(Exception):
-    """The template is malformed, or does not fit the answer. The message has the line."""
+    """Raised when a template is malformed or doesn't match the data. The message includes the line number."""
 
     def __init__(self, line: int, message: str) -> None:
         super().__init__(f"template line {line}: {message}")
 
 
 def render(template: str, document: Any) -> str:
-    """`template`, in the language of Go's text/template, filled with `document`. Raises TemplateError."""
+    """Render a Go template with `document` as its data, or raise TemplateError."""
     parser = _Parser(template, document)
     fill, end = parser.actions()
     if end:
@@ -63,41 +63,44 @@ def render(template: str, document: Any) -> str:
 
 
 class _Token(NamedTuple):
-    """`spaced`: white space or `{{` comes before it. A field after a space is an operand of its own."""
+    """A template token.
 
-    kind: str  # the name of a group of _TOKEN, or "text", "open", "end"
+    `spaced` is true if the token follows whitespace or `{{`. A field that follows a space is a separate operand.
+    """
+
+    kind: str  # a group name from _TOKEN, or "text", "open", or "end"
     text: str
     line: int
     spaced: bool = True
 
 
 def _scan(template: str) -> Iterator[_Token]:
-    """Text, and the tokens of actions between `{{` and `}}`."""
-    at = 0
-    while begin := _OPEN.search(template, at):
-        yield _Token("text", template[at : begin.start()], 0)
-        at = begin.end()
-        line = template.count("\n", 0, at) + 1
-        if begin["open"] is not None:
-            raise TemplateError(line, "a comment is not closed by */}}")
-        if begin["comment"]:
+    """Yield the literal text, and the tokens of each action between `{{` and `}}`."""
+    position = 0
+    while opening := _OPEN.search(template, position):
+        yield _Token("text", template[position : opening.start()], 0)
+        position = opening.end()
+        line = template.count("\n", 0, position) + 1
+        if opening["open"] is not None:
+            raise TemplateError(line, "unclosed comment: expected */}}")
+        if opening["comment"]:
             continue
         yield _Token("open", "{{", line)
         group = ""
         spaced = True
         while group != "close":
-            token = _TOKEN.match(template, at)
-            if token is None and at < len(template):
-                raise TemplateError(line, f"unexpected {template[at]!r} in an action")
+            token = _TOKEN.match(template, position)
+            if token is None and position < len(template):
+                raise TemplateError(line, f"unexpected {template[position]!r} in an action")
             if token is None:
-                raise TemplateError(line, "an action is not closed by }}")
+                raise TemplateError(line, "unclosed action: expected }}")
             group = str(token.lastgroup)
             if group != "space":
                 yield _Token(group, token[0], line, spaced)
             spaced = group == "space"
-            at = token.end()
+            position = token.end()
             line += token[0].count("\n")
-    yield _Token("text", template[at:], 0)
+    yield _Token("text", template[position:], 0)
     yield _Token("end", "", template.count("\n") + 1)
 
 
@@ -105,12 +108,12 @@ class _Variable:
     value: Any = None
 
 
-class _Left(Exception):
-    """`break` or `continue`: ends the innermost range, or begins its next round."""
+class _LoopControl(Exception):
+    """Raised by `break` or `continue` to leave the innermost range or start its next iteration."""
 
 
 def _nothing(_dot: Any) -> None:
-    """The part after `else` of a branch without one."""
+    """Do nothing. This is the `else` clause of a branch that doesn't have one."""
 
 
 class _Parser:
@@ -124,7 +127,10 @@ class _Parser:
         self._parentheses = 0
 
     def actions(self) -> tuple[Action, str]:
-        """All up to the end of the template or the enclosing branch, and the word there: `end`, `else` or ""."""
+        """Parse up to the end of the template or the enclosing branch.
+
+        Returns the combined action and the keyword that ended it, which is "end", "else", or "".
+        """
         actions: list[Action] = []
         end = ""
         while not end and (token := self._take()).kind != "end":
@@ -142,13 +148,13 @@ class _Parser:
         return act, end
 
     def _action(self) -> Action:
-        word = self._next.text
-        if word in {"define", "template", "block"}:
-            self.fail(f"{{{{{word}}}}} is not supported")
-        if word in _BRANCHES:
+        keyword = self._next.text
+        if keyword in {"define", "template", "block"}:
+            self.fail(f"{{{{{keyword}}}}} is not supported")
+        if keyword in _BRANCHES:
             self._take()
-            return self._branch(word)
-        return self._leave(word) if word in {"break", "continue"} else self._print()
+            return self._branch(keyword)
+        return self._loop_control(keyword) if keyword in {"break", "continue"} else self._print()
 
     def _text(self, text: str) -> Action:
         return lambda _: self.printed.append(text)
@@ -158,88 +164,91 @@ class _Parser:
         self._close()
 
         def show(dot: Any) -> None:
-            shown = value(dot)
+            result = value(dot)
             if not variables:
-                self.printed.append(_MISSING if shown is None else text(shown))
+                self.printed.append(_MISSING if result is None else text(result))
 
         return show
 
-    def _leave(self, word: str) -> Action:
+    def _loop_control(self, keyword: str) -> Action:
         self._take()
         if not self._loops:
-            self.fail(f"{{{{{word}}}}} outside {{{{range}}}}")
+            self.fail(f"{{{{{keyword}}}}} outside {{{{range}}}}")
         self._close()
 
         def leave(_: Any) -> None:
-            raise _Left(word)
+            raise _LoopControl(keyword)
 
         return leave
 
-    def _branch(self, word: str) -> Action:
-        """`if`, `with` or `range`: one part for a value that is not empty, and one after `else`."""
+    def _branch(self, keyword: str) -> Action:
+        """Parse `if`, `with`, or `range`, which has a body for non-empty values and an optional `else` clause."""
         if len(self._scopes) > MAX_DEPTH:
-            self.fail(f"more than {MAX_DEPTH} actions within each other")
+            self.fail(f"actions are nested more than {MAX_DEPTH} deep")
         self._scopes.append({})
         line = self._next.line
-        value, variables = self._pipe(pair=word == "range")
+        value, variables = self._pipe(pair=keyword == "range")
         self._close()
         enclosing_loops = self._loops
-        if word == "range":
+        if keyword == "range":
             self._loops += 1
         body, end = self.actions()
         self._loops = enclosing_loops
-        otherwise = self._otherwise(word, end)
+        otherwise = self._else_clause(keyword, end)
         self._scopes.pop()
 
-        def decide(dot: Any) -> None:
-            given = value(dot)
-            if given:  # as in Go: not for false, 0, nil and empty strings, lists and objects
-                body(given if word == "with" else dot)
+        def run_conditional(dot: Any) -> None:
+            result = value(dot)
+            if result:  # As in Go, false, 0, nil, and empty strings, lists, and objects are all false.
+                body(result if keyword == "with" else dot)
             else:
                 otherwise(dot)
 
-        def repeat(dot: Any) -> None:
-            given = value(dot)
-            if given is not None and not isinstance(given, list | dict):
-                raise TemplateError(line, f"range can't iterate over {kind(given)}")
-            for key, item in sorted(given.items()) if isinstance(given, dict) else enumerate(given or ()):
-                for variable, taken in zip(reversed(variables), (item, key), strict=False):
-                    variable.value = taken
+        def run_loop(dot: Any) -> None:
+            result = value(dot)
+            if result is not None and not isinstance(result, list | dict):
+                raise TemplateError(line, f"range can't iterate over {kind(result)}")
+            for key, item in sorted(result.items()) if isinstance(result, dict) else enumerate(result or ()):
+                for variable, element in zip(reversed(variables), (item, key), strict=False):
+                    variable.value = element
                 try:
                     body(item)
-                except _Left as left:
-                    if left.args == ("break",):
+                except _LoopControl as jump:
+                    if jump.args == ("break",):
                         break
-            if not given:
+            if not result:
                 otherwise(dot)
 
-        return repeat if word == "range" else decide
+        return run_loop if keyword == "range" else run_conditional
 
-    def _otherwise(self, word: str, end: str) -> Action:
-        """The part after `else`, up to the `end` of the branch, which is that of an `else if` too."""
+    def _else_clause(self, keyword: str, end: str) -> Action:
+        """Parse the `else` clause through the branch's `end`, which also closes any `else if`."""
         otherwise: Action = _nothing
         if end == "else":
-            if (other := self._next.text) in _BRANCHES:
-                if other != word or word == "range":
-                    self.fail(f"unexpected {{{{else {other}}}}} in {{{{{word}}}}}")
+            if (next_keyword := self._next.text) in _BRANCHES:
+                if next_keyword != keyword or keyword == "range":
+                    self.fail(f"unexpected {{{{else {next_keyword}}}}} in {{{{{keyword}}}}}")
                 self._take()
-                return self._branch(word)
+                return self._branch(keyword)
             self._close()
             otherwise, end = self.actions()
         if end != "end":
-            self.fail(f"{{{{{word}}}}} has no {{{{end}}}}")
+            self.fail(f"{{{{{keyword}}}}} has no matching {{{{end}}}}")
         self._close()
         return otherwise
 
     def _pipe(self, *, pair: bool = False) -> tuple[Value, list[_Variable]]:
-        """A pipeline up to its closing token, and the variables that take its value. `pair`: there may be two."""
+        """Parse a pipeline up to its closing token, and return its value and the variables that it assigns.
+
+        If `pair` is true, the pipeline can assign two variables.
+        """
         names: list[str] = []
         assigns = False
         if self._next.kind == "set" and (pair or "," not in self._next.text):
-            written = self._take().text
-            names = re.findall(r"\$\w*", written)
-            assigns = ":" not in written
-        variables = [self._known(name) if assigns else _Variable() for name in names]
+            declaration = self._take().text
+            names = re.findall(r"\$\w*", declaration)
+            assigns = ":" not in declaration
+        variables = [self._lookup(name) if assigns else _Variable() for name in names]
         value = self._command(None)
         while self._next.text == "|":
             self._take()
@@ -248,26 +257,26 @@ class _Parser:
             self._scopes[-1].update(zip(names, variables, strict=True))
 
         def assign(dot: Any) -> Any:
-            given = value(dot)
+            result = value(dot)
             for variable in variables:
-                variable.value = given
-            return given
+                variable.value = result
+            return result
 
         return assign, variables
 
     def _command(self, piped: Value | None) -> Value:
-        """One value, or a function with its arguments. The last argument is what is piped to it."""
-        first, after = self._tokens[self._at : self._at + 2]
-        if first.kind == "name" and first.text not in _CONSTANTS and (after.spaced or after.kind != "field"):
+        """Parse a single value, or a function call. A piped value becomes the function's last argument."""
+        first, following = self._tokens[self._at : self._at + 2]
+        if first.kind == "name" and first.text not in _CONSTANTS and (following.spaced or following.kind != "field"):
             self._take()
             return self._call(first, piped)
-        if self._ends():
+        if self._at_command_end():
             self.fail("missing value")
         value = self._operand()
         if piped and first.kind not in {"field", "dot", "variable"}:
-            self.fail("the value of a pipeline can go to a function only")
-        if piped or not self._ends():
-            self.fail("can't give an argument to what is no function")
+            self.fail("can't pipe a value into a non-function")
+        if piped or not self._at_command_end():
+            self.fail("can't give argument to non-function")
         return value
 
     def _call(self, name: _Token, piped: Value | None = None, *, alone: bool = False) -> Value:
@@ -275,7 +284,7 @@ class _Parser:
             self.fail(f'function "{name.text}" not defined')
         function = FUNCTIONS[name.text]
         arguments: list[Value] = []
-        while not (alone or self._ends()):
+        while not (alone or self._at_command_end()):
             arguments.append(self._operand())
 
         def call(dot: Any) -> Any:
@@ -287,36 +296,37 @@ class _Parser:
             values = []
             for argument in arguments:
                 values.append(argument(dot))
-                if bool(values[-1]) == _DECIDES.get(name.text):  # None for all but `and`, `or`
+                # The lookup returns None for everything except `and` and `or`.
+                if bool(values[-1]) == _SHORT_CIRCUITS.get(name.text):
                     return values[-1]
             try:
                 return function(*values, *last)
-            except Misuse as misuse:
-                raise TemplateError(name.line, f"error calling {name.text}: {misuse}") from misuse
+            except BadArguments as error:
+                raise TemplateError(name.line, f"error calling {name.text}: {error}") from error
 
         return call
 
     def _operand(self) -> Value:
-        """A value and the fields after it, as in `.Leader.Name` or `(index .Servers 1).Name`."""
+        """Parse a value and any fields that follow it, as in `.Leader.Name` or `(index .Servers 1).Name`."""
         token = self._take()
-        value = self._first(token)
+        value = self._term(token)
         names = [token.text[1:]] if token.kind == "field" else []
         while self._next.kind == "field" and not self._next.spaced:
             names.append(self._take().text[1:])
 
         def fields(dot: Any) -> Any:
-            found = value(dot)
+            result = value(dot)
             for name in names:
-                found = self._field(found, name, token.line)
-            return found
+                result = self._field(result, name, token.line)
+            return result
 
         return fields
 
-    def _first(self, token: _Token) -> Value:
+    def _term(self, token: _Token) -> Value:
         if token.kind in {"dot", "field"}:
             return lambda dot: dot
         if token.kind == "variable":
-            variable = self._known(token.text)
+            variable = self._lookup(token.text)
             return lambda _: variable.value
         if token.kind == "name" and token.text not in _CONSTANTS:
             return self._call(token, alone=True)
@@ -327,7 +337,7 @@ class _Parser:
             self.fail(f"unexpected {token.text!r}")
         self._parentheses += 1
         if self._parentheses > MAX_DEPTH:
-            self.fail(f"more than {MAX_DEPTH} parentheses within each other")
+            self.fail(f"parentheses are nested more than {MAX_DEPTH} deep")
         inner, _ = self._pipe()
         self._parentheses -= 1
         if self._take().text != ")":
@@ -345,24 +355,26 @@ class _Parser:
             return int(token.text, 16 if "x" in token.text.lower() else 10)
         except (SyntaxError, ValueError):
             if token.kind == "string":
-                self.fail(f"bad string {token.text}")
+                self.fail(f"invalid string {token.text}")
             return float(token.text)
 
     def _field(self, value: Any, name: str, line: int) -> Any:
         if not isinstance(value, dict):
-            raise TemplateError(line, f"can't take the field {name} of {kind(value)}")
+            raise TemplateError(line, f"can't evaluate field {name} in type {kind(value)}")
         if not isinstance(value, Struct):
             return value.get(name)
         try:
             return value.field(name)
         except KeyError:
-            raise TemplateError(line, f"there is no field {name}, but {', '.join(value) or 'none'}") from None
+            raise TemplateError(
+                line, f"unknown field {name} (available fields: {', '.join(value) or 'none'})"
+            ) from None
 
-    def _known(self, name: str) -> _Variable:
-        known = next((scope[name] for scope in reversed(self._scopes) if name in scope), None)
-        if known is None:
+    def _lookup(self, name: str) -> _Variable:
+        variable = next((scope[name] for scope in reversed(self._scopes) if name in scope), None)
+        if variable is None:
             self.fail(f'undefined variable "{name}"')
-        return known
+        return variable
 
     def _close(self) -> None:
         if (token := self._take()).kind != "close":
@@ -372,8 +384,8 @@ class _Parser:
     def _next(self) -> _Token:
         return self._tokens[self._at]
 
-    def _ends(self) -> bool:
-        """Whether a command ends here."""
+    def _at_command_end(self) -> bool:
+        """Return whether the next token ends the current command."""
         return self._next.kind == "close" or self._next.text in {"|", ")"}
 
     def _take(self) -> _Token:

@@ -7,22 +7,22 @@ import json
 from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
 from raftsim.cli.printing.counts import counted
-from raftsim.grader.failure_page import Shown
-from raftsim.grader.judgement import Judgement
+from raftsim.grader.failure_page import ReportedRun
+from raftsim.grader.grading import GraderResult
 from raftsim.grader.rules import SAYS
 from raftsim.trace.sentences import printable
 
 
-def show(judgement: Judgement, shown: Shown | None, *, as_json: bool) -> None:
-    """Print the result."""
+def show(judgement: GraderResult, shown: ReportedRun | None, *, as_json: bool) -> None:
+    """Print the result, as either text or JSON."""
     if as_json:
         print(json.dumps(judgement.document(*shown or (None,))))
     else:
         print("\n".join(map(printable, _lines(judgement, shown))))
 
 
-def junit(judgement: Judgement) -> str:
-    """One test case for each seed."""
+def junit(judgement: GraderResult) -> str:
+    """Return a JUnit report with one test case per seed."""
     name = judgement.subject.name
     results = judgement.results
     kinds = {PASS: "", FAILED: FAILURE, VACUOUS: ERROR}
@@ -30,64 +30,66 @@ def junit(judgement: Judgement) -> str:
     return document(f"raftsim test {name}", cases, sum(result.wall_s for result in results))
 
 
-def _lines(judgement: Judgement, shown: Shown | None) -> list[str]:
+def _lines(judgement: GraderResult, shown: ReportedRun | None) -> list[str]:
     if shown is None or shown.run.ending.violation is None:
         return [_pass_line(judgement), *_unchecked(judgement, failed=False)]
     return [*_failure_lines(judgement, shown), *_unchecked(judgement, failed=True)]
 
 
-def _pass_line(judgement: Judgement) -> str:
+def _pass_line(judgement: GraderResult) -> str:
     name = judgement.subject.name
     count = counted(len(judgement.results), "seed")
     if undecided := judgement.undecided:
-        first = f"{len(undecided):,} of {count} undecided; seed {undecided[0].seed}: {undecided[0].text}"
-        return f"UNKNOWN  {name}: no rule was found broken, but {first}"
-    return f"PASS  {name}: {count}, {len(judgement.judged)} rules"
+        details = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
+        return f"UNKNOWN  {name}: no violations found, but {details}"
+    return f"PASS  {name}: {count}, {counted(len(judgement.checked), 'invariant')} checked"
 
 
-def _failure_lines(judgement: Judgement, shown: Shown) -> list[str]:
+def _failure_lines(judgement: GraderResult, shown: ReportedRun) -> list[str]:
     subject = judgement.subject
     run = shown.run
     violation = run.ending.violation
     assert violation is not None
     lines = [
         f"FAIL  {subject.name}, seed {judgement.seed}: {violation.sentence}",
-        f"      The rule ({violation.invariant}): {SAYS[violation.invariant]}",
+        f"      Invariant ({violation.invariant}): {SAYS[violation.invariant]}",
         "",
     ]
     if run.steps:
-        lines.append("The shortest run found that breaks it:")
+        lines.append("Shortest failing run found:")
         lines += [f"{time:9.3f}s  {step}" for time, step in run.steps]
-        lines += [f"{violation.time:9.3f}s  the rule is broken", ""]
+        lines += [f"{violation.time:9.3f}s  invariant violated", ""]
     else:
-        lines += ["This needs no fault.", ""]
+        lines += ["This happens even without any faults.", ""]
     if run.place:
         lines += [f"In your code: {run.place}", f"    {run.code}", ""]
     traceback = run.ending.tracebacks[-1].expandtabs(4).splitlines() if run.ending.tracebacks else []
     if traceback:
         lines += [*traceback, ""]
     if run.printed:
-        lines += ["The last lines that your code printed:", *run.printed, ""]
-    return [*lines, f"Repeat it: {subject.replay(judgement.seed)}", f"See it:    {shown.page}"]
+        lines += ["Last lines printed by your code:", *run.printed, ""]
+    return [*lines, f"Replay: {subject.replay(judgement.seed)}", f"View:   {shown.page}"]
 
 
-def _unchecked(judgement: Judgement, *, failed: bool) -> list[str]:
-    """The rules that were not checked, each with the facts that it needs beside those of the lines above.
+def _unchecked(judgement: GraderResult, *, failed: bool) -> list[str]:
+    """List the unchecked invariants, each with what it requires in addition to the requirements listed above it.
 
-    A run that `failed` ended early, so rules that only had no case yet are left out.
+    A run that `failed` ended early, so this omits invariants that simply hadn't been exercised yet.
     """
     groups = [group for group in judgement.unchecked if group.lacks or not failed]
     lines = []
-    lacking = {fact for group in groups for fact in group.lacks}
-    needs: list[str] = []
-    for last, text in {"": "", **judgement.subject.enabled_by}.items():
-        if last in lacking:
-            needs.append(text)
-        rules = [rule for group in groups for rule in group.rules if (group.lacks or ("",))[-1] == last]
-        if rules:
-            lines.append(f"    {', '.join(rules)}")
+    missing_facts = {fact for group in groups for fact in group.lacks}
+    requirements: list[str] = []
+    for last_fact, text in {"": "", **judgement.subject.enabled_by}.items():
+        if last_fact in missing_facts:
+            requirements.append(text)
+        invariants = [
+            invariant for group in groups for invariant in group.rules if (group.lacks or ("",))[-1] == last_fact
+        ]
+        if invariants:
+            lines.append(f"    {', '.join(invariants)}")
             lines.append(
-                f"        needs {' and '.join(needs)}" if last else "        nothing could break it in these runs"
+                f"        requires {' and '.join(requirements)}" if last_fact else "        not exercised by these runs"
             )
-            needs = []
+            requirements = []
     return ["", "Not checked:", *lines] if lines else []

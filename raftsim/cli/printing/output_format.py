@@ -11,13 +11,13 @@ from raftsim.cli.printing.tables import format_list, show_json
 
 
 @dataclass(frozen=True, slots=True)
-class Form:
-    """The output format for a script: `template` filled with the answer, or JSON if `template` is empty."""
+class OutputFormat:
+    """An output format for scripts: a Go template, or JSON if `template` is empty."""
 
     template: str = ""
 
     def show(self, document: Any) -> None:
-        """Print `document`. Raises Failure for a template that is malformed or does not fit the document."""
+        """Print `document`, or raise Failure if the template is malformed or doesn't match it."""
         if not self.template:
             show_json(document)
             return
@@ -28,8 +28,8 @@ class Form:
             print(render(self.template, with_structs(document)))
 
 
-def show_answer(document: Any, form: Form | None, text: str) -> None:
-    """Print the document in `form`, or without one the text for people."""
+def show_response(document: Any, form: OutputFormat | None, text: str) -> None:
+    """Print `document` in the format `form`, or print the human-readable `text` if `form` is None."""
     if form:
         form.show(document)
     else:
@@ -38,17 +38,18 @@ def show_answer(document: Any, form: Form | None, text: str) -> None:
 
 def show_list(
     entries: list[dict[str, Any]],
-    form: Form | None,
-    none: str,
+    form: OutputFormat | None,
+    empty_text: str,
     titles: Sequence[str],
     cells: Callable[[dict[str, Any]], Iterable[object]] | None = None,
 ) -> None:
-    """Print the entries in `form`, or as a table. `none`: the text for an empty one.
+    """Print the entries in the format `form`, or as a table if `form` is None.
 
-    `cells` returns the row of an entry; by default it has the fields with the names in `titles`.
+    `empty_text` is printed instead of an empty table. `cells` returns the row for an entry. By default, the row
+    consists of the fields named in `titles`.
     """
     rows = []
     for entry in entries:
         values = cells(entry) if cells else [entry.get(title, "") for title in titles]
         rows.append([str(value) for value in values])
-    show_answer(entries, form, format_list([titles, *rows]) if rows else none)
+    show_response(entries, form, format_list([titles, *rows]) if rows else empty_text)

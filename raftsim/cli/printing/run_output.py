@@ -1,4 +1,4 @@
-"""The output of `raftsim run`: a heading, the verdict with its reason, and the command that repeats the run."""
+"""The output of `raftsim run`: a heading, the verdict and its reason, and the command that reproduces the run."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from raftsim.scenario.titles import title
-from raftsim.scenario.verdicts import WORDS, WORST_FIRST, statistics
+from raftsim.scenario.verdicts import LABELS, WORST_FIRST, statistics
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
 def heading(scenario: Scenario, seed: int, *, live: bool) -> str:
     if scenario.on:
-        world = scenario.cluster.product.name
+        mode = scenario.cluster.product.name
     elif live:
-        world = "real processes"
+        mode = "live servers"
     else:
-        world = "virtual time"
-    return "  ".join(filter(None, (scenario.name, title(scenario), f"(seed {seed}, {world})")))
+        mode = "virtual time"
+    return "  ".join(filter(None, (scenario.name, title(scenario), f"(seed {seed}, {mode})")))
 
 
 def line_text(line: Line) -> str:
@@ -29,10 +29,10 @@ def line_text(line: Line) -> str:
 
 
 def verdict_lines(report: Report, replay: str) -> list[str]:
-    """The verdict with its reason, the statistics, and the command that repeats the run."""
-    word = WORDS[report.verdict]
+    """Return the verdict and its reason, the statistics, and the command that reproduces the run."""
+    label = LABELS[report.verdict]
     first, *rest = _details(report)
-    return [f"{word}  {first}", *(f"{' ' * len(word)}  {line}" for line in rest), f"Replay: {replay}"]
+    return [f"{label}  {first}", *(f"{' ' * len(label)}  {line}" for line in rest), f"Replay: {replay}"]
 
 
 def _details(report: Report) -> list[str]:
@@ -41,34 +41,35 @@ def _details(report: Report) -> list[str]:
 
     if not report.reason:
         return [statistics(report)]
-    place = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(PREFIX) else ""
-    return [f"{place}{report.reason}", statistics(report)]
+    location = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(PREFIX) else ""
+    return [f"{location}{report.reason}", statistics(report)]
 
 
 def ending(report: Report, replay: str) -> list[str]:
-    """The story of the run in one sentence, and the lines of the verdict."""
+    """Return a one-sentence summary of the run, followed by the verdict lines."""
     return [*filter(None, [report.story]), *verdict_lines(report, replay)]
 
 
 def brief_verdict_lines(report: Report, replay: str) -> list[str]:
-    """The same for one of many runs: verdict, name and reason in the first line, the rest indented below.
+    """Return a compact verdict for one run out of many.
 
-    A run that passed has no command to repeat it.
+    The first line has the verdict, name, and reason, and the rest is indented below it. Passing runs omit the replay
+    command.
     """
     first, *rest = _details(report)
-    lines = [f"{WORDS[report.verdict]:7}  {report.name}: {first.strip()}"]
+    lines = [f"{LABELS[report.verdict]:7}  {report.name}: {first.strip()}"]
     if report.verdict != "pass":
         lines += [f"{'':9}{line.strip()}" for line in (*rest, f"Replay: {replay}")]
     return lines
 
 
 def summary(reports: Sequence[Report]) -> list[str]:
-    """A line for each run: verdict and file."""
-    return [f"{WORDS[report.verdict]:8}{report.file}" for report in reports]
+    """Return one line per run, with its verdict and file."""
+    return [f"{LABELS[report.verdict]:8}{report.file}" for report in reports]
 
 
 def totals(reports: Sequence[Report], wall_s: float) -> str:
-    """The number of runs with each verdict, in one line."""
+    """Return a line that counts the runs with each verdict."""
     counts = {verdict: sum(report.verdict == verdict for report in reports) for verdict in WORST_FIRST}
-    parts = [f"{number} {WORDS[verdict]}" for verdict, number in counts.items() if number]
-    return f"{len(reports)} scenarios: {', '.join(parts)}, in {wall_s:.1f} s"
+    parts = [f"{number} {LABELS[verdict]}" for verdict, number in counts.items() if number]
+    return f"{len(reports)} scenarios in {wall_s:.1f} s: {', '.join(parts)}"

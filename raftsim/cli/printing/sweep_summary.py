@@ -13,33 +13,36 @@ from raftsim.bughunt.sweep.sweep_job import SweepJob
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.tables import columnize
 
-SHOWN: Final = 20  # different failures; all of them are in the JSON
+MAX_FAILURES_SHOWN: Final = 20  # maximum distinct failures to print (the JSON output has them all)
 
 
 def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
     """Return the lines that summarize a finished or interrupted sweep."""
     lines = [*_failure_lines(job), *_blocked_lines(job)]
-    if job.alone is not None and job.alone.drawn:
-        lines += [f"Drawn: {json.dumps(job.alone.drawn)}", f"Digest: {job.alone.digest}", ""]
+    if job.single_result is not None and job.single_result.drawn:
+        lines += [f"Random choices: {json.dumps(job.single_result.drawn)}", f"Digest: {job.single_result.digest}", ""]
     return [*lines, *_coverage_lines(job), *_total_lines(job, wall_s)]
 
 
 def _failure_lines(job: SweepJob) -> list[str]:
     lines = []
     groups = job.tally.ordered()
-    for name, group in groups[:SHOWN]:
-        word = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
-        first = min(group.seeds)
-        lines += [f"{word}  {counted(len(group.seeds), 'seed')}: {name}"]
-        told = group.text.splitlines()
-        lines += [f"    seed {first}, {line}" for line in told[:1]] + [f"    {line}" for line in told[1:]]
-        lines += [f"    Replay: {job.replay(first)}"]
-        shrink = job.subject.shrink(first)
+    for name, group in groups[:MAX_FAILURES_SHOWN]:
+        label = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
+        first_seed = min(group.seeds)
+        lines += [f"{label}  {counted(len(group.seeds), 'seed')}: {name}"]
+        details = group.text.splitlines()
+        lines += [f"    seed {first_seed}, {line}" for line in details[:1]] + [f"    {line}" for line in details[1:]]
+        lines += [f"    Replay: {job.replay(first_seed)}"]
+        shrink = job.subject.shrink(first_seed)
         if shrink and group.verdict == seed_result.FAILED and group.judge not in (EXCEPTION, *OF_CLIENTS):
             lines += [f"    Shrink: {shrink}"]
         lines += [""]
-    if len(groups) > SHOWN:
-        lines += [f"and {len(groups) - SHOWN} more different ones (-json has them all)", ""]
+    if len(groups) > MAX_FAILURES_SHOWN:
+        lines += [
+            f"... and {counted(len(groups) - MAX_FAILURES_SHOWN, 'more distinct failure')} (use -json to see them all)",
+            "",
+        ]
     return lines
 
 
@@ -55,24 +58,24 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
     failed = tally.count(seed_result.FAILED)
     vacuous = tally.count(seed_result.VACUOUS)
     if failed:
-        word = "FAIL"
+        label = "FAIL"
     elif vacuous:
-        word = "VACUOUS"
-    elif job.rest:
-        word = "STOPPED"
+        label = "VACUOUS"
+    elif job.remaining_seeds:
+        label = "STOPPED"
     elif not tally.passed:
-        word = "BLOCKED"
+        label = "BLOCKED"
     else:
-        word = "PASS"
-    counts = (
-        f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} prove nothing"
-    )
+        label = "PASS"
+    counts = f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} vacuous"
     if blocked := tally.count(seed_result.BLOCKED):
         counts += f", {blocked:,} unavoidably blocked"
-    lines = [f"{word}  {job.subject.name}: {counts}"]
-    lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} virtual s in {wall_s:.1f} s")
-    if job.rest:
-        lines.append(f"      {job.rest:,} not done; to go on, give the same command with -resume")
+    lines = [f"{label}  {job.subject.name}: {counts}"]
+    lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
+    if job.remaining_seeds:
+        lines.append(
+            f"      {counted(job.remaining_seeds, 'seed')} remaining. To continue, rerun the command with -resume."
+        )
     return lines
 
 
@@ -83,7 +86,7 @@ def _blocked_lines(job: SweepJob) -> list[str]:
     example = min(groups, key=lambda group: min(group.seeds))
     seed = min(example.seeds)
     return [
-        f"BLOCKED  {counted(job.tally.count(BLOCKED), 'seed')}: a membership change raced a failure (not a bug)",
+        f"BLOCKED  {counted(job.tally.count(BLOCKED), 'seed')}: a membership change raced with a failure (not a bug)",
         f"    seed {seed}, {example.text}",
         f"    Replay: {job.replay(seed)}",
         "",

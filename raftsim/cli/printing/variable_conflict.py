@@ -1,4 +1,4 @@
-"""Explains why a server rejected a change to a variable: a lock, or a stale check index."""
+"""Explains why a server rejected a change to a variable: either it's locked, or the check index is stale."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ _CONFLICT = 409
 
 @contextmanager
 def explained_conflict(client: Client, path: str, check_index: int | None) -> Iterator[None]:
-    """Explain a response 409: the variable is locked, or has another modify index than `check_index`."""
+    """Convert a 409 response to a Failure that explains the conflict.
+
+    Either the variable is locked, or its modify index doesn't match `check_index`.
+    """
     try:
         yield
     except ApiError as error:
@@ -27,8 +30,8 @@ def explained_conflict(client: Client, path: str, check_index: int | None) -> It
         index = current.get("ModifyIndex", 0)
         if not index and (not check_index or _exists(client, path)):
             raise Failure(
-                f"{path} is locked, and only the client that holds its lock can change it.\n"
-                "Wait until that client releases the lock. This command waits for it, and runs yours meanwhile:\n"
+                f"{path} is locked, and only the lock holder can change it.\n"
+                "Wait for the lock to be released. To wait for the lock and run a command while holding it, use:\n"
                 f"    raftsim var lock {path} <command>"
             ) from error
         updated = f"\n    The server-side item was last updated on {local_time(current)}." if index else ""
@@ -36,12 +39,12 @@ def explained_conflict(client: Client, path: str, check_index: int | None) -> It
             "\nCheck-and-Set conflict\n\n"
             f"    Your provided check-index ({check_index or 0}) does not match the server-side index ({index})."
             f"{updated}\n"
-            f"    To go ahead all the same, add -check-index={index}.\n"
+            f"    To proceed anyway, use -check-index={index}.\n"
         ) from error
 
 
 def _exists(client: Client, path: str) -> bool:
-    """Whether there is such a variable. A conflict with index 0 means that there is none, or that it is locked."""
+    """Return whether the variable exists. A conflict with index 0 means that it's either missing or locked."""
     try:
         client.read(f"/v1/var/{path}")
     except ApiError as error:

@@ -8,19 +8,22 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import format_kv, show_json
 
 JSON = "json"
 HCL = "hcl"
 
-_PLAIN_KEY = re.compile(r"[^\W\d][\w.-]*")  # needs no quotes in HCL
+_PLAIN_KEY = re.compile(r"[^\W\d][\w.-]*")  # keys that don't need quotes in HCL
 NONE = "none"
 _FIELDS = ("Namespace", "Path", "CreateIndex", "ModifyIndex", "CreateTime", "ModifyTime", "Items", "Lock")
 
 
 def as_hcl(variable: Mapping[str, Any]) -> str:
-    """A variable as a specification that `read_spec` reads, laid out as by Nomad: the items end in one column."""
+    """Format a variable as a specification that `read_spec` can read.
+
+    As in Nomad, the item keys are right-aligned.
+    """
     indexes = [("create_index", "CreateIndex"), ("modify_index", "ModifyIndex")]
     times = [("create_time", "CreateTime"), ("modify_time", "ModifyTime")]
     head = [("namespace", _text(variable.get("Namespace", ""))), ("path", _text(variable.get("Path", "")))]
@@ -32,7 +35,7 @@ def as_hcl(variable: Mapping[str, Any]) -> str:
 
 
 def _text(value: object) -> str:
-    """In quotes. `${` would begin an expression in HCL."""
+    """Quote a value as an HCL string, escaping `${` so that it doesn't start an expression."""
     return json.dumps(str(value), ensure_ascii=False).replace("${", "\\u0024{")
 
 
@@ -40,20 +43,20 @@ def _key(text: str) -> str:
     return text if _PLAIN_KEY.fullmatch(text) else _text(text)
 
 
-def show_variable(variable: dict[str, Any], out: str | Form) -> None:
-    """Print a variable with its items."""
-    if isinstance(out, Form) and out.template:
+def show_variable(variable: dict[str, Any], out: str | OutputFormat) -> None:
+    """Print a variable and its items."""
+    if isinstance(out, OutputFormat) and out.template:
         out.show(variable)
-    elif isinstance(out, Form) or out == JSON:
-        show_json(_in_nomads_order(variable), indent=2)
+    elif isinstance(out, OutputFormat) or out == JSON:
+        show_json(_in_nomad_order(variable), indent=2)
     elif out == HCL:
         print(as_hcl(variable))
     elif out != NONE:
         print(_table(variable))
 
 
-def _in_nomads_order(variable: dict[str, Any]) -> dict[str, Any]:
-    """The variable with its fields in the order of Nomad's commands, which is not that of the HTTP API."""
+def _in_nomad_order(variable: dict[str, Any]) -> dict[str, Any]:
+    """Return the variable with its fields in the order used by Nomad's CLI, which differs from the HTTP API's."""
     ordered = {key: variable[key] for key in _FIELDS if key in variable}
     return {**ordered, **variable, "Items": dict(sorted(variable["Items"].items()))}
 
@@ -73,7 +76,7 @@ def _table(variable: dict[str, Any]) -> str:
 
 
 def local_time(entry: dict[str, Any], key: str = "ModifyTime") -> str:
-    """A time in nanoseconds as local time in RFC 3339; "" for any other value."""
+    """Format a nanosecond timestamp as local time in RFC 3339 format, or return "" if it's invalid."""
     try:
         seconds = int(entry.get(key, 0)) // 1_000_000_000
         return datetime.fromtimestamp(seconds).astimezone().isoformat().replace("+00:00", "Z")

@@ -1,7 +1,7 @@
 package raftsim
 
-// In place of the lab's labrpc: a call and its reply are two messages of raftsim. Their content travels in gob, as in
-// the lab. The other keys of a message are for the rules and the page.
+// This file replaces the lab's labrpc package. An RPC and its reply become two raftsim messages. As in the lab, the
+// payload is encoded with gob. A message's other keys are only for the invariant checkers and the web UI.
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 
 type ClientEnd struct{ peer string }
 
-// The part of a message that only the servers read. A reply has no Method.
+// An envelope is the part of a message that only the servers read. Method is empty in a reply.
 type envelope struct {
 	Method  string
 	Call    int
@@ -28,7 +28,8 @@ var (
 	waiting = map[int]chan []byte{}
 )
 
-// Call returns false if no reply comes in time. The lab gives up soon or late, too.
+// Call sends an RPC and returns false if no reply arrives in time. As in the lab, the timeout is sometimes short and
+// sometimes long.
 func (end *ClientEnd) Call(method string, args, reply any) bool {
 	_, method, _ = strings.Cut(method, ".")
 	if end.peer == names[me] {
@@ -45,16 +46,16 @@ func (end *ClientEnd) Call(method string, args, reply any) bool {
 	readLog()
 	message["_"] = envelope{method, id, content, indexesIn(content)}
 	act("send", end.peer, message, place())
-	patience := 2 * time.Second
+	timeout := 2 * time.Second
 	if chance(4) {
-		patience /= 8
+		timeout /= 8
 	}
 	select {
 	case content := <-replies:
 		holdReply(message)
 		decode(content, reply)
 		return true
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		return false
 	}
 }
@@ -64,33 +65,33 @@ func receive(sender string, text json.RawMessage) {
 		Envelope envelope `json:"_"`
 	}
 	json.Unmarshal(text, &message)
-	got := message.Envelope
-	if got.Method == "" {
+	incoming := message.Envelope
+	if incoming.Method == "" {
 		select {
-		case waiting[got.Call] <- got.Gob:
-		default: // the call has ended, or this is a second copy
+		case waiting[incoming.Call] <- incoming.Gob:
+		default: // the call has already returned, or this reply is a duplicate
 		}
 		return
 	}
-	for id, index := range got.Indexes {
+	for id, index := range incoming.Indexes {
 		indexes[id] = index
 	}
 	go func() {
-		args, reply := handle(got.Method, got.Gob, sender)
-		form := replyForm(got.Method, args, reply)
+		args, reply := handle(incoming.Method, incoming.Gob, sender)
+		form := replyForm(incoming.Method, args, reply)
 		if form["voteGranted"] == true {
 			noteVote(args["term"].(int), sender, places["reply"])
 		}
-		form["_"] = envelope{Call: got.Call, Gob: encode(reply)}
+		form["_"] = envelope{Call: incoming.Call, Gob: encode(reply)}
 		act("send", sender, form, places["reply"])
 	}()
 }
 
-// handle calls a handler of the solution. A call of a server to itself has no sender.
+// handle invokes one of the solution's RPC handlers. The sender is omitted when a server calls itself.
 func handle(name string, content []byte, sender ...string) (request map[string]any, reply any) {
 	method := reflect.ValueOf(rf).MethodByName(name)
 	if !method.IsValid() || method.Type().NumIn() != 2 {
-		fail("an RPC calls Raft.%s, but Raft has no such method with arguments and a reply", name)
+		fail("an RPC calls Raft.%s, but Raft has no method with that name that takes arguments and a reply", name)
 	}
 	args, result := reflect.New(method.Type().In(0)), reflect.New(method.Type().In(1).Elem())
 	decode(content, args.Interface())
@@ -117,7 +118,7 @@ func decode(content []byte, into any) {
 	}
 }
 
-// The keys of Figure 2, with the names that solutions give to them, in lower case.
+// These patterns match the lowercased names that solutions commonly use for the fields in Figure 2.
 var (
 	termName  = regexp.MustCompile(`^(cur(r|rent)?|leader|candidate)?term$`)
 	preName   = regexp.MustCompile(`^(is|request|handle)?pre(vote.*)?$`)
@@ -137,19 +138,20 @@ var (
 	}
 )
 
-// requestForm is the request as in Figure 2 if it has all those keys, else with its own.
+// requestForm converts a request to the format in Figure 2. If any of those fields is missing, it keeps the solution's
+// own format.
 func requestForm(method string, args any) map[string]any {
 	name := strings.ToLower(method)
 	kind, form := "RequestVote", map[string]any{}
 	if entries := find(args, isLog); entries.IsValid() {
 		kind, form["entries"] = "AppendEntries", readEntries(entries)
 	} else if pre := find(args, named(preName)); !strings.Contains(name, "vote") || preName.MatchString(name) || isTrue(pre) {
-		return ownForm(method, args)
+		return customForm(method, args)
 	}
 	for key, name := range figure2[kind] {
 		field := find(args, named(name))
 		if !field.IsValid() {
-			return ownForm(method, args)
+			return customForm(method, args)
 		}
 		form[key] = number(field)
 	}
@@ -157,12 +159,13 @@ func requestForm(method string, args any) map[string]any {
 	return form
 }
 
-// replyForm says which request the reply answers: its handler may return in a later call than the request came in.
+// replyForm converts a reply to the format in Figure 2. It includes details of the original request, because the
+// handler may return in a later call than the one that delivered the request.
 func replyForm(method string, request map[string]any, reply any) map[string]any {
 	term, grant := find(reply, named(termName)), find(reply, named(grantName))
 	kind, isKnown := request["type"].(string)
 	if !isKnown || !term.IsValid() || grant.Kind() != reflect.Bool {
-		return ownForm(method+"Reply", reply)
+		return customForm(method+"Reply", reply)
 	}
 	form := map[string]any{"type": kind + "Reply", "term": number(term)}
 	if grant.Bool() {
@@ -176,8 +179,8 @@ func replyForm(method string, request map[string]any, reply any) map[string]any 
 	return form
 }
 
-func ownForm(name string, value any) map[string]any {
-	text, _ := json.Marshal(value) // null if JSON cannot express it
+func customForm(name string, value any) map[string]any {
+	text, _ := json.Marshal(value) // null if the value isn't JSON-serializable
 	return map[string]any{name: json.RawMessage(text)}
 }
 

@@ -1,4 +1,4 @@
-"""Helpers that the endpoints under /v1/acl/ share: checking that ACLs are enabled, and storing changes."""
+"""Shared helpers for the /v1/acl/ endpoints, which check that ACLs are enabled and store changes."""
 
 from __future__ import annotations
 
@@ -7,52 +7,57 @@ from collections.abc import Generator, Mapping
 from typing import Any, Final
 
 from raftsim.http.errors import HttpError, multierror
-from raftsim.http.node_requests import Newer
+from raftsim.http.node_requests import WithFallback
 from raftsim.http.params import check_region
 from raftsim.http.request_response import HttpRequest, HttpResponse
-from raftsim.http.server_interface import AclFacts, ServerInfo
+from raftsim.http.server_interface import AclInfo, ServerInfo
 from raftsim.machine import acl_machine
 from raftsim.machine.acl_commands import add_command, create_command
 from raftsim.machine.acl_records import Token
 from raftsim.server.requests import Command, Outcome, Query, Request
 
-STORED_OBJECTS: Final = Query(("acl-policies",))  # where objects without an effect are stored, too
+# Objects that have no effect in raftsim are stored alongside the policies.
+STORED_OBJECTS: Final = Query(("acl-policies",))
 
 
-def require_acl(request: HttpRequest, facts: ServerInfo) -> AclFacts:
-    """Call it after all other checks of the request. Raises HttpError 400 if ACLs are off."""
-    check_region(request.query, facts)
-    if facts.acl is None:
+def require_acl(request: HttpRequest, info: ServerInfo) -> AclInfo:
+    """Return the server's ACL settings, or raise HttpError 400 if ACLs are disabled.
+
+    Call this after all other validation of the request.
+    """
+    check_region(request.query, info)
+    if info.acl is None:
         raise HttpError(400, "ACL support disabled")
-    return facts.acl
+    return info.acl
 
 
-def invalid(what: str, problem: str) -> HttpError:
-    """The error for an invalid `what` (token or policy), in the format of Go's multierror, which Nomad uses."""
-    return HttpError(400, f"{what} 0 invalid: {multierror(problem)}")
+def invalid(kind: str, problem: str) -> HttpError:
+    """Return the error for an invalid token, policy, or role, in the Go multierror format that Nomad uses."""
+    return HttpError(400, f"{kind} 0 invalid: {multierror(problem)}")
 
 
-def store(token: Token) -> Generator[Request | Newer, Outcome, dict[str, Any]]:
-    """Store a new token. Returns the result of the command. Raises HttpError if the token was not stored."""
-    older = Command(create_command(token))
-    stored: dict[str, Any] = (yield Newer(Command(add_command(token)), older)).value
-    if stored["result"] == acl_machine.FULL:
-        # The leader removes expired tokens late, or never if leaders change often. This makes room for the new one.
-        stored = (yield older).value
-    if stored["result"] == acl_machine.TAKEN:
-        raise HttpError(400, "another token has this accessor or this secret; nothing was done")
-    if stored["result"] == acl_machine.FULL:
-        raise HttpError(400, f"there are {acl_machine.MAX_TOKENS} tokens, as many as there may be")
-    return stored
+def store(token: Token) -> Generator[Request | WithFallback, Outcome, dict[str, Any]]:
+    """Store a new token and return the command's result. Raises HttpError if the token wasn't stored."""
+    older_command = Command(create_command(token))
+    result: dict[str, Any] = (yield WithFallback(Command(add_command(token)), older_command)).value
+    if result["result"] == acl_machine.FULL:
+        # The leader removes expired tokens after a delay, or never if leadership changes often. The older command
+        # removes them itself, which frees up space for the new token.
+        result = (yield older_command).value
+    if result["result"] == acl_machine.TAKEN:
+        raise HttpError(400, "another token already uses this accessor ID or secret ID; nothing was changed")
+    if result["result"] == acl_machine.FULL:
+        raise HttpError(400, f"can't create token: the limit of {acl_machine.MAX_TOKENS} tokens has been reached")
+    return result
 
 
-def policies_changed(done: Mapping[str, Any]) -> HttpResponse:
-    """The response for the result of a command that changes policies. Raises HttpError if there was no room."""
-    if done["result"] == acl_machine.FULL:
-        raise HttpError(400, f"there are {acl_machine.MAX_POLICIES} policies and roles, as many as there may be")
-    return HttpResponse(200, {"X-Nomad-Index": str(done["index"])})
+def policy_change_response(result: Mapping[str, Any]) -> HttpResponse:
+    """Return the response for a command that changes policies. Raises HttpError if the policy limit was reached."""
+    if result["result"] == acl_machine.FULL:
+        raise HttpError(400, f"the limit of {acl_machine.MAX_POLICIES} policies and roles has been reached")
+    return HttpResponse(200, {"X-Nomad-Index": str(result["index"])})
 
 
 def object_id(kind: str, name: str = "") -> str:
-    """The id under which an object is stored: the same on all servers, and another one for each kind and name."""
+    """Return the ID under which an object is stored. It's unique to the kind and name, and the same on every server."""
     return str(uuid.uuid5(uuid.NAMESPACE_OID, f"{kind}/{name}"))

@@ -1,4 +1,4 @@
-"""Parses and validates the body of a request that creates or updates an ACL token."""
+"""Parse and validate the body of a request to create or update an ACL token."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from typing import Any, Final
 from raftsim.http.endpoints import acl_json
 from raftsim.http.endpoints.acl_common import invalid
 from raftsim.http.errors import HttpError
-from raftsim.http.go_json import check_fields, check_texts, decode_body, duration_ns, kind
+from raftsim.http.go_json import check_fields, check_strings, decode_body, duration_ns, kind
 from raftsim.http.go_values import duration
 from raftsim.http.request_response import HttpRequest
-from raftsim.http.server_interface import AclFacts, ServerInfo
+from raftsim.http.server_interface import AclInfo, ServerInfo
 from raftsim.machine import acl_commands, acl_roles
-from raftsim.machine.acl_commands import MAX_POLICIES_OF_TOKEN, is_uuid
+from raftsim.machine.acl_commands import MAX_POLICIES_PER_TOKEN, is_uuid
 from raftsim.machine.acl_records import CLIENT, MANAGEMENT, Token
 from raftsim.machine.acl_roles import Role
 
 _TOKEN_TYPE: Final = "structs.ACLToken"
-_KINDS: Final = {  # of the fields of a body, in lower case as they are read
+_KINDS: Final = {  # the JSON type of each field, keyed by lowercase name
     "accessorid": "string",
     "secretid": "string",
     "name": "string",
@@ -32,59 +32,63 @@ _KINDS: Final = {  # of the fields of a body, in lower case as they are read
 
 
 def token_body(request: HttpRequest) -> Mapping[str, Any]:
-    """The fields of the body by lower-case name, with checked JSON types. Raises HttpError."""
+    """Return the body's fields, keyed by lowercase name. Raises HttpError if a field has the wrong JSON type."""
     body = decode_body(request, _TOKEN_TYPE)
     check_fields(body, _TOKEN_TYPE, **_KINDS)
-    check_texts(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
+    check_strings(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
     return {**body, "policies": acl_roles.stored_policies(body.get("policies") or [])}
 
 
-def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[str, Any]:
-    """`body` with its roles among its policies, as they are stored. Raises HttpError if one is not in `known`."""
+def with_role_links(body: Mapping[str, Any], existing_roles: Mapping[str, Role]) -> Mapping[str, Any]:
+    """Return `body` with its roles added to its policies, which is how role links are stored.
+
+    Raises HttpError if a role isn't in `existing_roles`.
+    """
     policies = list(body.get("policies") or [])
-    for given in body["roles"]:
-        link = {name.lower(): value for name, value in given.items()} if isinstance(given, dict) else {}
+    for entry in body["roles"]:
+        link = {name.lower(): value for name, value in entry.items()} if isinstance(entry, dict) else {}
         id = link.get("id")
         name = link.get("name")
         if id:
-            role_ids = [role.id for role in known.values() if role.id == id]
+            role_ids = [role.id for role in existing_roles.values() if role.id == id]
         else:
-            role_ids = [role.id for role in known.values() if role.name == name]
+            role_ids = [role.id for role in existing_roles.values() if role.name == name]
         if not role_ids:
             raise HttpError(400, f"cannot find role {id or name or ''}")
         policies.append(acl_roles.policy_name(role_ids[0]))
     return {**body, "policies": policies}
 
 
-def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Token:
-    """The token that `body` describes, with a new accessor and secret. Only a client token may have own ones in `body`.
+def new_token(acl: AclInfo, info: ServerInfo, body: Mapping[str, Any]) -> Token:
+    """Build the token that `body` describes.
 
-    Raises HttpError if it is invalid.
+    The accessor ID and secret are generated unless `body` supplies them, which is allowed only for client tokens.
+    Raises HttpError if the token is invalid.
     """
     accessor = (body.get("accessorid") or "").lower()
     secret = (body.get("secretid") or "").lower()
     if not accessor:
         if secret:
-            raise invalid("token", "a secret ID needs an accessor ID")
-        accessor, secret = facts.new_id(), facts.new_id()
+            raise invalid("token", "a secret ID requires an accessor ID")
+        accessor, secret = info.new_id(), info.new_id()
     elif body.get("type") != CLIENT:
-        raise invalid("token", "only a client token can be created with its own ids")
+        raise invalid("token", "only client tokens can be created with a custom accessor ID and secret ID")
     elif not (is_uuid(accessor) and is_uuid(secret)):
         raise invalid("token", "accessor ID and secret ID must be UUIDs")
-    return _token(acl, facts.wall_ns(), body, accessor, secret)
+    return _token(acl, info.wall_ns(), body, accessor, secret)
 
 
 def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
-    """Raise HttpError if `body` changes the secret or the expiry of the token `old`. Missing fields keep them."""
+    """Raise HttpError if `body` changes the secret or expiration of the token `old`. Omitted fields are unchanged."""
     if (body.get("secretid") or old["secret"]).lower() != old["secret"]:
         raise invalid("token", "cannot update secret ID")
     if _ttl(body) not in (0, old["ttl_ns"]):
         raise invalid("token", "cannot update expiration TTL")
-    if _time(body) not in (0, _time({"expirationtime": acl_json.time(old["expires_ns"])})):
+    if _time(body) not in (0, _time({"expirationtime": acl_json.format_time(old["expires_ns"])})):
         raise invalid("token", "cannot update expiration time")
 
 
-def _token(acl: AclFacts, now_ns: int, body: Mapping[str, Any], accessor: str, secret: str) -> Token:
+def _token(acl: AclInfo, now_ns: int, body: Mapping[str, Any], accessor: str, secret: str) -> Token:
     name, type, policies, is_global = token_attributes(body)
     ttl_ns = _ttl(body)
     expires_ns = _time(body)
@@ -108,7 +112,7 @@ def _token(acl: AclFacts, now_ns: int, body: Mapping[str, Any], accessor: str, s
 
 
 def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...], bool]:
-    """Name, type, policies, and whether the token is global. Raises HttpError if they are invalid."""
+    """Return the token's name, type, policies, and global flag. Raises HttpError if any of them is invalid."""
     name = body.get("name") or ""
     type = body.get("type") or ""
     policies = tuple(dict.fromkeys(body.get("policies") or []))
@@ -120,21 +124,21 @@ def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...]
         raise invalid("token", "management token cannot be associated with policies or roles")
     if type not in (CLIENT, MANAGEMENT):
         raise invalid("token", "token type must be client or management")
-    if len(policies) > MAX_POLICIES_OF_TOKEN:
-        raise invalid("token", f"a token has at most {MAX_POLICIES_OF_TOKEN} policies")
+    if len(policies) > MAX_POLICIES_PER_TOKEN:
+        raise invalid("token", f"a token can have at most {MAX_POLICIES_PER_TOKEN} policies")
     return name, type, policies, bool(body.get("global"))
 
 
 def _ttl(body: Mapping[str, Any]) -> int:
-    """Nanoseconds, given as a number or as a text with units."""
-    given = body.get("expirationttl") or 0
-    if isinstance(given, str):
-        given = duration_ns(given)
-    if not isinstance(given, int | float) or given != int(given):
-        raise HttpError(400, f"json: cannot unmarshal {kind(given)} into Go struct field {_TOKEN_TYPE}.ExpirationTTL")
-    if given < 0:
-        raise invalid("token", f"token expiration TTL '{duration(int(given))}' should not be negative")
-    return int(given)
+    """Return the TTL in nanoseconds. The body may specify it as a number or as a duration string."""
+    ttl = body.get("expirationttl") or 0
+    if isinstance(ttl, str):
+        ttl = duration_ns(ttl)
+    if not isinstance(ttl, int | float) or ttl != int(ttl):
+        raise HttpError(400, f"json: cannot unmarshal {kind(ttl)} into Go struct field {_TOKEN_TYPE}.ExpirationTTL")
+    if ttl < 0:
+        raise invalid("token", f"token expiration TTL '{duration(int(ttl))}' should not be negative")
+    return int(ttl)
 
 
 def _time(body: Mapping[str, Any]) -> int:
@@ -142,9 +146,9 @@ def _time(body: Mapping[str, Any]) -> int:
     if not text:
         return 0
     try:
-        at = datetime.fromisoformat(text)
-        if at.tzinfo is None:
+        timestamp = datetime.fromisoformat(text)
+        if timestamp.tzinfo is None:
             raise ValueError
-        return int(at.timestamp()) * 10**9 + at.microsecond * 1000
+        return int(timestamp.timestamp()) * 10**9 + timestamp.microsecond * 1000
     except (ValueError, OverflowError):
-        raise HttpError(400, f'parsing time "{text[:40]}": it is no time in RFC 3339') from None
+        raise HttpError(400, f'parsing time "{text[:40]}": not a valid RFC 3339 timestamp') from None

@@ -1,7 +1,7 @@
-"""/ui/: serves `cluster.html`, a read-only page that shows the cluster and its variables.
+"""Handle /ui/ by serving `cluster.html`, a read-only page that shows the cluster and its variables.
 
-The page queries the API with the token that the user enters. Other sites can't frame it, and it loads nothing from
-them.
+The page queries the API using the token that the user enters. It loads nothing from other sites, and they can't embed
+it in a frame.
 """
 
 from __future__ import annotations
@@ -16,18 +16,18 @@ from raftsim.http.server_interface import ServerInfo
 
 
 def page(_request: HttpRequest, _facts: ServerInfo) -> HttpResponse:
-    """The same page for all paths below /ui/, because Nomad's command prints links to many of them."""
-    text, policy = _page()
-    return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, text)
+    """Serve the same page for every path under /ui/, because the Nomad CLI prints links to many different paths."""
+    html, policy = _page()
+    return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, html)
 
 
 @cache
 def _page() -> tuple[bytes, str]:
-    """The page, and a policy that allows only its own script and style."""
-    text = Path(__file__).with_name("cluster.html").read_bytes()
-    sums = {}
+    """Return the page and a content security policy that allows only the page's own script and style."""
+    html = Path(__file__).with_name("cluster.html").read_bytes()
+    hash_directives = {}
     for tag in ("script", "style"):
-        inner = text.partition(f"<{tag}>".encode())[2].partition(f"</{tag}>".encode())[0]
-        sums[tag] = f"{tag}-src 'sha256-{b64encode(sha256(inner).digest()).decode()}'"
-    others = "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
-    return text, f"default-src 'none'; {sums['script']}; {sums['style']}; {others}"
+        inner = html.partition(f"<{tag}>".encode())[2].partition(f"</{tag}>".encode())[0]
+        hash_directives[tag] = f"{tag}-src 'sha256-{b64encode(sha256(inner).digest()).decode()}'"
+    other_directives = "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+    return html, f"default-src 'none'; {hash_directives['script']}; {hash_directives['style']}; {other_directives}"

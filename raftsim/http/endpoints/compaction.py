@@ -1,4 +1,4 @@
-"""/v1/raftsim/compaction: reads and changes the thresholds for taking a snapshot."""
+"""Handle /v1/raftsim/compaction, which reads and changes the thresholds for taking a snapshot."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from typing import Final
 
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
-from raftsim.http.node_requests import Attempt, Steps, asks
-from raftsim.http.outcome_errors import failure
+from raftsim.http.node_requests import Attempt, Steps, node_handler
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import INVALID, OK, SetCompaction
@@ -16,24 +16,24 @@ from raftsim.server.requests import INVALID, OK, SetCompaction
 _POLICY: Final = tuple(field.name for field in fields(SetCompaction))
 
 
-@asks
-def compaction(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """The thresholds for snapshots. PUT changes the given ones until the server restarts."""
+@node_handler
+def compaction(request: HttpRequest, info: ServerInfo) -> Steps:
+    """Respond with the snapshot thresholds. PUT overrides the specified thresholds until the server restarts."""
     if request.method == "GET":
-        return json_response(request, facts.node.status()["compaction"])
+        return json_response(request, info.node.status()["compaction"])
     outcome = yield Attempt(_policy(request))
     if outcome.kind == OK:
         return json_response(request, outcome.value)
     if outcome.reason == INVALID:
         raise HttpError(400, outcome.detail)
-    return failure(outcome)
+    return failure_response(outcome)
 
 
 def _policy(request: HttpRequest) -> SetCompaction:
-    given = decode_body(request, "raftsim.Compaction")
-    for name, value in given.items():
+    settings = decode_body(request, "raftsim.Compaction")
+    for name, value in settings.items():
         if name not in _POLICY:
-            raise HttpError(400, f'"{name}" is no part of the policy: {", ".join(_POLICY)}')
+            raise HttpError(400, f'unknown compaction setting "{name}" (expected one of {", ".join(_POLICY)})')
         if type(value) is not float or not value.is_integer():
-            raise HttpError(400, f'"{name}" must be a whole number')
-    return SetCompaction(**{name: int(value) for name, value in given.items()})
+            raise HttpError(400, f'"{name}" must be an integer')
+    return SetCompaction(**{name: int(value) for name, value in settings.items()})

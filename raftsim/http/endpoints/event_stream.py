@@ -1,6 +1,6 @@
-"""/v1/event/stream: streams the changes to this server's state machine, one JSON line per log entry.
+"""Handle /v1/event/stream, which streams changes to this server's state machine as one JSON line per log entry.
 
-A client sees the changes of a variable only if its token may list it.
+A client sees changes to a variable only if its token is allowed to list that variable.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ from collections.abc import AsyncGenerator, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from raftsim.http.endpoints.acl_json import shown_role, whole, whole_policy
-from raftsim.http.endpoints.stream_common import Heartbeat, Rights
+from raftsim.http.endpoints.acl_json import render_policy, render_role, render_token
+from raftsim.http.endpoints.stream_common import Heartbeat, PermissionWatcher
 from raftsim.http.endpoints.variable_json import encode_variables
 from raftsim.http.errors import HttpError
 from raftsim.http.go_values import MAX_UINT64, parse_int, quote
@@ -23,58 +23,59 @@ from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import LIST
 from raftsim.machine.base import Change
 from raftsim.machine.variables import TOPIC as VARIABLES
-from raftsim.server.change_events import ANY, AT_ONCE, Batch, Gap, Wanted
+from raftsim.server.change_events import ANY, BATCHES_PER_READ, Batch, EventFilter, Gap
 
 HEARTBEAT_S: Final = 30.0
 HEARTBEAT: Final = b"{}\n"
 
 
-def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
-    """The stream ends if the client is too slow or has missed changes, and if the rights of its token have changed.
+def event_stream(request: HttpRequest, info: ServerInfo) -> Streamed:
+    """Start an event stream.
 
-    The client must then send a new request.
+    The stream ends if the client is too slow, if it has missed changes, or if its token's permissions change. The
+    client must then reconnect.
     """
     index = _index(request.query.first("index") or "0")
-    wanted = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
-    check_region(request.query, facts)
+    subscription = EventFilter(_topics(request.query.get("topic", [])), namespace(request.query))
+    check_region(request.query, info)
     headers = {"Content-Type": JSON, "Cache-Control": "no-cache"}
-    return Streamed(_event_lines(request, facts, wanted, index), headers=headers, endless=True)
+    return Streamed(_event_lines(request, info, subscription, index), headers=headers, endless=True)
 
 
 def _index(text: str) -> int:
-    """Parses a signed number, as Go's Atoi does. A negative one becomes a uint64, as by Go's conversion."""
+    """Parse a signed integer like Go's Atoi. Negative values wrap around, as in Go's conversion to uint64."""
     index = parse_int(text, bits=64)
     if isinstance(index, str):
         raise HttpError(400, f"Unable to parse index: strconv.Atoi: parsing {quote(text)}: {index}")
     return index & MAX_UINT64
 
 
-def _topics(texts: list[str]) -> dict[str, frozenset[str]]:
-    """Keys by topic, from texts `Topic` or `Topic:key`. No texts: all keys of all topics."""
+def _topics(specs: list[str]) -> dict[str, frozenset[str]]:
+    """Parse `Topic` or `Topic:key` strings into a set of keys for each topic. An empty list selects everything."""
     topics: dict[str, frozenset[str]] = {}
-    for text in texts or [ANY]:
-        topic, *keys = text.split(":")
+    for spec in specs or [ANY]:
+        topic, *keys = spec.split(":")
         if len(keys) > 1:
             raise HttpError(
-                400, f"Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: {text}"
+                400, f"Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: {spec}"
             )
         topics[topic] = topics.get(topic, frozenset()) | frozenset(keys or [ANY])
     return topics
 
 
 async def _event_lines(
-    request: HttpRequest, facts: ServerInfo, wanted: Wanted, index: int
+    request: HttpRequest, info: ServerInfo, subscription: EventFilter, index: int
 ) -> AsyncGenerator[bytes, None]:
-    access = request.access  # set by now: the stream begins after the authorization
-    news = asyncio.Event()
-    follower = facts.events.follow(wanted, index, news.set)
-    rights = Rights(facts, access, news.set)
+    access = request.access  # already set, because the stream starts after authorization
+    wakeup = asyncio.Event()
+    follower = info.events.follow(subscription, index, wakeup.set)
+    permissions = PermissionWatcher(info, access, wakeup.set)
     heartbeat = Heartbeat(HEARTBEAT_S)
     try:
         yield HEARTBEAT
         while True:
-            news.clear()
-            if rights.changed():
+            wakeup.clear()
+            if permissions.changed():
                 return
             batches = follower.take()
             visible = (_visible(batch, access) for batch in batches)
@@ -84,9 +85,9 @@ async def _event_lines(
             if lines:
                 yield b"".join(lines)
             elif batches:
-                await asyncio.sleep(0)  # other tasks get their turn
+                await asyncio.sleep(0)  # let other tasks run
             else:
-                await heartbeat.wait(news)
+                await heartbeat.wait(wakeup)
     except Gap:
         return
     finally:
@@ -94,7 +95,7 @@ async def _event_lines(
 
 
 def _visible(batch: Batch, access: Access) -> Batch | None:
-    """The batch without the variables that the token may not list; None if nothing is left."""
+    """Return the batch without the variables that the token can't list, or None if nothing is left."""
     if access.management:
         return batch
     changes = [
@@ -107,9 +108,13 @@ def _visible(batch: Batch, access: Access) -> Batch | None:
     return Batch(batch.index, changes) if changes else None
 
 
-@lru_cache(maxsize=2 * AT_ONCE)  # all followers are at about the same position
+@lru_cache(maxsize=2 * BATCHES_PER_READ)  # all subscribers are at roughly the same position
 def _line(batch: Batch, *, locks: bool) -> bytes:
-    """`locks`: with the locks of variables. Their ids are secrets: a client with the id holds the lock."""
+    """Encode a batch as a JSON line.
+
+    Variable locks are included only if `locks` is true. Lock IDs are secret, because any client that knows the ID holds
+    the lock.
+    """
     events = [_event(change, locks=locks) for change in batch.changes]
     return encode_variables({"Events": events, "Index": batch.index}) + b"\n"
 
@@ -128,11 +133,11 @@ def _event(change: Change, *, locks: bool) -> dict[str, Any]:
 
 def _payload(change: Change, *, locks: bool) -> Mapping[str, Any]:
     if change.topic == TOKENS:
-        return {TOKENS: whole(change.payload[TOKENS], {})}
+        return {TOKENS: render_token(change.payload[TOKENS], {})}
     if change.topic == POLICIES:
-        return {POLICIES: whole_policy(change.payload[POLICIES]) | {"RulesJSON": None}}
+        return {POLICIES: render_policy(change.payload[POLICIES]) | {"RulesJSON": None}}
     if change.topic == ROLES:
-        return {ROLES: shown_role(change.payload[ROLES])}
+        return {ROLES: render_role(change.payload[ROLES])}
     return change.payload if locks else _without_lock(change.payload)
 
 

@@ -1,4 +1,4 @@
-"""/v1/raftsim/fault and /v1/raftsim/fault/link: injects faults into a server that was started with `-faults`."""
+"""Handle /v1/raftsim/fault and /v1/raftsim/fault/link, which inject faults into a server started with `-faults`."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ if TYPE_CHECKING:
     from raftsim.network.faults import Faults
 
 
-def link_fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
-    """GET: the blocked peers and the number of dropped messages. PUT replaces the set of blocked peers."""
-    faults = _allowed_faults(request, facts).links
+def link_fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
+    """Report the blocked peers and the number of dropped messages. PUT replaces the set of blocked peers first."""
+    faults = _allowed_faults(request, info).links
     if request.method == "PUT":
         faults.block(_peer_ids(request))
     return json_response(request, {"blocked": sorted(faults.blocked), "dropped": faults.dropped})
 
 
-def fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
-    """GET: the effects of the injected faults so far. PUT changes the faults."""
-    faults = _allowed_faults(request, facts)
+def fault(request: HttpRequest, info: ServerInfo) -> HttpResponse:
+    """Report the effects of the injected faults so far. PUT changes the faults first."""
+    faults = _allowed_faults(request, info)
     if request.method == "PUT":
         try:
             faults.change(decode_body(request, "raftsim.Fault"))
@@ -32,18 +32,18 @@ def fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
     return json_response(request, faults.report())
 
 
-def _allowed_faults(request: HttpRequest, facts: ServerInfo) -> Faults:
-    if facts.faults is None:
+def _allowed_faults(request: HttpRequest, info: ServerInfo) -> Faults:
+    if info.faults is None:
         raise HttpError(403, "this server was started without -faults")
     if not is_loopback(request.remote):
-        raise HttpError(403, "faults can be injected from the machine of this server only")
-    return facts.faults
+        raise HttpError(403, "faults can only be injected from the host that this server runs on")
+    return info.faults
 
 
 def _peer_ids(request: HttpRequest) -> list[str]:
     ids = decode_body(request, "raftsim.LinkFault").get("block")
     if not isinstance(ids, list) or not all(isinstance(id, str) for id in ids):
-        raise HttpError(400, '"block" must be a list of server ids')
+        raise HttpError(400, '"block" must be a list of server IDs')
     return ids
 
 

@@ -1,4 +1,4 @@
-"""/v1/agent/monitor: streams the log of this server or another one, until the token's permissions change."""
+"""Handle /v1/agent/monitor, which streams any server's log until the token's permissions change."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from contextlib import aclosing, closing, suppress
 from typing import Any, Final
 
 from raftsim.http import request_response
-from raftsim.http.endpoints.stream_common import Rights
+from raftsim.http.endpoints.stream_common import PermissionWatcher
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import encode
 from raftsim.http.go_values import parse_bool, quote
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.query import Query
 from raftsim.http.request_response import JSON, HttpRequest, HttpResponse, ResponseHead, Streamed
 from raftsim.http.server_interface import ServerInfo
@@ -25,15 +25,19 @@ from raftsim.server.failure_detector import LEFT
 from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
 
 LOGGER: Final = logging.getLogger("raftsim.http")
-FRAME_BYTES: Final = 1024  # of lines
+FRAME_BYTES: Final = 1024  # the most log text in a single frame
 _HEARTBEAT: Final = b"{}"
-_HEARTBEAT_WINDOWS: Final = 5  # one every second
+_HEARTBEAT_WINDOWS: Final = 5  # one heartbeat per second
 
-Windows = AsyncGenerator[bytes, None]  # the lines of each WINDOW_S, perhaps none
+Windows = AsyncGenerator[bytes, None]  # yields the lines logged in each WINDOW_S interval, which may be empty
 
 
-def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_response.BackgroundResponse:
-    """Accepts any method. Sends `plain` lines, or JSON objects with lines in base64, without separators."""
+def monitor(request: HttpRequest, info: ServerInfo) -> Streamed | request_response.BackgroundResponse:
+    """Stream a log. Any HTTP method is accepted.
+
+    With `plain`, lines are sent as is. Otherwise, they're base64-encoded and sent in JSON objects with no separator
+    between them.
+    """
     query = request.query
     level = (query.first("log_level") or "INFO").upper()
     if level not in LEVELS:
@@ -41,21 +45,23 @@ def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_respo
     as_json = _flag(query.first("log_json"), "log json")
     plain = _flag(query.first("plain"), "plain")
     location = _flag(query.first("log_include_location"), "log_include_location")
-    other = _other_server(query, facts)
-    laid_out = _lines if plain else _frames
+    remote_address = _other_server(query, info)
+    encode_stream = _lines if plain else _frames
     headers = {"Content-Type": "text/plain" if plain else JSON}
-    if other:
-        windows = _while_allowed(request, facts, facts.follow_log_of(other, level, as_json=as_json, location=location))
+    if remote_address:
+        windows = _while_allowed(
+            request, info, info.follow_log_of(remote_address, level, as_json=as_json, location=location)
+        )
         return request_response.BackgroundResponse(
-            lambda _: _relayed(other, windows, laid_out, headers), stale=True, endless=True
+            lambda _: _relay(remote_address, windows, encode_stream, headers), stale=True, endless=True
         )
 
     def follow() -> LogTap:
-        tap = facts.follow_log(level, as_json=as_json, location=location)
-        LOGGER.debug("the log is followed: address=%s level=%s", request.remote, level)
+        tap = info.follow_log(level, as_json=as_json, location=location)
+        LOGGER.debug("streaming logs to a client: address=%s level=%s", request.remote, level)
         return tap
 
-    return Streamed(laid_out(_while_allowed(request, facts, _own(follow))), headers=headers, endless=True)
+    return Streamed(encode_stream(_while_allowed(request, info, _local_windows(follow))), headers=headers, endless=True)
 
 
 def _flag(text: str, name: str) -> bool:
@@ -65,8 +71,11 @@ def _flag(text: str, name: str) -> bool:
     return flag
 
 
-def _other_server(query: Query, facts: ServerInfo) -> str:
-    """The address of the server in the query, "" for this one. There are no client nodes."""
+def _other_server(query: Query, info: ServerInfo) -> str:
+    """Return the address of the server that the query selects, or "" if it selects this server.
+
+    Any `node_id` is an error, because raftsim has no client nodes.
+    """
     node, server = query.first("node_id"), query.first("server_id")
     if node and server:
         raise HttpError(400, "Cannot target node and server simultaneously")
@@ -74,56 +83,56 @@ def _other_server(query: Query, facts: ServerInfo) -> str:
         raise HttpError(400, f"Unknown node {node}")
     if not server:
         return ""
-    status = facts.node.status()
+    status = info.node.status()
     if server == "leader":
         if not status["leader"]:
             raise HttpError(500, "No cluster leader")
         server = status["leader"]
-    known: dict[str, dict[str, Any]] = {}  # by name and by ID
-    for member in facts.node.members():
+    members: dict[str, dict[str, Any]] = {}  # keyed by both name and ID
+    for member in info.node.members():
         if member["status"] != LEFT:
-            known[member["name"]] = member
-            known[member["id"]] = member
-    if server not in known:
+            members[member["name"]] = member
+            members[member["id"]] = member
+    if server not in members:
         raise HttpError(400, f"unknown Nomad server {server}")
-    address: str = known[server]["address"]
-    return "" if known[server]["id"] == status["id"] else address
+    address: str = members[server]["address"]
+    return "" if members[server]["id"] == status["id"] else address
 
 
-async def _while_allowed(request: HttpRequest, facts: ServerInfo, windows: Windows) -> Windows:
-    with closing(Rights(facts, request.access, lambda: None)) as rights, suppress(Gap):
+async def _while_allowed(request: HttpRequest, info: ServerInfo, windows: Windows) -> Windows:
+    with closing(PermissionWatcher(info, request.access, lambda: None)) as permissions, suppress(Gap):
         async with aclosing(windows):
             async for text in windows:
-                if rights.changed():
+                if permissions.changed():
                     return
                 yield text
 
 
-async def _own(follow: Callable[[], LogTap]) -> Windows:
+async def _local_windows(follow: Callable[[], LogTap]) -> Windows:
     with closing(follow()) as tap:
         while True:
             await asyncio.sleep(WINDOW_S)
             yield tap.take()
 
 
-async def _relayed(
-    address: str, windows: Windows, laid_out: Callable[[Windows], Windows], headers: dict[str, str]
+async def _relay(
+    address: str, windows: Windows, encode_stream: Callable[[Windows], Windows], headers: dict[str, str]
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
-    """The log of the server at `address`, or an error if it cannot be reached."""
-    async with aclosing(laid_out(windows)) as pieces:
+    """Relay the log of the server at `address`, or yield an error if that server is unreachable."""
+    async with aclosing(encode_stream(windows)) as chunks:
         try:
             await anext(windows)
         except OSError:
-            yield failure(Outcome(REFUSED, reason=UNREACHABLE, detail=address))
+            yield failure_response(Outcome(REFUSED, reason=UNREACHABLE, detail=address))
             return
         except ProtocolViolation as error:
             raise HttpError(500, f"rpc error: {error}") from None
         yield ResponseHead(headers)
         try:
-            async for piece in pieces:
-                yield piece
+            async for chunk in chunks:
+                yield chunk
         except (OSError, ProtocolViolation) as error:
-            LOGGER.info("the log of %s ends: %s", address, error or "nothing comes any more")
+            LOGGER.info("log stream from %s ended: %s", address, str(error) or "timed out waiting for data")
 
 
 async def _lines(windows: Windows) -> AsyncGenerator[bytes, None]:
@@ -146,5 +155,5 @@ async def _frames(windows: Windows) -> AsyncGenerator[bytes, None]:
 
 
 def _frame(text: bytes) -> bytes:
-    # Nomad's key is FileEvent. Earlier releases had File, which stays the last one.
+    # Nomad uses the key FileEvent. Earlier raftsim releases used File, so it's still sent, as the last key.
     return encode({"Data": base64.b64encode(text).decode(), "FileEvent": "log", "File": "log"}, sort_keys=False)

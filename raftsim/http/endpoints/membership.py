@@ -1,4 +1,7 @@
-"""/v1/raftsim/members: reads and changes the voters and non-voters. In Nomad, only the autopilot can change them."""
+"""Handle /v1/raftsim/members, which reads and changes the voters and non-voters.
+
+In Nomad, only autopilot can change them.
+"""
 
 from __future__ import annotations
 
@@ -6,8 +9,8 @@ from typing import Any, Final
 
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
-from raftsim.http.node_requests import Attempt, Steps, asks
-from raftsim.http.outcome_errors import failure, not_found
+from raftsim.http.node_requests import Attempt, Steps, node_handler
+from raftsim.http.outcome_errors import failure_response, not_found
 from raftsim.http.params import check_region, regional_params
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
@@ -17,47 +20,48 @@ from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.requests import OK, ChangeMembership, ReadMembership
 
-MAX_CHANGES: Final = 25  # in one request
+MAX_CHANGES: Final = 25  # per request
 _OPS: Final = {"voter": VOTER, "non-voter": LEARNER, "remove": REMOVE}
 _KEYS: Final = ("op", "id", "address")
 
 
-@asks
-def members(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """GET: the members. PUT: apply all changes in the body in one step, and respond when they are committed."""
+@node_handler
+def members(request: HttpRequest, info: ServerInfo) -> Steps:
+    """List the members, or with PUT, apply all the changes in the body atomically and respond once they commit."""
     if request.method == "GET":
-        stale = regional_params(request, facts).stale
+        stale = regional_params(request, info).stale
         return json_response(request, (yield ReadMembership(stale=stale)).value)
-    changes = _changes(request, facts)
-    check_region(request.query, facts)
+    changes = _changes(request, info)
+    check_region(request.query, info)
     outcome = yield Attempt(ChangeMembership(changes))
     if outcome.kind == OK:
         return HttpResponse()
     if outcome.reason == requests.INVALID:
-        raise HttpError(400, f"nothing was done: {outcome.detail}")
+        raise HttpError(400, f"nothing was changed: {outcome.detail}")
     if outcome.reason == requests.NOT_FOUND:
         raise HttpError(400, not_found(**outcome.detail))
-    return failure(outcome)
+    return failure_response(outcome)
 
 
-def _changes(request: HttpRequest, facts: ServerInfo) -> tuple[tuple[str, str, str], ...]:
-    given = decode_body(request, "raftsim.Changes").get("changes")
-    if not isinstance(given, list) or not 0 < len(given) <= MAX_CHANGES:
+def _changes(request: HttpRequest, info: ServerInfo) -> tuple[tuple[str, str, str], ...]:
+    changes = decode_body(request, "raftsim.Changes").get("changes")
+    if not isinstance(changes, list) or not 0 < len(changes) <= MAX_CHANGES:
         raise HttpError(400, f'"changes" must be a list of 1 to {MAX_CHANGES} objects')
-    return tuple(_change(number, item, facts.raft_protocol) for number, item in enumerate(given, 1))
+    return tuple(_change(number, item, info.raft_protocol) for number, item in enumerate(changes, 1))
 
 
-def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
+def _change(number: int, item: Any, raft_protocol: int) -> tuple[str, str, str]:
     if not isinstance(item, dict) or not item.keys() <= set(_KEYS):
-        raise HttpError(400, f"change {number}: it must be an object with {', '.join(_KEYS)}")
+        raise HttpError(400, f"change {number}: expected an object with the keys {', '.join(_KEYS)}")
     op, id, address = (item.get(key, "") for key in _KEYS)
     if not isinstance(op, str) or op not in _OPS:
         raise HttpError(400, f'change {number}: "op" must be one of {", ".join(_OPS)}')
     if not isinstance(id, str) or not isinstance(address, str) or not (id or address):
-        raise HttpError(400, f'change {number}: "id" or "address" must name the server')
-    is_address = dialect == 2 and not is_uuid(id)  # a UUID: a server with raft protocol 3
+        raise HttpError(400, f'change {number}: specify the server with "id" or "address"')
+    is_address = raft_protocol == 2 and not is_uuid(id)  # a UUID identifies a server that uses Raft protocol 3
     try:
-        if op != "remove":  # an earlier version may have added a server with a wrong address
+        # Don't validate removals, because an earlier release may have added a server with an invalid address.
+        if op != "remove":
             if address:
                 endpoint(address)
             if id and is_address:
@@ -66,6 +70,6 @@ def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
         raise HttpError(400, f"change {number}: {error}") from None
     if is_address:
         if id and address and id != address:
-            raise HttpError(400, f"change {number}: with raft_protocol 2 the id of a server is its address")
+            raise HttpError(400, f"change {number}: with raft_protocol 2, a server's ID must match its address")
         id = address = id or address
     return _OPS[op], id, address

@@ -1,7 +1,7 @@
-"""/v1/operator/autopilot/: the autopilot configuration and the health of the servers.
+"""Handle /v1/operator/autopilot/, which exposes the autopilot configuration and server health.
 
-Nomad writes the configuration, and each server in the health, with a special encoder: the keys have a fixed order,
-and the JSON is never indented.
+Nomad uses a custom encoder for the configuration and for each server in the health report. Their keys have a fixed
+order, and their JSON is never indented.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from raftsim import __version__
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, duration_ns, encode, is_pretty, json_response, kind, ordered_response
 from raftsim.http.go_values import duration
-from raftsim.http.node_requests import Attempt, Steps, asks
+from raftsim.http.node_requests import Attempt, Steps, node_handler
 from raftsim.http.nomad_version import semantic_version
 from raftsim.http.params import check_and_set, check_region, regional_params
 from raftsim.http.request_response import JSON, TEXT, HttpRequest, HttpResponse
@@ -22,7 +22,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.server.requests import Command, Query, ReadStatus
 
-_FIELDS: Final = {  # JSON key, in the order of the response: field of AutopilotConfig, type in Go
+_FIELDS: Final = {  # maps each JSON key, in response order, to its AutopilotConfig field and Go type
     "LastContactThreshold": ("last_contact_threshold_ns", "string"),
     "ServerStabilizationTime": ("server_stabilization_time_ns", "string"),
     "CleanupDeadServers": ("cleanup_dead_servers", "bool"),
@@ -36,36 +36,36 @@ _INDEXES: Final = {"CreateIndex": "create_index", "ModifyIndex": "modify_index"}
 _ZERO: Final[Mapping[str, Any]] = {"string": 0, "bool": False, "uint64": 0, "uint": 0}
 
 
-@asks
-def autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """GET: the configuration. PUT replaces all of it; keys that the body omits become false, zero or 0s."""
+@node_handler
+def autopilot(request: HttpRequest, info: ServerInfo) -> Steps:
+    """Read the configuration, or replace it with PUT. Keys omitted from the body are reset to false, 0, or 0s."""
     if request.method == "PUT":
-        return (yield from _set_autopilot(request, facts))
+        return (yield from _set_autopilot(request, info))
     _require_get(request)
-    params = regional_params(request, facts)
+    params = regional_params(request, info)
     config = (yield Query(("autopilot",), params.stale)).value
-    document = {key: _shown_value(config[field], type) for key, (field, type) in _FIELDS.items()}
+    document = {key: _render_value(config[field], type) for key, (field, type) in _FIELDS.items()}
     document |= {key: config[field] for key, field in _INDEXES.items()}
     return ordered_response(request, document)
 
 
-@asks
-def health(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """The health of the servers, from the leader; status 429 unless all are healthy."""
+@node_handler
+def health(request: HttpRequest, info: ServerInfo) -> Steps:
+    """Report server health as the leader sees it. The status is 429 unless every server is healthy."""
     _require_get(request)
-    regional_params(request, facts)
+    regional_params(request, info)
     leader = (yield ReadStatus(leader=True)).value
-    if not (leader["autopilot"] or {}).get("servers"):  # a linearizable read waits until a new leader is ready
+    if not (leader["autopilot"] or {}).get("servers"):  # Use a linearizable read to wait until a new leader is ready.
         yield Attempt(Query(("autopilot",)))
         leader = (yield ReadStatus(leader=True)).value
-    seen = leader["autopilot"]
+    report = leader["autopilot"]
     members = leader["configuration"]["servers"]
-    if not seen:  # a deposed leader has no health, and a new one has none before it is ready
-        seen = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
-    # With 429 Nomad sends JSON as text/plain, because it writes the status before the type.
-    status, type = (200, JSON) if seen["healthy"] else (429, TEXT)
-    body = _health(seen, {member["id"] for member in members if member["alive"]}, pretty=is_pretty(request))
-    return HttpResponse(status, {"Content-Type": type}, body, sniffed=status != 200)
+    if not report:  # neither a deposed leader nor a new leader that isn't ready has health data
+        report = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
+    # Nomad sends the 429 response as text/plain, because it writes the status before setting the content type.
+    status, content_type = (200, JSON) if report["healthy"] else (429, TEXT)
+    body = _health(report, {member["id"] for member in members if member["alive"]}, pretty=is_pretty(request))
+    return HttpResponse(status, {"Content-Type": content_type}, body, sniffed=status != 200)
 
 
 def _require_get(request: HttpRequest) -> None:
@@ -73,35 +73,35 @@ def _require_get(request: HttpRequest) -> None:
         raise HttpError(404, "Invalid method")
 
 
-def _set_autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
+def _set_autopilot(request: HttpRequest, info: ServerInfo) -> Steps:
     try:
         config = _autopilot_config(decode_body(request, "structs.AutopilotConfig"))
     except HttpError as error:
         raise HttpError(400, f"Error parsing autopilot config: {error.text}") from None
     cas = check_and_set(request.query)
-    check_region(request.query, facts)
+    check_region(request.query, info)
     return json_response(request, (yield Command(set_command(config, cas))).value["applied"])
 
 
 def _autopilot_config(body: Mapping[str, Any]) -> AutopilotConfig:
-    """Checks all JSON types first, then the values, as Go does."""
-    given = {key: (body.get(key.lower()), type) for key, (_, type) in _FIELDS.items()}
-    for key, (value, type) in given.items():
-        if value is not None and not _is_of(value, type):
+    """Parse the configuration. Like Go, check all the JSON types before checking any values."""
+    values = {key: (body.get(key.lower()), type) for key, (_, type) in _FIELDS.items()}
+    for key, (value, type) in values.items():
+        if value is not None and not _has_type(value, type):
             number = f" {value:g}" if kind(value) == "number" and type.startswith("uint") else ""
             raise HttpError(
                 400, f"json: cannot unmarshal {kind(value)}{number} into Go struct field .{key} of type {type}"
             )
-    return AutopilotConfig(**{_FIELDS[key][0]: _read(value, type) for key, (value, type) in given.items()})
+    return AutopilotConfig(**{_FIELDS[key][0]: _parse_value(value, type) for key, (value, type) in values.items()})
 
 
-def _is_of(value: Any, type: str) -> bool:
+def _has_type(value: Any, type: str) -> bool:
     if type.startswith("uint"):
         return isinstance(value, float) and value.is_integer() and 0 <= value < 1 << 64
     return kind(value) == type
 
 
-def _read(value: Any, type: str) -> Any:
+def _parse_value(value: Any, type: str) -> Any:
     if value is None or value == "":
         return _ZERO[type]
     if type == "string":
@@ -109,22 +109,26 @@ def _read(value: Any, type: str) -> Any:
     return int(value) if type.startswith("uint") else value
 
 
-def _shown_value(value: Any, type: str) -> Any:
+def _render_value(value: Any, type: str) -> Any:
     return duration(value) if type == "string" else value
 
 
-def _health(seen: Mapping[str, Any], alive: Collection[str], *, pretty: bool) -> bytes:
-    """`alive`: the ids of the members whose messages arrive. The autopilot counts a silent one as dead much later."""
-    leader = next((server["id"] for server in seen["servers"] if server["leader"]), "")
-    servers = [encode(_server(server, alive), sort_keys=False) for server in seen["servers"]]
+def _health(report: Mapping[str, Any], alive: Collection[str], *, pretty: bool) -> bytes:
+    """Encode the health report.
+
+    `alive` holds the IDs of the members that the leader is still hearing from. Autopilot takes much longer to declare a
+    silent member dead.
+    """
+    leader = next((server["id"] for server in report["servers"] if server["leader"]), "")
+    servers = [encode(_server(server, alive), sort_keys=False) for server in report["servers"]]
     document = {
-        "FailureTolerance": seen["failure_tolerance"],
-        "Healthy": seen["healthy"],
+        "FailureTolerance": report["failure_tolerance"],
+        "Healthy": report["healthy"],
         "Leader": leader,
         "Servers": [] if servers else None,
-        "Voters": seen["voters"],
+        "Voters": report["voters"],
     }
-    # The servers have their own encoding, so splice them into the empty list.
+    # The servers are encoded differently from the rest, so splice them into the empty list.
     if pretty:
         key = b'"Servers": '
         items = b"\n        " + b",\n        ".join(servers) + b"\n    "
@@ -142,7 +146,8 @@ def _server(server: Mapping[str, Any], alive: Collection[str]) -> dict[str, Any]
         "Name": server["name"] or "(unknown)",
         "Address": server["address"],
         "SerfStatus": "alive" if server["id"] in alive else "failed",
-        "Version": semantic_version(__version__),  # of this server: the leader's health has no versions
+        # Report this server's version, because the leader's health data doesn't include versions.
+        "Version": semantic_version(__version__),
         "Leader": server["leader"],
         "LastTerm": server["last_term"],
         "LastIndex": server["last_index"],

@@ -1,4 +1,4 @@
-"""Splits a sorted list into pages, according to `per_page` and `next_token`."""
+"""Split a sorted list into pages according to `per_page` and `next_token`."""
 
 from __future__ import annotations
 
@@ -17,18 +17,21 @@ def list_response(
     request: HttpRequest,
     items: Iterable[dict[str, Any] | None],
     params: ReadParams,
-    token_of: Callable[[dict[str, Any]], str],
+    page_token: Callable[[dict[str, Any]], str],
     headers: dict[str, str],
 ) -> SlicedResponse:
-    """The page that begins at `params.next_token`. `items` are sorted by token. None: it is not shown."""
+    """Respond with the page that starts at `params.next_token`.
+
+    `items` must be sorted by page token. Items that are None are skipped.
+    """
 
     def body() -> Slices[list[bytes]]:
-        listed = []
+        visible = []
         for item in items:
             if item is not None:
-                listed.append(item)
+                visible.append(item)
             yield
-        page, next_token = _page(listed, params, token_of)
+        page, next_token = _page(visible, params, page_token)
         if next_token:
             headers["X-Nomad-Nexttoken"] = next_token
         return (yield from list_in_slices(page, pretty=is_pretty(request)))
@@ -38,27 +41,27 @@ def list_response(
 
 
 def _page(
-    items: list[dict[str, Any]], params: ReadParams, token_of: Callable[[dict[str, Any]], str]
+    items: list[dict[str, Any]], params: ReadParams, page_token: Callable[[dict[str, Any]], str]
 ) -> tuple[list[dict[str, Any]], str]:
-    """The page, and the token of the next one. A page is found even if its first item was deleted."""
+    """Return the requested page and the next page's token. This works even if the page's first item was deleted."""
 
     def position(item: dict[str, Any]) -> tuple[int, str]:
-        return _position(token_of(item))
+        return _position(page_token(item))
 
     start = 0
-    wanted = _position(params.next_token)
+    start_position = _position(params.next_token)
     if params.next_token and items:
-        if position(items[0]) > position(items[-1]):  # descending
-            start = len(items) - bisect_right(items[::-1], wanted, key=position)
+        if position(items[0]) > position(items[-1]):  # descending order
+            start = len(items) - bisect_right(items[::-1], start_position, key=position)
         else:
-            start = bisect_left(items, wanted, key=position)
+            start = bisect_left(items, start_position, key=position)
     end = start + params.per_page if params.per_page > 0 else len(items)
-    next_token = token_of(items[end]) if end < len(items) else ""
+    next_token = page_token(items[end]) if end < len(items) else ""
     return items[start:end], next_token
 
 
 def _position(token: str) -> tuple[int, str]:
-    """The sort key of a page token `<index>.<id>` or `<id>`."""
+    """Return the sort key for a page token, which has the form `<index>.<id>` or `<id>`."""
     number, dot, rest = token.partition(".")
     index = parse_uint(number)
     return (index, rest) if dot and isinstance(index, int) else (0, token)

@@ -1,7 +1,7 @@
-"""/v1/operator/snapshot: saves the state of the cluster as an archive, and restores it from one.
+"""Handle /v1/operator/snapshot, which saves the cluster's state to an archive and restores it from one.
 
-An archive is never held in memory. It is saved to a temporary file first, because its digest is a header of the
-response. An uploaded archive is received and checked completely before the cluster gets any of it.
+Archives are never held in memory. A download is written to a temporary file first, because its digest goes in a
+response header. An upload is fully received and verified before any of it is sent to the cluster.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import BinaryIO, Final
 
 from raftsim.http.background_work import BackgroundWork
 from raftsim.http.errors import HttpError
-from raftsim.http.outcome_errors import failure
+from raftsim.http.outcome_errors import failure_response
 from raftsim.http.params import check_region, regional_params
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
@@ -24,101 +24,101 @@ from raftsim.server.storage.snapshot_archive import archived_state, check_archiv
 
 PATH: Final = "/v1/operator/snapshot"
 UPLOADS: Final = ("PUT", "POST")
-MAX_UPLOAD_BYTES: Final = MAX_BYTES + (4 << 20)  # a state that cannot be compressed, and the rest of the archive
+MAX_UPLOAD_BYTES: Final = MAX_BYTES + (4 << 20)  # enough for an incompressible state plus the rest of the archive
 _SNIFFED: Final = "application/x-gzip"
 _FAILED: Final = "failed to restore from snapshot: "
 
 
-def snapshot(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
+def snapshot(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
     if request.method == "GET":
-        return _save(request, facts)
-    return BackgroundResponse(lambda bulk: _received(request, facts, bulk))
+        return _save(request, info)
+    return BackgroundResponse(lambda work: _receive_and_restore(request, info, work))
 
 
-def _save(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
-    params = regional_params(request, facts)
+def _save(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
+    params = regional_params(request, info)
 
-    async def run(bulk: BackgroundWork) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
-        begun = False
+    async def run(work: BackgroundWork) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+        headers_sent = False
         try:
-            with bulk.file() as file:
-                opening = await _written(bulk, file, ReadState(params.stale), facts.wall_ns)
-                yield opening
-                if isinstance(opening, ResponseHead):
-                    begun = True
-                    with bulk.with_client():
-                        while piece := await bulk.off_loop(file.read, snapshot_archive.PIECE_BYTES):
-                            yield piece
+            with work.file() as file:
+                head = await _write_archive(work, file, ReadState(params.stale), info.wall_ns)
+                yield head
+                if isinstance(head, ResponseHead):
+                    headers_sent = True
+                    with work.with_client():
+                        while chunk := await work.off_loop(file.read, snapshot_archive.PIECE_BYTES):
+                            yield chunk
         except OSError as error:
-            if begun:
+            if headers_sent:
                 raise
             raise HttpError(500, f"Raft error when taking snapshot: {error}") from None
 
     return BackgroundResponse(run, params.stale)
 
 
-async def _written(
-    bulk: BackgroundWork, file: BinaryIO, request: ReadState, wall_ns: Callable[[], int]
+async def _write_archive(
+    work: BackgroundWork, file: BinaryIO, request: ReadState, wall_ns: Callable[[], int]
 ) -> HttpResponse | ResponseHead:
-    """Write the archive to `file`, and return the head of the response, or an error."""
-    outcome = await bulk.ask(request)
+    """Write the archive to `file`, and return the response headers or an error response."""
+    outcome = await work.ask(request)
     if outcome.kind != OK:
-        return failure(outcome)
-    taken: StateSnapshot = outcome.value
-    digest = await bulk.in_slices(snapshot_archive.write_archive(file, taken.meta, taken.parts, wall_ns()))
-    await bulk.off_loop(file.seek, 0)
+        return failure_response(outcome)
+    state: StateSnapshot = outcome.value
+    digest = await work.in_slices(snapshot_archive.write_archive(file, state.meta, state.parts, wall_ns()))
+    await work.off_loop(file.seek, 0)
     return ResponseHead({"Content-Type": _SNIFFED, "Digest": f"sha-256={base64.b64encode(digest).decode()}"})
 
 
-async def _received(
-    request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork
+async def _receive_and_restore(
+    request: HttpRequest, info: ServerInfo, work: BackgroundWork
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
-    """Receive the whole body into a file, and yield the response of its restore."""
+    """Save the entire request body to a file, restore from it, and yield the response."""
     try:
-        with bulk.file() as file:
+        with work.file() as file:
             if request.upload is None:
-                await bulk.off_loop(file.write, request.body)
+                await work.off_loop(file.write, request.body)
             else:
-                with bulk.with_client():
-                    async for piece in request.upload.pieces():
-                        await bulk.off_loop(file.write, piece)
-            answer = await _restore(request, facts, bulk, file)
+                with work.with_client():
+                    async for chunk in request.upload.pieces():
+                        await work.off_loop(file.write, chunk)
+            response = await _restore(request, info, work, file)
     except OSError as error:
-        answer = text_response(500, f"{_FAILED}{error}")
-    yield answer
+        response = text_response(500, f"{_FAILED}{error}")
+    yield response
 
 
-async def _restore(request: HttpRequest, facts: ServerInfo, bulk: BackgroundWork, file: BinaryIO) -> HttpResponse:
-    check_region(request.query, facts)
+async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork, file: BinaryIO) -> HttpResponse:
+    check_region(request.query, info)
     try:
-        meta, size = await bulk.in_slices(check_archive(file, MAX_BYTES))
+        meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
-        outcome = await _proposed(bulk, file)
+        outcome = await _propose_state(work, file)
     except ArchiveError as error:
-        leader = await bulk.ask(ReadMembership())  # Nomad reports a missing one before a bad archive
-        return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure(leader)
+        leader = await work.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
+        return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure_response(leader)
     if outcome.kind == OK:
         return HttpResponse()
     if outcome.reason == INVALID:
         return text_response(500, f"{_FAILED}{CANNOT_RESTORE}{outcome.detail}")
-    return failure(outcome)
+    return failure_response(outcome)
 
 
-async def _proposed(bulk: BackgroundWork, file: BinaryIO) -> Outcome:
-    """Send the state to the cluster, part by part."""
-    requests = restore_steps(archived_state(file))
-    answer: Outcome | None = None
+async def _propose_state(work: BackgroundWork, file: BinaryIO) -> Outcome:
+    """Send the archived state to the cluster, one part at a time."""
+    steps = restore_steps(archived_state(file))
+    last_outcome: Outcome | None = None
     while True:
-        following = await bulk.off_loop(_next, requests.send, answer)
-        if isinstance(following, Outcome):
-            return following
-        answer = await bulk.ask(following)
+        step = await work.off_loop(_next, steps.send, last_outcome)
+        if isinstance(step, Outcome):
+            return step
+        last_outcome = await work.ask(step)
 
 
-def _next(send: Callable[[Outcome | None], RestoreStep], answer: Outcome | None) -> RestoreStep | Outcome:
-    """The next step of the restore, or its outcome."""
+def _next(send: Callable[[Outcome | None], RestoreStep], last_outcome: Outcome | None) -> RestoreStep | Outcome:
+    """Return the next restore step, or the final outcome if the restore is finished."""
     try:
-        return send(answer)
-    except StopIteration as end:
-        outcome: Outcome = end.value
+        return send(last_outcome)
+    except StopIteration as stop:
+        outcome: Outcome = stop.value
         return outcome

@@ -1,7 +1,7 @@
-"""Builds the pages of /v1/vars in parts, so that a long list doesn't hold up other requests.
+"""Build each page of /v1/vars incrementally, so that a long list doesn't block other requests.
 
-The parts of a list never change (machine/variable_table.py), and each keeps its JSON. So equal requests share the
-work, and after a write only the changed part is encoded again.
+A list consists of immutable parts (see machine/variable_table.py), and each part caches its JSON. Identical requests
+therefore share the work, and after a write, only the part that changed is re-encoded.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from raftsim.http.endpoints.variable_json import (
     encode_variables,
     without_secrets,
 )
-from raftsim.http.filter_expressions import Test
+from raftsim.http.filter_expressions import Predicate
 from raftsim.http.params import ReadParams
 from raftsim.http.request_response import JSON
 from raftsim.machine.acl_permissions import Access
@@ -27,82 +27,87 @@ from raftsim.machine.variable_table import BLOCK, VariableList
 
 
 @dataclass(frozen=True, slots=True)
-class View:
-    """The variables that a client sees, and their form. Equal views of a part have equal JSON."""
+class ListOptions:
+    """Determines which variables a client sees and how they're formatted.
+
+    Equal options produce identical JSON for a given part, so they serve as the cache key.
+    """
 
     access: Access
     filter: str
-    passes: Test = field(compare=False)  # the compiled filter
+    matches: Predicate = field(compare=False)  # the compiled filter
     pretty: bool
 
 
-class Shown(NamedTuple):
-    """The variables of a part that a client sees."""
+class EncodedPart(NamedTuple):
+    """The encoded variables from one part that are visible to a client."""
 
     number: int
-    json: bytes  # the items of a list
+    json: bytes  # the list items, without the enclosing brackets
 
 
 class Part(Protocol):
-    """See `variable_table.Part`."""
+    """The interface of `variable_table.Part`."""
 
     def metadata(self) -> list[Metadata]: ...
     def result(self, key: object) -> Any: ...
-    def keep(self, key: object, result: Shown) -> Shown: ...
+    def keep(self, key: object, result: EncodedPart) -> EncodedPart: ...
 
 
-def page_of_variables(
-    listed: Sequence[Metadata], view: View, params: ReadParams, headers: dict[str, str]
+def variable_page(
+    variables: Sequence[Metadata], options: ListOptions, params: ReadParams, headers: dict[str, str]
 ) -> request_response.SlicedResponse:
-    """The page that begins at the token `<namespace>.<path>`, with the token of the next page."""
+    """Respond with the page that starts at the token `<namespace>.<path>`, along with the next page's token."""
     headers["Content-Type"] = JSON
-    return request_response.SlicedResponse(_page(listed, view, params, headers), headers)
+    return request_response.SlicedResponse(_page(variables, options, params, headers), headers)
 
 
-def _page(listed: Sequence[Metadata], view: View, params: ReadParams, headers: dict[str, str]) -> Slices[list[bytes]]:
+def _page(
+    variables: Sequence[Metadata], options: ListOptions, params: ReadParams, headers: dict[str, str]
+) -> Slices[list[bytes]]:
     namespace, _, path = params.next_token.partition(".")
-    left = params.per_page if params.per_page > 0 else sys.maxsize
-    lists = []
-    for part in _parts(listed, (namespace, path)):
-        shown = part.result(view)
-        if not shown:
-            seen = yield from _seen(part, view)
-            shown = part.keep(view, _encoded(seen, view))
-        if shown.number > left:  # the page ends in this part
-            seen = yield from _seen(part, view)
-            headers["X-Nomad-Nexttoken"] = f"{seen[left]['Namespace']}.{seen[left]['Path']}"
-            if left:
-                lists.append(_encoded(seen[:left], view).json)
+    remaining = params.per_page if params.per_page > 0 else sys.maxsize
+    fragments = []
+    for part in _parts(variables, (namespace, path)):
+        encoded = part.result(options)
+        if not encoded:
+            visible = yield from _visible_variables(part, options)
+            encoded = part.keep(options, _encode_part(visible, options))
+        if encoded.number > remaining:  # the page ends within this part
+            visible = yield from _visible_variables(part, options)
+            headers["X-Nomad-Nexttoken"] = f"{visible[remaining]['Namespace']}.{visible[remaining]['Path']}"
+            if remaining:
+                fragments.append(_encode_part(visible[:remaining], options).json)
             break
-        if shown.number:
-            lists.append(shown.json)
-        left -= shown.number
+        if encoded.number:
+            fragments.append(encoded.json)
+        remaining -= encoded.number
         yield
-    return go_json.joined(lists, pretty=view.pretty)
+    return go_json.joined(fragments, pretty=options.pretty)
 
 
-def _seen(part: Part, view: View) -> Slices[list[Metadata]]:
-    """The variables of the part that the client may list and that pass its filter."""
-    access = view.access
-    if access.management and not view.filter:
+def _visible_variables(part: Part, options: ListOptions) -> Slices[list[Metadata]]:
+    """Return the variables in `part` that the client is allowed to list and that match its filter."""
+    access = options.access
+    if access.management and not options.filter:
         return part.metadata()
-    seen = []
+    visible = []
     for metadata in part.metadata():
-        if access.variable(metadata["Namespace"], metadata["Path"], LIST) and view.passes(metadata):
-            seen.append(without_secrets(metadata, access))
+        if access.variable(metadata["Namespace"], metadata["Path"], LIST) and options.matches(metadata):
+            visible.append(without_secrets(metadata, access))
         yield
-    return seen
+    return visible
 
 
-def _encoded(seen: list[Metadata], view: View) -> Shown:
-    pretty = view.pretty
-    if not seen:
-        return Shown(0, b"")
-    return Shown(len(seen), go_json.items(encode_variables(seen, pretty=pretty), pretty=pretty))
+def _encode_part(visible: list[Metadata], options: ListOptions) -> EncodedPart:
+    pretty = options.pretty
+    if not visible:
+        return EncodedPart(0, b"")
+    return EncodedPart(len(visible), go_json.items(encode_variables(visible, pretty=pretty), pretty=pretty))
 
 
 class _PlainPart(list[Metadata]):
-    """A part of a list from a machine that has no `VariableList`."""
+    """An uncached part, for state machines that don't return a `VariableList`."""
 
     def metadata(self) -> list[Metadata]:
         return self
@@ -110,13 +115,13 @@ class _PlainPart(list[Metadata]):
     def result(self, _key: object) -> None:
         return None
 
-    def keep(self, _key: object, result: Shown) -> Shown:
+    def keep(self, _key: object, result: EncodedPart) -> EncodedPart:
         return result
 
 
-def _parts(listed: Sequence[Metadata], start: tuple[str, str]) -> Iterable[Part]:
-    """The variables from `start` on, in short parts."""
-    if isinstance(listed, VariableList):
-        return listed.parts(start)
-    rest = [metadata for metadata in listed if (metadata["Namespace"], metadata["Path"]) >= start]
-    return [_PlainPart(rest[first : first + BLOCK]) for first in range(0, len(rest), BLOCK)]
+def _parts(variables: Sequence[Metadata], start: tuple[str, str]) -> Iterable[Part]:
+    """Return the variables from `start` onward, split into small parts."""
+    if isinstance(variables, VariableList):
+        return variables.parts(start)
+    rest = [metadata for metadata in variables if (metadata["Namespace"], metadata["Path"]) >= start]
+    return [_PlainPart(rest[offset : offset + BLOCK]) for offset in range(0, len(rest), BLOCK)]

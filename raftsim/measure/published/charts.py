@@ -1,4 +1,4 @@
-"""Draws the lines of an experiment's report as terminal text or as SVG."""
+"""Plot the lines in an experiment's report as terminal text or SVG."""
 
 from __future__ import annotations
 
@@ -12,40 +12,42 @@ from raftsim.measure.published.experiment_result import Axis, Point, Report
 
 COLUMNS: Final = 64
 ROWS: Final = 10
-MARGIN: Final = 7  # columns of the labels
+MARGIN: Final = 7  # width of the y-axis labels, in columns
 _BOTH: Final = {" ": "o", "*": "@"}
-COLOURS: Final = ("#1b6ca8", "#b5541c", "#2e7d32", "#7b3fa0", "#a8201a", "#00796b", "#8a6d00", "#455a64")
+COLORS: Final = ("#1b6ca8", "#b5541c", "#2e7d32", "#7b3fa0", "#a8201a", "#00796b", "#8a6d00", "#455a64")
 WIDTH: Final = 800
 HEIGHT: Final = 420
 LEFT: Final = 64
 TOP: Final = 40
 RIGHT: Final = 190
 BOTTOM: Final = 48
-STEPS: Final = 201  # points of a line in an SVG, if the line can have any number of them
+STEPS: Final = 201  # number of points to sample from a continuous curve in an SVG
 
 
 @dataclass(frozen=True, slots=True)
 class _Scale:
-    """Maps a value between the least and the most to 0 to 1."""
+    """Maps values between `minimum` and `maximum` to the range 0 to 1."""
 
     axis: Axis
-    least: float
-    most: float
+    minimum: float
+    maximum: float
 
-    def place(self, value: float) -> float:
-        if self.most <= self.least:
+    def normalize(self, value: float) -> float:
+        if self.maximum <= self.minimum:
             return 0.0
         if self.axis.log:
-            return log10(value / self.least) / log10(self.most / self.least)
-        return (value - self.least) / (self.most - self.least)
+            return log10(value / self.minimum) / log10(self.maximum / self.minimum)
+        return (value - self.minimum) / (self.maximum - self.minimum)
 
     def ticks(self) -> list[float]:
-        """Round values for the labels of the axis."""
+        """Return round values to use as axis labels."""
         if self.axis.unit == "%":
             return [0.0, 0.25, 0.5, 0.75, 1.0]
         if not self.axis.log:
-            return [float(value) for value in range(round(self.least), round(self.most) + 1)]
-        return [s * 10.0**power for power in range(7) for s in (1, 2, 5) if self.least <= s * 10**power <= self.most]
+            return [float(value) for value in range(round(self.minimum), round(self.maximum) + 1)]
+        return [
+            s * 10.0**power for power in range(7) for s in (1, 2, 5) if self.minimum <= s * 10**power <= self.maximum
+        ]
 
 
 def _scales(report: Report, lines: Iterable[list[Point]]) -> tuple[_Scale, _Scale]:
@@ -56,19 +58,19 @@ def _scales(report: Report, lines: Iterable[list[Point]]) -> tuple[_Scale, _Scal
 
 
 def text(report: Report, series: str) -> list[str]:
-    """One series as text: `*` simulated, `o` published or expected."""
-    ours = report.simulated[series].drawn(ROWS)
-    theirs = report.published[series].drawn(ROWS)
-    x, y = _scales(report, [ours, theirs])
+    """Plot one series as text, using `*` for simulated points and `o` for published or expected ones."""
+    simulated = report.simulated[series].sample(ROWS)
+    published = report.published[series].sample(ROWS)
+    x, y = _scales(report, [simulated, published])
     grid = [[" "] * COLUMNS for _ in range(ROWS)]
-    for line, marks in ((ours, {" ": "*"}), (theirs, _BOTH)):
+    for line, marks in ((simulated, {" ": "*"}), (published, _BOTH)):
         for point in line:
-            row = grid[round((ROWS - 1) * (1 - y.place(point[1])))]
-            column = round((COLUMNS - 1) * x.place(point[0]))
+            row = grid[round((ROWS - 1) * (1 - y.normalize(point[1])))]
+            column = round((COLUMNS - 1) * x.normalize(point[0]))
             row[column] = marks.get(row[column], row[column])
-    labels = [y.axis.label(y.most), *[""] * (ROWS - 2), y.axis.label(y.least)]
+    labels = [y.axis.label(y.maximum), *[""] * (ROWS - 2), y.axis.label(y.minimum)]
     margin = max(MARGIN, *(len(label) + 1 for label in labels))
-    ends = x.axis.label(x.least), x.axis.label(x.most)
+    ends = x.axis.label(x.minimum), x.axis.label(x.maximum)
     return [
         f"{series}   * simulated   o {report.chart.other}   @ both",
         *(f"{label:>{margin - 1}} |{''.join(row).rstrip()}" for label, row in zip(labels, grid, strict=True)),
@@ -78,11 +80,14 @@ def text(report: Report, series: str) -> list[str]:
 
 
 def svg(report: Report) -> str:
-    """All series as SVG: simulated ones as lines, published or expected ones dashed."""
-    pairs = {name: (ours.drawn(STEPS), report.published[name].drawn(STEPS)) for name, ours in report.simulated.items()}
+    """Plot all series as SVG. Simulated lines are solid, and published or expected lines are dashed."""
+    pairs = {
+        name: (simulated.sample(STEPS), report.published[name].sample(STEPS))
+        for name, simulated in report.simulated.items()
+    }
     x, y = _scales(report, [line for pair in pairs.values() for line in pair])
     chart = report.chart
-    title = escape(f"{report.experiment}: {chart.title}, simulated (lines) and {chart.other} (dashed)")
+    title = escape(f"{report.experiment}: {chart.title}, simulated (solid) and {chart.other} (dashed)")
     size = f'viewBox="0 0 {WIDTH} {HEIGHT}" role="img" font-family="sans-serif" font-size="12"'
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" {size}><title>{title}</title>',
@@ -90,35 +95,35 @@ def svg(report: Report) -> str:
         f'<text x="{LEFT}" y="22" font-size="14">{title}</text>',
         *_axes(x, y),
     ]
-    for place, (series, (ours, theirs)) in enumerate(pairs.items()):
-        colour = COLOURS[place % len(COLOURS)]
-        parts += [_line(ours, x, y, colour, ""), _line(theirs, x, y, colour, "4 3")]
-        top = TOP + 18 * (place + 1)
-        parts.append(f'<text x="{WIDTH - RIGHT + 12}" y="{top}" fill="{colour}">{escape(series)}</text>')
+    for position, (series, (simulated, published)) in enumerate(pairs.items()):
+        color = COLORS[position % len(COLORS)]
+        parts += [_line(simulated, x, y, color, ""), _line(published, x, y, color, "4 3")]
+        top = TOP + 18 * (position + 1)
+        parts.append(f'<text x="{WIDTH - RIGHT + 12}" y="{top}" fill="{color}">{escape(series)}</text>')
     return "\n".join([*parts, "</svg>", ""])
 
 
-def _across(scale: _Scale, value: float) -> float:
-    return LEFT + (WIDTH - LEFT - RIGHT) * scale.place(value)
+def _pixel_x(scale: _Scale, value: float) -> float:
+    return LEFT + (WIDTH - LEFT - RIGHT) * scale.normalize(value)
 
 
-def _down(scale: _Scale, value: float) -> float:
-    return TOP + (HEIGHT - TOP - BOTTOM) * (1 - scale.place(value))
+def _pixel_y(scale: _Scale, value: float) -> float:
+    return TOP + (HEIGHT - TOP - BOTTOM) * (1 - scale.normalize(value))
 
 
-def _line(points: list[Point], x: _Scale, y: _Scale, colour: str, dashes: str) -> str:
-    placed = " ".join(f"{_across(x, point[0]):.1f},{_down(y, point[1]):.1f}" for point in points)
-    return f'<polyline points="{placed}" fill="none" stroke="{colour}" stroke-width="1.5" stroke-dasharray="{dashes}"/>'
+def _line(points: list[Point], x: _Scale, y: _Scale, color: str, dashes: str) -> str:
+    placed = " ".join(f"{_pixel_x(x, point[0]):.1f},{_pixel_y(y, point[1]):.1f}" for point in points)
+    return f'<polyline points="{placed}" fill="none" stroke="{color}" stroke-width="1.5" stroke-dasharray="{dashes}"/>'
 
 
 def _axes(x: _Scale, y: _Scale) -> list[str]:
     lines = []
     for value in y.ticks():
-        top = _down(y, value)
+        top = _pixel_y(y, value)
         lines.append(f'<line x1="{LEFT}" y1="{top:.1f}" x2="{WIDTH - RIGHT}" y2="{top:.1f}" stroke="#ddd"/>')
         lines.append(f'<text x="{LEFT - 8}" y="{top + 4:.1f}" text-anchor="end">{y.axis.label(value)}</text>')
     for value in x.ticks():
-        left = _across(x, value)
+        left = _pixel_x(x, value)
         lines.append(f'<line x1="{left:.1f}" y1="{TOP}" x2="{left:.1f}" y2="{HEIGHT - BOTTOM}" stroke="#eee"/>')
         below = HEIGHT - BOTTOM + 18
         lines.append(f'<text x="{left:.1f}" y="{below}" text-anchor="middle">{x.axis.label(value)}</text>')

@@ -1,4 +1,4 @@
-"""Runs the trials of an experiment and compares the results with the expected ones."""
+"""Run an experiment's trials and compare the results with the expected values."""
 
 from __future__ import annotations
 
@@ -14,101 +14,107 @@ from raftsim.measure.published.experiment_result import Chart, Curve, Figure, Me
 from raftsim.measure.published.figure16 import FIGURE_16, leaderless_ms
 from raftsim.measure.published.split_votes import SPLIT_VOTES
 
-BATCH: Final = 100  # trials a worker does at a time
-SEEDS: Final = 1_000_000  # distance between the seeds of two series, so that they share none
+BATCH: Final = 100  # number of trials that a worker runs at a time
+SEEDS: Final = 1_000_000  # offset between the seeds of consecutive series, so that they don't overlap
 
 Progress = Callable[[int, int], None]
 
 
 @dataclass(frozen=True, slots=True)
 class Experiment:
-    """`trials`: the default number for each series. `trial(series, seed)` plays one of them."""
+    """An experiment's definition.
+
+    `trials` is the default number of trials per series, and `trial(series, seed)` runs one of them.
+    """
 
     series: tuple[str, ...]
     trials: int
     trial: Callable[[str, int], Any]
-    judge: Callable[[Report, str, list[Any]], None]
+    evaluate: Callable[[Report, str, list[Any]], None]
     chart: Chart = experiment_result.DISTRIBUTION
 
 
 def run(name: str, trials: int | None, seed: int, executor: Executor, progress: Progress) -> Report:
-    """Run all trials of the experiment `name`; `progress` is called with the number of finished trials and of all."""
+    """Run all trials of the named experiment. `progress` is called with the number of finished trials and the total."""
     experiment = EXPERIMENTS[name]
     count = trials or experiment.trials
     report = Report(name, count, chart=experiment.chart)
-    done = 0
+    finished = 0
     total = count * len(experiment.series)
     batches = [
-        (series, executor.map(partial(_batch, name, series), _seeds(seed + place * SEEDS, count)))
-        for place, series in enumerate(experiment.series)
+        (series, executor.map(partial(_batch, name, series), _seeds(seed + position * SEEDS, count)))
+        for position, series in enumerate(experiment.series)
     ]
     for series, results in batches:
         outcomes: list[Any] = []
         for result in results:
             outcomes += result
-            done += len(result)
-            progress(done, total)
-        experiment.judge(report, series, outcomes)
+            finished += len(result)
+            progress(finished, total)
+        experiment.evaluate(report, series, outcomes)
     return report
 
 
 def _seeds(first: int, count: int) -> Iterator[range]:
-    return (range(first + place, first + min(place + BATCH, count)) for place in range(0, count, BATCH))
+    return (range(first + offset, first + min(offset + BATCH, count)) for offset in range(0, count, BATCH))
 
 
 def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
-    """Run some trials. The arguments are names, so that they can be sent to another process."""
+    """Run a batch of trials. The arguments are names so that they can be sent to another process."""
     trial = EXPERIMENTS[name].trial
     return [trial(series, seed) for seed in seeds]
 
 
-def _judge_figure16(report: Report, series: str, outcomes: list[float]) -> None:
-    ours, theirs = _curves(report, series, outcomes)
+def _evaluate_figure16(report: Report, series: str, outcomes: list[float]) -> None:
+    simulated_curve, published_curve = _curves(report, series, outcomes)
     pairs = {
-        "p10": (ours.at(0.1), theirs.at(0.1)),
-        "median": (ours.at(0.5), theirs.at(0.5)),
-        "mean": (ours.mean_ms, theirs.mean_ms),
+        "p10": (simulated_curve.at(0.1), published_curve.at(0.1)),
+        "median": (simulated_curve.at(0.5), published_curve.at(0.5)),
+        "mean": (simulated_curve.mean_ms, published_curve.mean_ms),
     }
     for name, (simulated, expected) in pairs.items():
         report.figures.append(Figure(series, name, simulated, expected, within=0.1 * expected))
-    report.figures.append(Figure(series, "p90", ours.at(0.9), theirs.at(0.9), None))
+    report.figures.append(Figure(series, "p90", simulated_curve.at(0.9), published_curve.at(0.9), None))
 
 
-def _judge_availsim(report: Report, series: str, outcomes: list[float]) -> None:
-    ours, theirs = _curves(report, series, outcomes)
-    within = None if AVAILSIM[series].unequal else 0.03 * theirs.mean_ms
-    report.figures.append(Figure(series, "mean", ours.mean_ms, theirs.mean_ms, within))
-    shares = {"p10": 0.1, "median": 0.5, "p90": 0.9, "p99": 0.99}
-    report.figures += [Figure(series, name, ours.at(share), theirs.at(share), None) for name, share in shares.items()]
+def _evaluate_availsim(report: Report, series: str, outcomes: list[float]) -> None:
+    simulated_curve, published_curve = _curves(report, series, outcomes)
+    within = None if AVAILSIM[series].unequal else 0.03 * published_curve.mean_ms
+    report.figures.append(Figure(series, "mean", simulated_curve.mean_ms, published_curve.mean_ms, within))
+    quantiles = {"p10": 0.1, "median": 0.5, "p90": 0.9, "p99": 0.99}
+    report.figures += [
+        Figure(series, name, simulated_curve.at(quantile), published_curve.at(quantile), None)
+        for name, quantile in quantiles.items()
+    ]
 
 
 def _curves(report: Report, series: str, outcomes: list[float]) -> tuple[Curve, Curve]:
-    ours = experiment_result.curve(outcomes)
-    theirs = published_data.published(report.experiment)
-    report.published = theirs
-    report.simulated[series] = ours
-    return ours, theirs[series]
+    simulated_curve = experiment_result.curve(outcomes)
+    published_curve = published_data.published(report.experiment)
+    report.published = published_curve
+    report.simulated[series] = simulated_curve
+    return simulated_curve, published_curve[series]
 
 
-def _of_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experiment:
+def _from_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experiment:
     def trial(series: str, seed: int) -> Measured:
         return table[series].trial(seed)
 
-    def judge(report: Report, series: str, outcomes: list[Measured]) -> None:
-        experiment_result.judge(report, series, table[series], outcomes)
+    def evaluate(report: Report, series: str, outcomes: list[Measured]) -> None:
+        experiment_result.add_series(report, series, table[series], outcomes)
 
-    return Experiment(tuple(table), trials, trial, judge, chart)
+    return Experiment(tuple(table), trials, trial, evaluate, chart)
 
 
 EXPERIMENTS: Final = {
-    # Time without a leader, by the range of the timeouts (Figure 16 of the paper)
-    "figure16": Experiment(tuple(FIGURE_16), 1000, leaderless_ms, _judge_figure16),
-    # Elections over a wide area (AvailSim, dissertation chapter 9)
-    "availsim": Experiment(tuple(AVAILSIM), 10_000, majority_ms, _judge_availsim),
-    # How often an election splits, against the closed form (dissertation 9.1)
-    "split-votes": _of_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
-    # A new server catches up in rounds (dissertation chapter 4)
-    "catch-up": _of_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART),
-    # Latency and throughput of a leader (LogCabin, dissertation chapter 10)
-    "throughput": _of_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
+    # Time without a leader for various timeout ranges (Figure 16 of the paper)
+    "figure16": Experiment(tuple(FIGURE_16), 1000, leaderless_ms, _evaluate_figure16),
+    # Elections on a wide area network (AvailSim, dissertation chapter 9)
+    "availsim": Experiment(tuple(AVAILSIM), 10_000, majority_ms, _evaluate_availsim),
+    # Split vote rates, compared with the closed form (dissertation 9.1)
+    "split-votes": _from_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
+    # A new server catching up in rounds (dissertation chapter 4)
+    "catch-up": _from_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART),
+    # Leader latency and throughput (LogCabin, dissertation chapter 10)
+    "throughput": _from_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
 }

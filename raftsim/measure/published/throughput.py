@@ -1,15 +1,19 @@
-"""Latency and throughput of a leader (dissertation chapter 10), by the number of servers and of clients.
+"""Leader latency and throughput for various numbers of servers and clients (dissertation chapter 10).
 
-The published numbers were measured with LogCabin on real machines; the simulation computes them from a few costs. Three
-of these are fitted to three of the published numbers: the way of a client and the processing of its request to the
-latency of one server, the way between servers to that of two, and the leader's work with each entry to the throughput
-of one server with a hundred clients. A durable write of 1 KiB took 0.25 ms there, and sending 1 KiB over a gigabit link
-takes 8 us for each follower: both are printed. All other numbers are results.
+The published numbers were measured with LogCabin on real machines. The simulation derives them from a few basic costs,
+three of which are fitted to published numbers:
 
-The simulation reproduces that a second server costs a round trip and no second write, that more servers then cost a
-single client nothing, and how far many clients raise the throughput, which falls with each follower that must get all
-entries. It does not reproduce ten clients: LogCabin served them half as fast. The cost of its threads to each other is
-not in this list.
+- The client's round trip, including request processing, is fitted to the latency with one server.
+- The latency between servers is fitted to the latency with two servers.
+- The leader's work per entry is fitted to the throughput of one server with 100 clients.
+
+Two more costs come directly from the dissertation. A durable 1 KiB write took 0.25 ms, and sending 1 KiB over a gigabit
+link takes 8 us per follower. All other numbers are results of the simulation.
+
+The simulation reproduces several findings. A second server adds a round trip but not a second write, and further
+servers add no latency for a single client. It also matches the throughput gained from many clients, which drops with
+each follower that has to receive every entry. It doesn't reproduce the results for ten clients, where LogCabin was only
+half as fast. The model doesn't include contention between LogCabin's threads.
 """
 
 from __future__ import annotations
@@ -27,12 +31,12 @@ from raftsim.server.requests import OK, Command, Outcome
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 
-WRITE_S: Final = 0.00025  # a durable write of 1 KiB, as printed
-CLIENT_S: Final = 0.00042  # to a server and back, with the work on a request there: 0.67 ms less a write
-ONE_WAY_S: Final = 0.000155  # between servers: half of 0.98 - 0.67 ms
-ENTRY_S: Final = 0.000034  # the leader's work with each entry: 1 / 29,464
-SEND_S: Final = 0.0000082  # for each follower, 1 KiB at a gigabit a second
-JITTER: Final = 0.1  # latencies and writes take up to so much more or less
+WRITE_S: Final = 0.00025  # a durable 1 KiB write, as published
+CLIENT_S: Final = 0.00042  # client round trip, including request processing: 0.67 ms minus one write
+ONE_WAY_S: Final = 0.000155  # latency between servers: (0.98 ms - 0.67 ms) / 2
+ENTRY_S: Final = 0.000034  # the leader's work per entry: 1 / 29,464
+SEND_S: Final = 0.0000082  # cost per follower: 1 KiB at 1 Gbit/s
+JITTER: Final = 0.1  # latencies and write times vary by up to this fraction in either direction
 
 SERVERS: Final = (1, 2, 3, 4, 5)
 CLIENTS: Final = (1, 10, 100)
@@ -42,7 +46,7 @@ RUN_S: Final = 0.2
 WITHIN: Final = 0.15
 EXACT: Final = 0.01
 CHART: Final = Chart(
-    "operations per second over the number of servers", Axis("servers", one="server"), Axis("/s", log=True)
+    "operations per second by number of servers", Axis("servers", singular="server"), Axis("/s", log=True)
 )
 
 PUBLISHED: Final[dict[str, list[float]]] = published_data("throughput")["operations_per_s"]
@@ -50,7 +54,7 @@ VALUE: Final = Command(put_command("default", "key", {"value": "x" * 1024}, None
 
 
 def _cluster(servers: int, seed: int, jitter: float) -> tuple[World, str]:
-    """A cluster that has elected a leader, and the leader's name."""
+    """Start a cluster and wait for it to elect a leader. Return the simulation and the leader's name."""
 
     def around(mean_s: float) -> tuple[float, float]:
         return mean_s * (1 - jitter), mean_s * (1 + jitter)
@@ -70,39 +74,42 @@ def _ready(world: World, name: str) -> bool:
 
 
 class _Clients:
-    """A closed loop: each client sends its next request when it has an answer. `done` counts the answers."""
+    """Closed-loop clients, each of which sends its next request as soon as it gets a response.
+
+    `completed` counts the responses.
+    """
 
     def __init__(self, world: World, leader: str, count: int) -> None:
-        self.done = 0
+        self.completed = 0
         self._world = world
         self._leader = leader
-        for place in range(count):
-            world.after(CLIENT_S * place / count, self._ask)
+        for number in range(count):
+            world.after(CLIENT_S * number / count, self._send)
 
-    def _ask(self) -> None:
+    def _send(self) -> None:
         self._world.after(CLIENT_S / 2, self._arrive)
 
     def _arrive(self) -> None:
-        self._world.submit(self._leader, VALUE, self._answered)
+        self._world.submit(self._leader, VALUE, self._on_response)
 
-    def _answered(self, outcome: Outcome) -> None:
+    def _on_response(self, outcome: Outcome) -> None:
         assert outcome.kind == OK, outcome
         self._world.after(CLIENT_S / 2, self._count)
 
     def _count(self) -> None:
-        self.done += 1
-        self._ask()
+        self.completed += 1
+        self._send()
 
 
 def operations_per_s(servers: int, clients: int, seed: int) -> float:
-    """The throughput of a cluster with this many clients, each of which writes as fast as it gets answers."""
+    """Return a cluster's throughput with the given number of closed-loop clients."""
     world, leader = _cluster(servers, seed, JITTER)
     world.slow_apply(leader, ENTRY_S + SEND_S * (servers - 1))
     load = _Clients(world, leader, clients)
     world.run(WARM_UP_S)
-    before = load.done
+    before = load.completed
     world.run(RUN_S)
-    return (load.done - before) / RUN_S
+    return (load.completed - before) / RUN_S
 
 
 def _rates(clients: int, seed: int) -> Measured:
@@ -114,15 +121,15 @@ def _line(rates: list[float]) -> tuple[Point, ...]:
     return tuple((float(servers), rate) for servers, rate in zip(SERVERS, rates, strict=True))
 
 
-def _of_clients(clients: int) -> Part:
+def _client_series(clients: int) -> Part:
     published = PUBLISHED[_counted(clients, "client")]
     bounds = [None if clients == 10 else WITHIN * rate for rate in published]
     rates = [
         Expected(_counted(servers, "server"), rate, bound, "/s")
         for servers, rate, bound in zip(SERVERS, published, bounds, strict=True)
     ]
-    fall = published[0] / published[-1]
-    ratio = Expected("1 server / 5 servers", fall, WITHIN * fall, "")
+    slowdown = published[0] / published[-1]
+    ratio = Expected("1 server / 5 servers", slowdown, WITHIN * slowdown, "")
     return Part(partial(_rates, clients), (*rates, ratio), _line(published))
 
 
@@ -130,32 +137,32 @@ def _counted(count: int, noun: str) -> str:
     return f"1 {noun}" if count == 1 else f"{count} {noun}s"
 
 
-# one write, without the latency of clients and without jitter
+# Latency of a single write, excluding client latency and jitter
 
 
-def as_it_is(world: World, leader: str) -> None:
-    """Change nothing: the leader's Appends travel while its own disk works."""
+def unchanged(world: World, leader: str) -> None:
+    """Leave the cluster unchanged, so that the leader sends Appends in parallel with its own disk write."""
 
 
 def write_first(world: World, leader: str) -> None:
-    """Imitate a leader that sends an entry only after its own disk has it: its messages travel longer by one write."""
+    """Emulate a leader that writes an entry to disk before sending it, by delaying its messages by one write."""
     for name in world.names:
         if name != leader:
             world.link(leader, name, NetworkModel(Uniform(ONE_WAY_S + WRITE_S, ONE_WAY_S + WRITE_S)))
 
 
 def slow_leader(world: World, leader: str) -> None:
-    """Make the leader's disk four times as slow as the others; it commits no entry that its own disk does not hold."""
+    """Make the leader's disk four times slower than the others. A leader only commits entries on its own disk."""
     world.disk(leader).slow(4)
 
 
 def latency_ms(prepare: Callable[[World, str], Any], seed: int) -> Measured:
-    """The latency of one write by three servers at rest, from its arrival at the leader to the answer."""
+    """Measure one write on an idle three-server cluster, from its arrival at the leader until the response."""
     world, leader = _cluster(3, seed, 0.0)
     prepare(world, leader)
-    began = world.now
+    start = world.now
     world.ask(leader, VALUE)
-    return Measured((1000 * (world.now - began),))
+    return Measured((1000 * (world.now - start),))
 
 
 def _one_write(prepare: Callable[[World, str], Any], expected_s: float) -> Part:
@@ -164,8 +171,8 @@ def _one_write(prepare: Callable[[World, str], Any], expected_s: float) -> Part:
 
 
 SERIES: Final = {
-    "one write": _one_write(as_it_is, 2 * ONE_WAY_S + WRITE_S),
+    "one write": _one_write(unchanged, 2 * ONE_WAY_S + WRITE_S),
     "leader writes first": _one_write(write_first, 2 * ONE_WAY_S + 2 * WRITE_S),
     "leader 4 times as slow": _one_write(slow_leader, max(4 * WRITE_S, 2 * ONE_WAY_S + WRITE_S)),
-    **{_counted(clients, "client"): _of_clients(clients) for clients in CLIENTS},
+    **{_counted(clients, "client"): _client_series(clients) for clients in CLIENTS},
 }

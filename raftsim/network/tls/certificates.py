@@ -1,6 +1,6 @@
-"""Creates and describes a cluster's certificate authority and the certificates that it signs.
+"""Creates and describes a cluster's certificate authority (CA) and the certificates that it signs.
 
-As in Nomad, keys are EC P-256, and a description has the rows of `nomad tls ca info` or `nomad tls cert info`.
+As in Nomad, keys are EC P-256. Descriptions have the same rows as `nomad tls ca info` and `nomad tls cert info`.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _SignerKey = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
 
 @dataclass(frozen=True, slots=True)
 class Issued:
-    """A certificate and its key in PEM form."""
+    """A certificate and its key, in PEM format."""
 
     certificate: bytes
     key: bytes
@@ -59,30 +59,30 @@ class Names:
 
 
 def names_of(role: str, region: str, domain: str, *, dns: Sequence[str] = (), ips: Sequence[str] = ()) -> Names:
-    """The names that Nomad puts into the certificates of a role, after the given ones."""
+    """Return the given names, followed by the names that Nomad includes in certificates for `role`."""
     name = f"{role}.{region}.{domain}"
-    usual = [name, f"{role}.{region}.nomad", f"{role}.global.nomad", "localhost"]  # duplicates are removed below
-    own_ips = [] if role == _CLI else ["127.0.0.1"]
-    return Names(name, tuple(dict.fromkeys([*dns, *usual])), tuple(dict.fromkeys([*ips, *own_ips])))
+    default_dns = [name, f"{role}.{region}.nomad", f"{role}.global.nomad", "localhost"]  # duplicates are removed below
+    default_ips = [] if role == _CLI else ["127.0.0.1"]
+    return Names(name, tuple(dict.fromkeys([*dns, *default_dns])), tuple(dict.fromkeys([*ips, *default_ips])))
 
 
 def create_ca(
     *, common_name: str = "", days: int = 1825, permitted: Sequence[str] = (), subject: Mapping[str, str] | None = None
 ) -> Issued:
-    """Create an authority. If `permitted` names domains, it can sign only for these.
+    """Create a CA. If `permitted` lists any domains, the CA can only sign certificates for those domains.
 
-    `subject` may have country, province, locality, street_address, postal_code, organization and organizational_unit.
-    Raises TlsError for values that a certificate cannot hold.
+    The keys of `subject` can be country, province, locality, street_address, postal_code, organization, and
+    organizational_unit. Raises TlsError if a value isn't valid in a certificate.
     """
     key = ec.generate_private_key(ec.SECP256R1())
     serial = _serial()
-    attributes = [(_SUBJECT[word], value) for word, value in (subject or {}).items() if value]
+    attributes = [(_SUBJECT[field], value) for field, value in (subject or {}).items() if value]
     attributes.append((NameOID.COMMON_NAME, common_name or f"Nomad Agent CA {serial}"))
     try:
         name = x509.Name([x509.NameAttribute(oid, value) for oid, value in attributes])
         domains = [_dns_name(domain) for domain in permitted]
     except ValueError as error:
-        raise TlsError(f"no certificate can hold that: {error}") from None
+        raise TlsError(f"invalid certificate field: {error}") from None
     identity = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
     builder = (
         _builder(name, name, serial, days)
@@ -98,7 +98,7 @@ def create_ca(
 
 
 def create_certificate(ca: bytes, ca_key: bytes, names: Names, *, days: int = 365) -> Issued:
-    """Create a certificate signed by the authority. `ca` and `ca_key` are in PEM form. Raises TlsError."""
+    """Create a certificate signed by the CA. `ca` and `ca_key` are in PEM format. Raises TlsError."""
     authority, signer = _authority(ca, ca_key)
     key = ec.generate_private_key(ec.SECP256R1())
     try:
@@ -106,7 +106,7 @@ def create_certificate(ca: bytes, ca_key: bytes, names: Names, *, days: int = 36
         addresses = [x509.IPAddress(ipaddress.ip_address(host_of(ip))) for ip in names.ips]
         subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, names.common_name)])
     except ValueError as error:
-        raise TlsError(f"no certificate can hold that: {error}") from None
+        raise TlsError(f"invalid certificate field: {error}") from None
     _check_permitted(authority, names)
     builder = (
         _builder(subject, authority.subject, _serial(), days)
@@ -122,22 +122,22 @@ def create_certificate(ca: bytes, ca_key: bytes, names: Names, *, days: int = 36
 
 
 def read_certificate(pem: bytes) -> x509.Certificate:
-    """The first certificate in `pem`. Raises TlsError."""
+    """Return the first certificate in `pem`. Raises TlsError."""
     try:
         return x509.load_pem_x509_certificate(pem)
     except ValueError:
-        raise TlsError("no certificate in PEM form can be read") from None
+        raise TlsError("no valid PEM certificate found") from None
 
 
 def permitted_domains(certificate: x509.Certificate) -> list[str]:
-    """The only domains that an authority may sign for; empty: all."""
+    """Return the domains that a CA is restricted to, or an empty list if it's unrestricted."""
     constraints = _extension(certificate, x509.NameConstraints)
     permitted = constraints.permitted_subtrees if constraints else None
     return [name.value for name in permitted or () if isinstance(name, x509.DNSName)]
 
 
 def _extension(certificate: x509.Certificate, kind: type[E]) -> E | None:
-    return next((found.value for found in certificate.extensions if isinstance(found.value, kind)), None)
+    return next((extension.value for extension in certificate.extensions if isinstance(extension.value, kind)), None)
 
 
 def _authority(ca: bytes, ca_key: bytes) -> tuple[x509.Certificate, _SignerKey]:
@@ -145,31 +145,31 @@ def _authority(ca: bytes, ca_key: bytes) -> tuple[x509.Certificate, _SignerKey]:
     try:
         signer = serialization.load_pem_private_key(ca_key, password=None)
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        raise TlsError("the CA key is no private key in PEM form, or it is encrypted") from None
+        raise TlsError("the CA key must be an unencrypted private key in PEM format") from None
     if not isinstance(signer, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
-        raise TlsError("the CA key is neither an EC nor an RSA key")
+        raise TlsError("the CA key must be an EC or RSA key")
     if signer.public_key() != authority.public_key():
-        raise TlsError("the CA key is not the key of the CA certificate")
+        raise TlsError("the CA key doesn't match the CA certificate")
     constraints = _extension(authority, x509.BasicConstraints)
     if constraints is None or not constraints.ca:
-        raise TlsError("the CA certificate is not one of an authority")
+        raise TlsError("the CA certificate doesn't belong to a certificate authority")
     if authority.not_valid_after_utc <= datetime.now(UTC):
-        raise TlsError(f"the CA certificate has expired at {authority.not_valid_after_utc:%Y-%m-%d %H:%M:%S} UTC")
+        raise TlsError(f"the CA certificate expired at {authority.not_valid_after_utc:%Y-%m-%d %H:%M:%S} UTC")
     return authority, signer
 
 
 def _dns_name(name: str) -> x509.DNSName:
-    """`name` may begin with a wildcard, and a domain with a dot. Raises ValueError."""
+    """Validate a DNS name, which may start with a wildcard or, for a domain, a dot. Raises ValueError."""
     host_of(re.sub(r"^\*?\.", "", name))
     return x509.DNSName(name)
 
 
 def _check_permitted(authority: x509.Certificate, names: Names) -> None:
-    """Refuse names for which no client would accept the authority's signature."""
+    """Raise TlsError if a name is outside the CA's permitted domains, since no client would accept the certificate."""
     permitted = permitted_domains(authority)
     for name in names.dns:
         if permitted and not any(name == domain or name.endswith(f".{domain}") for domain in permitted):
-            raise TlsError(f"the CA may not sign for {name}, only for {', '.join(permitted)}")
+            raise TlsError(f"the CA isn't permitted to sign for {name} (permitted domains: {', '.join(permitted)})")
 
 
 def _authority_identity(authority: x509.Certificate, signer: _SignerKey) -> x509.AuthorityKeyIdentifier:
@@ -181,10 +181,10 @@ def _authority_identity(authority: x509.Certificate, signer: _SignerKey) -> x509
 
 def _builder(subject: x509.Name, issuer: x509.Name, serial: int, days: int) -> x509.CertificateBuilder:
     if not 0 < days <= MAX_DAYS:
-        raise TlsError(f"a certificate is valid for 1 to {MAX_DAYS} days, not {days}")
-    begin = datetime.now(UTC)
+        raise TlsError(f"the validity period must be 1 to {MAX_DAYS} days, got {days}")
+    now = datetime.now(UTC)
     builder = x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).serial_number(serial)
-    return builder.not_valid_before(begin).not_valid_after(begin + timedelta(days=days))
+    return builder.not_valid_before(now).not_valid_after(now + timedelta(days=days))
 
 
 def _key_usage(*, signs: bool) -> x509.KeyUsage:
@@ -206,18 +206,18 @@ def _serial() -> int:
 
 
 def _issued(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> Issued:
-    pem, form = serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL
-    return Issued(certificate.public_bytes(pem), key.private_bytes(pem, form, serialization.NoEncryption()))
+    pem, key_format = serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL
+    return Issued(certificate.public_bytes(pem), key.private_bytes(pem, key_format, serialization.NoEncryption()))
 
 
 def describe_ca(pem: bytes) -> list[tuple[str, str]]:
-    """The rows for the certificate of an authority. Raises TlsError."""
+    """Return the rows that describe a CA certificate. Raises TlsError."""
     certificate = read_certificate(pem)
     return [*_common(certificate), ("Permitted DNS Domains", _listed(permitted_domains(certificate)))]
 
 
 def describe_certificate(pem: bytes) -> list[tuple[str, str]]:
-    """The rows for any certificate. Raises TlsError."""
+    """Return the rows that describe any certificate. Raises TlsError."""
     certificate = read_certificate(pem)
     names = _extension(certificate, x509.SubjectAlternativeName) or x509.SubjectAlternativeName([])
     return [

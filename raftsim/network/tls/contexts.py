@@ -1,6 +1,6 @@
 """Creates OpenSSL contexts from certificate files.
 
-Raises TlsError with the name of any file that can't be used.
+If a file can't be used, these functions raise a TlsError that includes its name.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import NoReturn
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.settings import CIPHER_SUITES, TlsSettings
 
-MAX_CA_FILES = 1000  # the limit for a directory of CA files
+MAX_CA_FILES = 1000  # maximum number of files in a CA directory
 
 _VERSIONS = {"tls12": ssl.TLSVersion.TLSv1_2, "tls13": ssl.TLSVersion.TLSv1_3}
 
@@ -20,9 +20,9 @@ _VERSIONS = {"tls12": ssl.TLSVersion.TLSv1_2, "tls13": ssl.TLSVersion.TLSv1_3}
 def client_context(
     *, ca_file: str = "", ca_path: str = "", cert_file: str = "", key_file: str = "", verify: bool = True
 ) -> ssl.SSLContext:
-    """The context of a client. Without `ca_file` and `ca_path`, the client trusts the system's authorities.
+    """Create a client context. If neither `ca_file` nor `ca_path` is set, it uses the system's trust store.
 
-    `ca_path` is a directory of PEM files. Without `verify`, the client accepts any certificate. Raises TlsError.
+    `ca_path` is a directory of PEM files. If `verify` is false, the client accepts any certificate. Raises TlsError.
     """
     context = _context(ssl.PROTOCOL_TLS_CLIENT, TlsSettings())
     if not verify:
@@ -40,28 +40,28 @@ def client_context(
     if bool(cert_file) != bool(key_file):
         raise TlsError("Both client cert and client key must be provided")
     if cert_file:
-        _show(context, cert_file, key_file)
+        _load_certificate(context, cert_file, key_file)
     return context
 
 
 def accepting(settings: TlsSettings, *, demands_certificate: bool) -> ssl.SSLContext:
-    """The context of a listening port. Raises TlsError."""
+    """Create the context for a listening port. Raises TlsError."""
     context = _context(ssl.PROTOCOL_TLS_SERVER, settings)
-    context.num_tickets = 0  # a session ticket would let a client return without a certificate
+    context.num_tickets = 0  # a session ticket would let a client reconnect without a certificate
     context.options |= ssl.OP_NO_TICKET
-    _show(context, settings.cert_file, settings.key_file)
+    _load_certificate(context, settings.cert_file, settings.key_file)
     if demands_certificate:
         _trust(context, Path(settings.ca_file))
         context.verify_mode = ssl.CERT_REQUIRED
     return context
 
 
-def dialling(settings: TlsSettings) -> ssl.SSLContext:
-    """The context for connections to other servers. Raises TlsError."""
+def dialing(settings: TlsSettings) -> ssl.SSLContext:
+    """Create the context for connections to other servers. Raises TlsError."""
     context = _context(ssl.PROTOCOL_TLS_CLIENT, settings)
     context.check_hostname = settings.verify_server_hostname
     _trust(context, Path(settings.ca_file))
-    _show(context, settings.cert_file, settings.key_file)
+    _load_certificate(context, settings.cert_file, settings.key_file)
     return context
 
 
@@ -77,24 +77,24 @@ def _trust(context: ssl.SSLContext, path: Path) -> None:
     _readable(path)
     try:
         context.load_verify_locations(path)
-        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # an intermediate CA alone is trusted, as in Go
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # trust an intermediate CA without its root, as Go does
     except ssl.SSLError:
         raise TlsError(f"Couldn't parse PEM in: {path}") from None
 
 
-def _show(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
+def _load_certificate(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
     _readable(Path(cert_file))
     _readable(Path(key_file))
 
-    def refuse() -> NoReturn:
-        raise TlsError(f"{key_file}: the key is encrypted, and there is nobody to ask for its password")
+    def reject_password_prompt() -> NoReturn:
+        raise TlsError(f"{key_file}: the key is encrypted, and password-protected keys aren't supported")
 
     try:
-        context.load_cert_chain(cert_file, key_file, refuse)
+        context.load_cert_chain(cert_file, key_file, reject_password_prompt)
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":
-            raise TlsError(f"{key_file}: this is not the key of the certificate in {cert_file}") from None
-        raise TlsError(f"{cert_file} and {key_file}: no certificate and its key in PEM form") from None
+            raise TlsError(f"{key_file}: the key doesn't match the certificate in {cert_file}") from None
+        raise TlsError(f"{cert_file} and {key_file}: expected a certificate and its key in PEM format") from None
 
 
 def _files_in(directory: Path) -> list[Path]:
@@ -103,7 +103,7 @@ def _files_in(directory: Path) -> list[Path]:
     except OSError as error:
         raise TlsError(f"lstat {directory}: {(error.strerror or str(error)).lower()}") from None
     if not 0 < len(files) <= MAX_CA_FILES:
-        raise TlsError(f"{directory}: a directory of 1 to {MAX_CA_FILES} files is expected, not {len(files)}")
+        raise TlsError(f"{directory}: expected a directory with 1 to {MAX_CA_FILES} files, found {len(files)}")
     return files
 
 

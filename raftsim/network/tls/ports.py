@@ -1,4 +1,4 @@
-"""TLS for one server's ports: the contexts for new connections, reloading them, and checking peer names."""
+"""Manages TLS for a server's ports: loads and reloads the contexts for new connections, and checks peer names."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.connections import InTheClear, TlsLayer
-from raftsim.network.tls.contexts import accepting, client_context, dialling
+from raftsim.network.tls.contexts import accepting, client_context, dialing
 from raftsim.network.tls.handshake_errors import describe_error
 from raftsim.network.tls.settings import TlsSettings
 
@@ -21,16 +21,19 @@ _SERVER: Final = re.compile(r"server\.[^.]+\.nomad")
 
 @dataclass(frozen=True, slots=True)
 class _Contexts:
-    """The contexts of a server; None for a port without TLS."""
+    """A server's TLS contexts. A context is None if its port doesn't use TLS."""
 
     https: ssl.SSLContext | None = None
     accepting: ssl.SSLContext | None = None
-    dialling: ssl.SSLContext | None = None
-    asking: ssl.SSLContext | None = None  # as `dialling`, for servers of any region
+    dialing: ssl.SSLContext | None = None
+    dialing_any_region: ssl.SSLContext | None = None  # like `dialing`, but for servers in any region
 
 
 class TlsPorts:
-    """`http` and `rpc` tell which ports use TLS. Raises TlsError for invalid settings or files."""
+    """TLS for a server's ports. `http` and `rpc` say which ports use it.
+
+    Raises TlsError if the settings or files are invalid.
+    """
 
     def __init__(self, settings: TlsSettings, region: str) -> None:
         self.http = settings.http
@@ -40,47 +43,47 @@ class TlsPorts:
         self._contexts = _load(settings, self._name)
 
     def reload(self, settings: TlsSettings) -> None:
-        """Read the files again for new connections. Raises TlsError for invalid files, and keeps the old ones then."""
+        """Reload the files for new connections. If they're invalid, raise TlsError and keep the old contexts."""
         if (settings.http, settings.rpc) != (self.http, self.rpc):
-            raise TlsError("tls.http and tls.rpc cannot be changed while the agent runs")
+            raise TlsError("tls.http and tls.rpc can't be changed while the agent is running")
         self._contexts = _load(settings, self._name)
         self._settings = settings
 
     def accept_client(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
-        """The TLS layer for a connection to the HTTP port."""
+        """Return the TLS layer for an inbound connection to the HTTP port."""
         assert self._contexts.https is not None
         context = self._contexts.https
-        limit_s = self._settings.https_handshake_s
-        return TlsLayer(above, context, handshake_s=limit_s, in_the_clear=in_the_clear, complain=complain)
+        timeout_s = self._settings.https_handshake_s
+        return TlsLayer(above, context, handshake_s=timeout_s, in_the_clear=in_the_clear, complain=complain)
 
     def accept_peer(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
-        """The TLS layer for a connection to the RPC port."""
+        """Return the TLS layer for an inbound connection to the RPC port."""
         assert self._contexts.accepting is not None
         return TlsLayer(above, self._contexts.accepting, in_the_clear=in_the_clear, complain=complain)
 
     def dial_peer(
         self, above: asyncio.Protocol, *, refusal: Callable[[str], bytes], any_region: bool = False
     ) -> TlsLayer:
-        """The TLS layer for a connection to another server's RPC port.
+        """Return the TLS layer for a connection to another server's RPC port.
 
-        `any_region`: the caller checks the name in the certificate when it knows the region.
+        With `any_region`, the caller must check the name in the certificate once it knows the server's region.
         """
-        context = self._contexts.asking if any_region else self._contexts.dialling
+        context = self._contexts.dialing_any_region if any_region else self._contexts.dialing
         assert context is not None
         objection = None if any_region else self.objection
         return TlsLayer(above, context, server_name=self._name, objection=objection, refusal=refusal)
 
     def client(self) -> ssl.SSLContext:
-        """The context for the operator APIs of other servers. Raises TlsError."""
-        files = self._settings
-        context = client_context(ca_file=files.ca_file, cert_file=files.cert_file, key_file=files.key_file)
-        context.check_hostname = files.verify_server_hostname
+        """Return the context for calling other servers' operator APIs. Raises TlsError."""
+        settings = self._settings
+        context = client_context(ca_file=settings.ca_file, cert_file=settings.cert_file, key_file=settings.key_file)
+        context.check_hostname = settings.verify_server_hostname
         return context
 
     def objection(self, certificate: Mapping[str, Any], region: str = "") -> str:
-        """The reason why this is not the certificate of a server in `region`, by default this one, "" if it is one."""
+        """Return why `certificate` isn't valid for a server in `region` (by default, this region), or "" if it is."""
         name = f"server.{region}.nomad" if region else self._name
-        return _misnamed(certificate, name) if self._settings.verify_server_hostname else ""
+        return _name_mismatch(certificate, name) if self._settings.verify_server_hostname else ""
 
 
 def _load(settings: TlsSettings, name: str) -> _Contexts:
@@ -89,22 +92,22 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
     https = accepting(settings, demands_certificate=settings.verify_https_client) if settings.http else None
     if not settings.rpc:
         return _Contexts(https)
-    accepts = accepting(settings, demands_certificate=True)
-    dials = dialling(settings)
-    asks = dialling(settings)
-    asks.check_hostname = False
-    why = _rehearse(accepts, dials, name, named=settings.verify_server_hostname)
-    if why:
-        raise TlsError(f"{settings.cert_file}: other servers would refuse it: {why}")
-    return _Contexts(https=https, accepting=accepts, dialling=dials, asking=asks)
+    accept_context = accepting(settings, demands_certificate=True)
+    dial_context = dialing(settings)
+    any_region_context = dialing(settings)
+    any_region_context.check_hostname = False
+    error = _test_handshake(accept_context, dial_context, name, named=settings.verify_server_hostname)
+    if error:
+        raise TlsError(f"{settings.cert_file}: other servers would reject this certificate: {error}")
+    return _Contexts(https=https, accepting=accept_context, dialing=dial_context, dialing_any_region=any_region_context)
 
 
-def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, named: bool) -> str:
-    """Do a handshake with ourselves, like a peer with the same files. Returns the error, "" for success."""
-    there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
-    dialler = dials.wrap_bio(back, there, server_hostname=name)
-    acceptor = accepts.wrap_bio(there, back, server_side=True)
-    waiting = [dialler, acceptor]
+def _test_handshake(accept_context: ssl.SSLContext, dial_context: ssl.SSLContext, name: str, *, named: bool) -> str:
+    """Run an in-memory handshake with a peer that uses the same files. Return the error, or "" on success."""
+    to_acceptor, to_dialer = ssl.MemoryBIO(), ssl.MemoryBIO()
+    dialer = dial_context.wrap_bio(to_dialer, to_acceptor, server_hostname=name)
+    acceptor = accept_context.wrap_bio(to_acceptor, to_dialer, server_side=True)
+    waiting = [dialer, acceptor]
     while waiting:
         side = waiting.pop(0)
         try:
@@ -113,20 +116,20 @@ def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, name
             waiting.append(side)
         except ssl.SSLError as error:
             return describe_error(error)
-    return _misnamed(dialler.getpeercert() or {}, name) if named else ""
+    return _name_mismatch(dialer.getpeercert() or {}, name) if named else ""
 
 
-def _misnamed(certificate: Mapping[str, Any], name: str) -> str:
-    """The reason why `certificate` (in the form of `SSLObject.getpeercert`) is not for the server `name`, "" if it is.
+def _name_mismatch(certificate: Mapping[str, Any], name: str) -> str:
+    """Return why `certificate` isn't valid for the server `name`, or "" if it is.
 
-    Nomad's certificates for other regions also have the name of a server in region global. Their own region is in the
-    common name.
+    `certificate` is a dict from `SSLObject.getpeercert`. Nomad's certificates for other regions also include the server
+    name for the "global" region, so the common name is what identifies their actual region.
     """
     names = [value for kind, value in certificate.get("subjectAltName", ()) if kind == "DNS"]
     if name.lower() not in {value.lower() for value in names}:
-        return f"its certificate is for {', '.join(names) or 'no name'}, not for {name}"
+        return f"the certificate is valid for {', '.join(names) or 'no DNS names'}, not {name}"
     attributes = (attribute for part in certificate.get("subject", ()) for attribute in part)
-    own = next((value for kind, value in attributes if kind == "commonName"), "")
-    if own.lower() != name.lower() and _SERVER.fullmatch(own.lower()):
-        return f"its certificate is for {own}, a server of another region, not for {name}"
+    common_name = next((value for kind, value in attributes if kind == "commonName"), "")
+    if common_name.lower() != name.lower() and _SERVER.fullmatch(common_name.lower()):
+        return f"the certificate is for {common_name}, a server in another region, not {name}"
     return ""

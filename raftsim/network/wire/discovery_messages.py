@@ -1,6 +1,6 @@
 """The discovery messages: one request and one response between servers that may belong to different clusters.
 
-They use the RPC port, and the connection closes after the response. `server/discovery.py` has the protocol.
+They use the RPC port, and the connection closes after the response. The protocol is described in `server/discovery.py`.
 """
 
 from __future__ import annotations
@@ -14,32 +14,32 @@ from raftsim.network.wire.frames import (
 )
 from raftsim.network.wire.message_codec import ADDRESS, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
-from raftsim.network.wire.refusal import unrefused
+from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_MET, View
+from raftsim.server.discovery import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.regions import MAX_SERVERS, RegionServer
 
-KNOCK_MAGIC: Final = "raftsim-knock"
-KNOCK_VERSION: Final = 2
+DISCOVERY_MAGIC: Final = "raftsim-knock"
+DISCOVERY_VERSION: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
 class DiscoveryRequest:
-    """The question, with the sender's view. `joins`: also add the sender to the receiver's cluster.
+    """A discovery request, which carries the sender's view.
 
-    `nonce`: see `cluster_key.py`.
+    If `joins` is set, the receiver also adds the sender to its cluster. See `cluster_key.py` for `nonce`.
     """
 
-    view: View
+    view: DiscoveryView
     joins: bool = False
     nonce: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """`refusal` is one sentence with the reason why the sender was not added, "" otherwise."""
+    """A discovery response. `refusal` is a one-line reason if the sender wasn't added, and "" otherwise."""
 
-    view: View
+    view: DiscoveryView
     refusal: str = ""
 
 
@@ -47,72 +47,88 @@ def _read_server(value: Any) -> tuple[str, str]:
     match value:
         case (id, address):
             return ID.read(id), ADDRESS.read(address)
-    raise ProtocolViolation("not a server of a first configuration")
+    raise ProtocolViolation("expected a server ID and address in the initial configuration")
 
 
-def _read_first(value: Any) -> tuple[tuple[str, str], ...]:
+def _read_initial_servers(value: Any) -> tuple[tuple[str, str], ...]:
     servers: tuple[tuple[str, str], ...] = _SERVERS.read(value)
     if len({id for id, _ in servers}) < len(servers):
-        raise ProtocolViolation("a server twice in a first configuration")
+        raise ProtocolViolation("duplicate server in the initial configuration")
     return servers
 
 
 def _read_url(value: Any) -> str:
     url: str = TEXT.read(value)
     if not url.startswith(("http://", "https://")):
-        raise ProtocolViolation("not the URL of an operator API")
+        raise ProtocolViolation("expected an operator API URL")
     return url
 
 
-_TOO_MANY: Final = "more servers than a cluster may begin with"
-_MET: Final = records.rows_of(ADDRESS, MAX_MET + 1, _TOO_MANY)
-_SERVERS: Final = records.rows_of(Field(_read_server), MAX_MET + 1, _TOO_MANY)
+_TOO_MANY: Final = "too many initial servers"
+_MET: Final = records.rows_of(ADDRESS, MAX_INITIAL_SERVERS + 1, _TOO_MANY)
+_SERVERS: Final = records.rows_of(Field(_read_server), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _REGION_SERVERS: Final = Family[RegionServer](
-    "a server of a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
+    "a server in a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
 )
 _REGION_SERVER: Final = Field(_REGION_SERVERS.from_plain, _REGION_SERVERS.to_plain)
-_REGIONAL: Final = records.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers of other regions")
-_FIRST: Final = Field(_read_first)
-_VIEWS: Final = Family[View](
-    "a view",
-    Form(1, View, INFO, TEXT, NUMBER, _MET, FLAG, _FIRST, _REGIONAL, TEXT, FLAG, FLAG, later=((), "", False, False)),
+_REGIONAL: Final = records.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers from other regions")
+_INITIAL_SERVERS: Final = Field(_read_initial_servers)
+_VIEWS: Final = Family[DiscoveryView](
+    "a discovery view",
+    Form(
+        1,
+        DiscoveryView,
+        INFO,
+        TEXT,
+        NUMBER,
+        _MET,
+        FLAG,
+        _INITIAL_SERVERS,
+        _REGIONAL,
+        TEXT,
+        FLAG,
+        FLAG,
+        later=((), "", False, False),
+    ),
 )
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
-_KNOCKS: Final = Family[DiscoveryRequest | Answer](
-    "a knock", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
+_DISCOVERY_MESSAGES: Final = Family[DiscoveryRequest | Answer](
+    "a discovery message", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
 )
 
 
-def encode_knock(knock: DiscoveryRequest | Answer) -> bytes:
-    """A question, or its answer, as a whole frame."""
-    return frame(packing.pack((KNOCK_MAGIC, KNOCK_VERSION, *_KNOCKS.to_plain(knock))))
+def encode_discovery(message: DiscoveryRequest | Answer) -> bytes:
+    """Encode a discovery request or response as a complete frame."""
+    return frame(packing.pack((DISCOVERY_MAGIC, DISCOVERY_VERSION, *_DISCOVERY_MESSAGES.to_plain(message))))
 
 
-def is_knock(payload: bytes) -> bool:
-    """Whether the first frame of a connection is a discovery question, of any version."""
-    return bool(packing.after_magic(payload, KNOCK_MAGIC))
+def is_discovery_message(payload: bytes) -> bool:
+    """Return whether a connection's first frame is a discovery request, regardless of its version."""
+    return bool(packing.after_magic(payload, DISCOVERY_MAGIC))
 
 
-def decode_knock(payload: bytes) -> DiscoveryRequest:
-    """The question in a frame's payload. Raises ProtocolViolation."""
-    knock = _decode(payload)
-    if not isinstance(knock, DiscoveryRequest):
-        raise ProtocolViolation("not a knock, but the answer to one")
-    return knock
+def decode_discovery_request(payload: bytes) -> DiscoveryRequest:
+    """Decode a discovery request from a frame's payload. Raises ProtocolViolation."""
+    message = _decode(payload)
+    if not isinstance(message, DiscoveryRequest):
+        raise ProtocolViolation("expected a discovery request, got a response")
+    return message
 
 
 def decode_answer(payload: bytes) -> Answer:
-    """The answer in a frame's payload. Raises ProtocolViolation."""
-    answer = _decode(payload)
-    if not isinstance(answer, Answer):
-        raise ProtocolViolation("not the answer to a knock")
-    return answer
+    """Decode a discovery response from a frame's payload. Raises ProtocolViolation."""
+    message = _decode(payload)
+    if not isinstance(message, Answer):
+        raise ProtocolViolation("expected a discovery response, got a request")
+    return message
 
 
 def _decode(payload: bytes) -> DiscoveryRequest | Answer:
-    match unrefused(payload):
-        case (str(magic), int(version), *_) if magic == KNOCK_MAGIC and version != KNOCK_VERSION:
-            raise ProtocolViolation(f"it knocks in version {version}, this server in {KNOCK_VERSION}")
-        case (str(magic), int(), *rest) if magic == KNOCK_MAGIC:
-            return _KNOCKS.from_plain(tuple(rest))
-    raise ProtocolViolation("it does not speak the raftsim peer protocol")
+    match unpack_unless_refused(payload):
+        case (str(magic), int(version), *_) if magic == DISCOVERY_MAGIC and version != DISCOVERY_VERSION:
+            raise ProtocolViolation(
+                f"discovery protocol mismatch: received version {version}, expected version {DISCOVERY_VERSION}"
+            )
+        case (str(magic), int(), *rest) if magic == DISCOVERY_MAGIC:
+            return _DISCOVERY_MESSAGES.from_plain(tuple(rest))
+    raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")

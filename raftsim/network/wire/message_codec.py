@@ -1,7 +1,7 @@
-"""Encodes every message between servers as a msgpack tuple in a frame.
+"""Encodes each message between servers as a msgpack tuple in a frame.
 
-Tags and the order of fields are part of the protocol. Fields may be added at the end (`Form.later`). Other new
-messages are sent only to servers that speak the PEER_PROTOCOL which introduced them (server/rolling_upgrades.py).
+Tags and field order are part of the protocol. New fields can be appended (see `Form.later`). A new message type is only
+sent to servers that support the PEER_PROTOCOL version that introduced it (see `server/rolling_upgrades.py`).
 """
 
 from __future__ import annotations
@@ -44,32 +44,32 @@ def _read_address(value: Any) -> str:
     try:
         endpoint(address)
     except ValueError as error:
-        raise ProtocolViolation(f"its hello is malformed: {error}") from None
+        raise ProtocolViolation(f"malformed hello: {error}") from None
     return address
 
 
 ADDRESS: Final = Field(_read_address)
 
 INFOS: Final = Family[PeerInfo](
-    "a description of a server",
+    "a server description",
     Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, later=(OLDEST_PROTOCOL,)),
 )
 INFO: Final = Field(INFOS.from_plain, INFOS.to_plain)
-_MARK: Final = one_of("a mark of a server", "", LEAVING, PRUNED)
-_KNOWN: Final = Family[Known]("what is known of a server", Form(1, Known, INFO, _MARK, NUMBER))
+_MARK: Final = one_of("a member status", "", LEAVING, PRUNED)
+_KNOWN: Final = Family[Known]("a member record", Form(1, Known, INFO, _MARK, NUMBER))
 KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"more than {MAX_SEEN} servers")
 
 
 def _read_entries(plain: Any) -> list[Entry]:
     if type(plain) is not tuple:
-        raise ProtocolViolation("not a list of entries")
+        raise ProtocolViolation("expected a list of entries")
     return [entry_from_plain(entry) for entry in plain]
 
 
 def _read_meta(plain: Any) -> SnapshotMeta:
     meta = meta_from_plain(plain)
     for number in (meta.index, meta.term, meta.config_index):
-        NUMBER.read(number)  # the field allows numbers too large to increment
+        NUMBER.read(number)  # `meta_from_plain` accepts numbers that are too large to increment
     return meta
 
 
@@ -78,7 +78,7 @@ def _read_changes(plain: Any) -> tuple[tuple[str, str, str], ...]:
         match change:
             case (str(op), str(id), str(address)) if op in (VOTER, LEARNER, REMOVE) and (id or address):
                 continue
-        raise ProtocolViolation("not a change of the membership")
+        raise ProtocolViolation("expected a membership change")
     changes: tuple[tuple[str, str, str], ...] = plain
     return changes
 
@@ -86,7 +86,7 @@ def _read_changes(plain: Any) -> tuple[tuple[str, str, str], ...]:
 ENTRIES: Final = Field(_read_entries, lambda entries: [entry_to_plain(entry) for entry in entries])
 META: Final = Field(_read_meta, meta_to_plain)
 CHANGES: Final = Field(_read_changes)
-OUTCOME_KIND: Final = one_of("a kind of outcome", OK, REFUSED, UNKNOWN)
+OUTCOME_KIND: Final = one_of("an outcome kind", OK, REFUSED, UNKNOWN)
 
 REQUESTS: Final = Family[Request](
     "a request",
@@ -125,10 +125,10 @@ MESSAGES: Final = Family[PeerMessage](
 
 
 def encode(message: PeerMessage) -> bytes:
-    """The message as a whole frame."""
+    """Encode a message as a complete frame."""
     return frame(pack(MESSAGES.to_plain(message)))
 
 
 def decode(payload: bytes) -> PeerMessage:
-    """The message in a frame's payload. Raises ProtocolViolation for any malformed payload."""
+    """Decode a message from a frame's payload. Raises ProtocolViolation if the payload is malformed in any way."""
     return MESSAGES.from_plain(unpack(payload))

@@ -1,10 +1,10 @@
-"""Converts dataclasses to flat tuples `(tag, field, ...)` and back, checking every received field.
+"""Converts dataclasses to flat tuples `(tag, field, ...)` and back, validating every received field.
 
-A form has the checks for the fields of one dataclass, in order, and the conversion of fields that are not plain data.
-A family is a set of forms with different tags. Received data is always checked.
+A `Form` lists one dataclass's field validators in order, along with conversions for fields that aren't plain data. A
+`Family` is a set of forms with distinct tags. Received data is always validated.
 
-New fields can be added at the end of a form. An older server ignores them, and its own messages lack them: they get
-default values. So a field may be added only if it is safe to ignore.
+New fields can be appended to a form. Older servers ignore them, and messages from older servers get default values for
+them. Only add a field if it's safe to ignore.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from raftsim.raft.errors import ProtocolViolation
 
 T = TypeVar("T")
 
-MAX_NUMBER: Final = (1 << 63) - 1  # numbers can be incremented once and still be sent
+MAX_NUMBER: Final = (1 << 63) - 1  # leaves room to increment a number and still send it
 
 
 class Field(NamedTuple):
-    read: Callable[[Any], Any]  # converts to the value in the record; raises ProtocolViolation
-    write: Callable[[Any], Any] | None = None  # converts to plain data; None: it is plain already
+    read: Callable[[Any], Any]  # converts plain data to the record's value, or raises ProtocolViolation
+    write: Callable[[Any], Any] | None = None  # converts to plain data, or None if no conversion is needed
 
 
 class Form(Generic[T]):
     """The encoding of one dataclass under one tag.
 
-    `later`: default values of the fields that were added last, for messages from older servers.
+    `later` holds defaults for the most recently added fields, which messages from older servers don't include.
     """
 
     def __init__(self, tag: int, type: type[T], *columns: Field, later: tuple[Any, ...] = ()) -> None:
@@ -40,12 +40,15 @@ class Form(Generic[T]):
         assert len(names) == len(columns), type
         self.values = _getter(names)
         self.reads = tuple(column.read for column in columns)
-        self.writes = [(place, column.write) for place, column in enumerate(columns, 1) if column.write]
+        self.writes = [(index, column.write) for index, column in enumerate(columns, 1) if column.write]
         self.length = len(columns) + 1
         self.later = later
 
-    def fitted(self, plain: tuple[Any, ...]) -> tuple[Any, ...] | None:
-        """The tuple of a server of another version with this version's length; None if required fields are missing."""
+    def resize(self, plain: tuple[Any, ...]) -> tuple[Any, ...] | None:
+        """Pad or truncate a tuple from another version to this version's length.
+
+        Returns None if required fields are missing.
+        """
         missing = self.length - len(plain)
         if missing > len(self.later):
             return None
@@ -53,10 +56,10 @@ class Form(Generic[T]):
 
 
 class Family(Generic[T]):
-    """A set of forms with different tags."""
+    """A set of forms with distinct tags."""
 
-    def __init__(self, what: str, *forms: Form[Any]) -> None:
-        self._what = what
+    def __init__(self, description: str, *forms: Form[Any]) -> None:
+        self._description = description
         self._by_tag = {form.tag: form for form in forms}
         self._by_type = {form.type: form for form in forms}
         assert len(self._by_tag) == len(self._by_type) == len(forms)
@@ -64,38 +67,38 @@ class Family(Generic[T]):
     def to_plain(self, record: T) -> tuple[Any, ...]:
         form = self._by_type[type(record)]
         plain = [form.tag, *form.values(record)]
-        for place, write in form.writes:
-            plain[place] = write(plain[place])
+        for index, write in form.writes:
+            plain[index] = write(plain[index])
         return tuple(plain)
 
     def from_plain(self, plain: Any) -> T:
-        """The record. Raises ProtocolViolation if `plain` fits none of the forms."""
+        """Decode a record. Raises ProtocolViolation if `plain` doesn't match any of the forms."""
         if type(plain) is not tuple or not plain or type(plain[0]) is not int:
-            refuse(self._what)
+            refuse(self._description)
         form = self._by_tag.get(plain[0])
         if form is not None and len(plain) != form.length:
-            plain = form.fitted(plain)
+            plain = form.resize(plain)
         if form is None or plain is None:
-            refuse(self._what)
+            refuse(self._description)
         record: T = form.type(*map(call, form.reads, plain[1:]))
         return record
 
 
 def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
-    """A function that returns these attributes of a record, in one call if possible, because every message uses it."""
+    """Return a function that gets these attributes as a tuple. It runs for every message, so it needs to be fast."""
     if len(names) > 1:
         return attrgetter(*names)
     return lambda record: tuple(getattr(record, name) for name in names)  # attrgetter wouldn't return a tuple
 
 
-def refuse(what: str) -> NoReturn:
-    raise ProtocolViolation(f"not {what}")
+def refuse(description: str) -> NoReturn:
+    raise ProtocolViolation(f"expected {description}")
 
 
 def _number(value: Any) -> int:
     if type(value) is int and 0 <= value <= MAX_NUMBER:
         return value
-    refuse("a number that counts something")
+    refuse("a non-negative 64-bit integer")
 
 
 def _seconds(value: Any) -> float:
@@ -104,23 +107,23 @@ def _seconds(value: Any) -> float:
     refuse("a number of seconds")
 
 
-def _of_type(wanted: type, what: str) -> Field:
-    return Field(lambda value: value if type(value) is wanted else refuse(what))
+def _of_type(expected_type: type, description: str) -> Field:
+    return Field(lambda value: value if type(value) is expected_type else refuse(description))
 
 
 def _optional(field: Field) -> Field:
     return Field(lambda value: None if value is None else field.read(value))
 
 
-def one_of(what: str, *texts: str) -> Field:
-    return Field(lambda value: value if type(value) is str and value in texts else refuse(what))
+def one_of(description: str, *choices: str) -> Field:
+    return Field(lambda value: value if type(value) is str and value in choices else refuse(description))
 
 
-def rows_of(item: Field, most: int, too_many: str) -> Field:
-    """A tuple of at most `most` items. `too_many`: the error for a longer one."""
+def rows_of(item: Field, limit: int, too_many: str) -> Field:
+    """Return a field for a tuple of at most `limit` items. `too_many` is the error message for a longer tuple."""
 
     def read(value: Any) -> tuple[Any, ...]:
-        if len(ROW.read(value)) > most:
+        if len(ROW.read(value)) > limit:
             raise ProtocolViolation(too_many)
         return tuple(map(item.read, value))
 
@@ -133,16 +136,16 @@ def rows_of(item: Field, most: int, too_many: str) -> Field:
 def _id(value: Any) -> str:
     if type(value) is str and value:
         return value
-    refuse("an id")
+    refuse("an ID")
 
 
 NUMBER: Final = Field(_number)
 OPTIONAL_NUMBER: Final = _optional(NUMBER)
 SECONDS: Final = Field(_seconds, float)
-FLAG: Final = _of_type(bool, "a flag")
+FLAG: Final = _of_type(bool, "a boolean")
 ID: Final = Field(_id)
-TEXT: Final = _of_type(str, "a text")
+TEXT: Final = _of_type(str, "a string")
 OPTIONAL_TEXT: Final = _optional(TEXT)
 DATA: Final = _of_type(bytes, "bytes")
-ROW: Final = _of_type(tuple, "a row of values")
-PLAIN: Final = Field(lambda value: value)  # any result of `unpack`
+ROW: Final = _of_type(tuple, "a list of values")
+PLAIN: Final = Field(lambda value: value)  # accepts anything that `unpack` returns

@@ -1,4 +1,4 @@
-"""An answer for each incident: its cause, its outcome, the next step and the proof."""
+"""Diagnose each incident, reporting its cause, its outcome, what to do next, and the supporting log lines."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from typing import Any, Final
 from raftsim.ops.logs.causes import CAUSES, FAULT, HARMLESS, UNEXPLAINED, Cause, Proofs
 from raftsim.ops.logs.classify_lines import seconds
 from raftsim.ops.logs.events import ELECTION_S, UNNAMED, Event, Logs, clock, clusters
-from raftsim.ops.logs.incidents import STANDS, incidents, leader_of
+from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, incidents, leader_of
 from raftsim.ops.logs.message_table import TABLE
 from raftsim.ops.why.status_verdict import SENTENCES
 from raftsim.products.facts import ON_SERVER
 from raftsim.products.registry import FALLBACK, PRODUCTS
-from raftsim.report.formatting import count, lasted
+from raftsim.report.formatting import count, duration_text
 from raftsim.scenario.language import yaml_output
 from raftsim.trace.sentences import phrase, printable
 from raftsim.trace.server_names import Names
 
-SHOWN: Final = 30  # answers, as text and on the page
+MAX_SHOWN: Final = 30  # the maximum number of diagnoses in text and HTML output
 PROOF_LINES: Final = 4
-SHOWN_CHARS: Final = 300  # of a line of proof in a terminal
+SHOWN_CHARS: Final = 300  # the maximum length of a quoted log line in the terminal
 LEVELS: Final = (FAULT, UNEXPLAINED, HARMLESS)
 _SHARED: Final = SENTENCES | {
     "stopped": phrase("fault", "stop", ["", "{server}"], Names({})),
@@ -35,9 +35,11 @@ _SHARED: Final = SENTENCES | {
 
 @dataclass(slots=True)
 class Answer:
-    """`level`: that of the cause, but an incident that lasts, or ends without a leader, is not harmless.
+    """The diagnosis of one incident.
 
-    `subject`: the servers and the cause, by which `repeats` are found: later incidents with the same answer.
+    `level` is normally the cause's level, but an incident is never treated as harmless if it drags on or ends without a
+    leader. `subject` identifies the cause and the servers involved. Later incidents with the same subject are collected
+    in `repeats`.
     """
 
     incident: Proofs
@@ -53,7 +55,11 @@ class Answer:
     repeats: list[Answer] = field(default_factory=list)
 
     def remarks(self) -> list[str]:
-        """The outcome, the repeats, the next step, other faults that one message proves, and harmless messages."""
+        """Return the notes that follow the cause.
+
+        They cover the outcome, any repeats, the next step, other faults that a single message proves, and harmless
+        messages.
+        """
         remarks = [self.incident.outcome()]
         if self.repeats:
             last = clock(self.repeats[-1].time, date=True)
@@ -63,7 +69,7 @@ class Answer:
             proof = (cause.messages or cause.also) and cause is not self.cause and self.incident.prove(cause)
             if proof and not (cause.level == UNEXPLAINED and self.cause.messages):
                 event = proof[0][0]
-                remarks.append(f"Also: {_filled(cause.says, event, **proof[1])} ({event.file}:{event.number})")
+                remarks.append(f"Also: {_render(cause.says, event, **proof[1])} ({event.file}:{event.number})")
         return [*filter(None, remarks), *_harmless(self.incident.events)]
 
     def plain(self) -> dict[str, Any]:
@@ -71,7 +77,7 @@ class Answer:
             "Cause": self.cause.name,
             "Level": self.level,
             "Product": self.product,
-            "Times": [clock(one.time, date=True) for one in (self, *self.repeats) if one.time],
+            "Times": [clock(answer.time, date=True) for answer in (self, *self.repeats) if answer.time],
             "Says": self.says,
             "Outcome": self.incident.outcome(),
             "Unfinished": self.is_unfinished,
@@ -81,9 +87,9 @@ class Answer:
         }
 
     def lines(self) -> Iterator[str]:
-        when = f"{clock(self.time, date=True)}  " if self.time else ""
+        timestamp = f"{clock(self.time, date=True)}  " if self.time else ""
         level = "Harmless: " if self.level == HARMLESS else ""
-        yield f"{when}{level}{self.says}"
+        yield f"{timestamp}{level}{self.says}"
         yield from (f"  {remark}" for remark in self.remarks())
         for event in self.proof:
             ellipsis = "…" if len(event.text) > SHOWN_CHARS else ""
@@ -91,66 +97,96 @@ class Answer:
 
 
 def answers(logs: Logs) -> list[Answer]:
-    """The unfinished and the gravest come first. One host may run several products, which are separate clusters."""
+    """Diagnose every incident, listing unresolved incidents first and then the most serious ones.
+
+    A host may run several products, so each product is treated as a separate cluster.
+    """
     by_product = defaultdict[str, list[Event]](list)
-    servers = {event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")}
-    named = next((event.product for event in logs.events if event.product in servers or not servers), "")
+    server_products = {
+        event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")
+    }
+    default_product = next(
+        (event.product for event in logs.events if event.product in server_products or not server_products), ""
+    )
     for event in logs.events:
-        by_product[event.product if event.product in servers - {""} else named].append(event)
+        by_product[event.product if event.product in server_products - {""} else default_product].append(event)
     by_subject: dict[tuple[str, ...], Answer] = {}
-    for product, events in ((product, one) for product, every in by_product.items() for one in clusters(every)):
-        last_led = max((event.time for event in events if leader_of(event) or event.kind == "late"), default=0)
+    for product, events in (
+        (product, cluster) for product, product_events in by_product.items() for cluster in clusters(product_events)
+    ):
+        last_leader_time = max((event.time for event in events if leader_of(event) or event.kind == "late"), default=0)
         for incident in incidents(events):
             proofs = Proofs(incident.leader_before, incident.config, incident.events)
-            answer = _answer(proofs, product, is_unfinished=proofs.is_open and last_led <= incident.events[-1].time)
+            answer = _answer(
+                proofs, product, is_unfinished=proofs.is_open and last_leader_time <= incident.events[-1].time
+            )
             if answer and (first := by_subject.setdefault(answer.subject, answer)) is not answer:
                 first.repeats.append(answer)
     return sorted(
         by_subject.values(),
-        key=lambda one: (not one.is_unfinished, LEVELS.index(one.level), CAUSES.index(one.cause), one.time),
+        key=lambda answer: (
+            not answer.is_unfinished,
+            LEVELS.index(answer.level),
+            CAUSES.index(answer.cause),
+            answer.time,
+        ),
     )
 
 
 def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | None:
-    cause, found = next(((cause, found) for cause in CAUSES if (found := incident.prove(cause))), (None, None))
-    if not (cause and found):
+    cause, evidence = next(((cause, evidence) for cause in CAUSES if (evidence := incident.prove(cause))), (None, None))
+    if not (cause and evidence):
         return None
-    (first, *_), proven = found
-    outcome = incident.elections[:1] or incident.of(*STANDS)[-1:]
-    shown = {(event.file, event.number): event for event in [*found[0], *outcome]}
-    servers = {first.server, first["peer"]} - {""}  # a single line gets the nearest one by or about the same servers
-    near = (e for e in incident.events if {e.server, e["peer"]} & servers and (e.file, e.number) not in shown)
-    shown |= {(e.file, e.number): e for e in nsmallest(2 - len(shown), near, key=lambda e: abs(e.time - first.time))}
-    proof = sorted(list(shown.values())[:PROOF_LINES], key=lambda event: (event.time, event.number))
-    time = min(event.time for event in [*found[0], *outcome] if event is first or not event.voters)
-    values = {**proven, "old": incident.old or "of that time", **_commands(product, first)}
-    since = max(time - 30 - seconds(first["duration"]), 1)  # a duration ends at the time of its line
+    (first, *_), evidence_values = evidence
+    outcome = incident.elections[:1] or incident.find(*CAMPAIGN_EVENTS)[-1:]
+    quoted = {(event.file, event.number): event for event in [*evidence[0], *outcome]}
+    # If the evidence is a single line, add the nearest line that involves the same servers for context.
+    servers = {first.server, first["peer"]} - {""}
+    related = (e for e in incident.events if {e.server, e["peer"]} & servers and (e.file, e.number) not in quoted)
+    quoted |= {
+        (e.file, e.number): e for e in nsmallest(2 - len(quoted), related, key=lambda e: abs(e.time - first.time))
+    }
+    proof = sorted(list(quoted.values())[:PROOF_LINES], key=lambda event: (event.time, event.number))
+    time = min(event.time for event in [*evidence[0], *outcome] if event is first or not event.voters)
+    values = {**evidence_values, "old": incident.old or "of that time", **_commands(product, first)}
+    # A logged duration ends at the line's timestamp, so the problem started that much earlier.
+    since = max(time - 30 - seconds(first["duration"]), 1)
     values |= {"since": clock(since, date=time - since > 3600) if time else "before these lines"}
     level, next_step = cause.level, cause.next
-    trouble = incident.of(*STANDS, "no-leader", "no-commit", "behind")
-    if level == HARMLESS and (is_unfinished or (trouble and trouble[-1].time - trouble[0].time > 2 * ELECTION_S)):
+    symptoms = incident.find(*CAMPAIGN_EVENTS, "no-leader", "no-commit", "behind")
+    if level == HARMLESS and (is_unfinished or (symptoms and symptoms[-1].time - symptoms[0].time > 2 * ELECTION_S)):
         level, next_step = UNEXPLAINED, "Read all logs from {since}: this does not explain why the trouble lasts."
-    says, next_step = (_filled(words, first, **values) for words in (cause.says, next_step))
-    about = (incident.old or first.server, first["peer"] if "{peer}" in cause.says else "", str(values.get("peers")))
-    subject = (product, cause.name, *about, str(is_unfinished))
+    says, next_step = (_render(template, first, **values) for template in (cause.says, next_step))
+    involved = (incident.old or first.server, first["peer"] if "{peer}" in cause.says else "", str(values.get("peers")))
+    subject = (product, cause.name, *involved, str(is_unfinished))
     return Answer(incident, cause, level, product, time, says, next_step, proof, subject, is_unfinished)
 
 
-def _filled(template: str, event: Event, **values: object) -> str:
-    known = {"what": "index", "peer": "a peer", "has": "has", "hears": "hears", "server": event.server, **event.fields}
-    values["took"] = lasted(seconds(event["duration"]))
-    words = Template(template).substitute(_SHARED).format_map(defaultdict(lambda: "unknown", known | values))
-    return re.sub(f"^{UNNAMED}", UNNAMED.capitalize(), words.replace(f"leader {UNNAMED}", "leader"))
+def _render(template: str, event: Event, **values: object) -> str:
+    defaults = {
+        "what": "index",
+        "peer": "a peer",
+        "has": "has",
+        "hears": "hears",
+        "server": event.server,
+        **event.fields,
+    }
+    values["took"] = duration_text(seconds(event["duration"]))
+    message = Template(template).substitute(_SHARED).format_map(defaultdict(lambda: "unknown", defaults | values))
+    return re.sub(f"^{UNNAMED}", UNNAMED.capitalize(), message.replace(f"leader {UNNAMED}", "leader"))
 
 
 def _harmless(events: Sequence[Event]) -> list[str]:
     rows = TABLE["harmless"]
-    first = {event.kind: event for event in reversed(events) if event.kind in rows}
-    return [f"Harmless: {_filled(rows[kind]['says'], e)} ({e.file}:{e.number})" for kind, e in first.items()]
+    first_by_kind = {event.kind: event for event in reversed(events) if event.kind in rows}
+    return [f"Harmless: {_render(rows[kind]['says'], e)} ({e.file}:{e.number})" for kind, e in first_by_kind.items()]
 
 
 def _commands(product: str, event: Event) -> dict[str, str]:
-    """The commands of the product. For an unknown product, those of the fallback without the program name."""
+    """Return the product's commands for use in templates.
+
+    If the product is unknown, use the fallback product's commands without the program name.
+    """
     facts = PRODUCTS.get(product, FALLBACK)
     promote = facts.commands["promote"] if facts.promote_by_id else ()
     add, remove = (
@@ -158,19 +194,20 @@ def _commands(product: str, event: Event) -> dict[str, str]:
         for steps in ([*facts.commands["add"], *promote], facts.commands["remove"])
     )
     commands = {
-        **{name: getattr(facts, name) for name in ("members", "look", "health")},
-        "restore": facts.restore if product else "recover with the file peers.json",  # its place depends on the product
+        **{name: getattr(facts, name) for name in ("members", "status_command", "health")},
+        # The file's location depends on the product.
+        "restore": facts.restore if product else "recover with the file peers.json",
         "add": add,
         "remove": remove,
         "replace": f"Remove {event.server} with {remove}, empty its data directory, and add it again: {add}.",
     }
-    return commands if product else {key: words.replace(f"{facts.program} ", "") for key, words in commands.items()}
+    return commands if product else {key: command.replace(f"{facts.program} ", "") for key, command in commands.items()}
 
 
-def text(logs: Logs, found: list[Answer]) -> str:
-    """For a terminal, which the logs must not control."""
-    paragraphs = [list(answer.lines()) for answer in found[:SHOWN]] or [nothing_found(logs)]
-    paragraphs.append(notes(logs, found))
+def text(logs: Logs, diagnoses: list[Answer]) -> str:
+    """Format the diagnoses for a terminal, making sure that control characters from the logs aren't printed."""
+    paragraphs = [list(answer.lines()) for answer in diagnoses[:MAX_SHOWN]] or [nothing_found(logs)]
+    paragraphs.append(notes(logs, diagnoses))
     return "\n\n".join("\n".join(printable(_plain(line)) for line in lines) for lines in paragraphs if lines)
 
 
@@ -178,9 +215,9 @@ def _plain(line: str) -> str:
     return line.replace("\N{NO-BREAK SPACE}", " ").replace("\t", " ")
 
 
-def notes(logs: Logs, found: Sequence[Answer]) -> list[str]:
-    more = f"These are the first {SHOWN} of {len(found):,} answers; -json has all."
-    return [*logs.notes, more] if len(found) > SHOWN else logs.notes
+def notes(logs: Logs, diagnoses: Sequence[Answer]) -> list[str]:
+    truncation_note = f"These are the first {MAX_SHOWN} of {len(diagnoses):,} answers; -json has all."
+    return [*logs.notes, truncation_note] if len(diagnoses) > MAX_SHOWN else logs.notes
 
 
 def nothing_found(logs: Logs) -> list[str]:
@@ -188,13 +225,16 @@ def nothing_found(logs: Logs) -> list[str]:
 
 
 def scenario(answer: Answer) -> str:
-    """The cause on three servers with the default times of the product; "" if it has no steps."""
+    """Return a scenario that reproduces the cause, or "" if the cause has no steps.
+
+    The scenario uses three servers with the product's default timeouts.
+    """
     if not answer.cause.steps:
         return ""
     cluster: dict[str, object] = {"nodes": 3, **(answer.cause.cluster or {})}
     if facts := PRODUCTS.get(answer.product):
         cluster |= {"product": answer.product, "heartbeat": facts.heartbeat, "election": list(facts.election)}
-    first = {"until": {"leader": "one"}, "as": "old", "within": "60s"}
-    steps = [first, *yaml_output.read(answer.cause.steps)]
+    wait_for_leader = {"until": {"leader": "one"}, "as": "old", "within": "60s"}
+    steps = [wait_for_leader, *yaml_output.read(answer.cause.steps)]
     document = {"name": answer.cause.name, "about": _plain(answer.says), "cluster": cluster, "steps": steps}
     return yaml_output.write(document, [f"The incident of {clock(answer.time, date=True)}, on three servers."])

@@ -1,12 +1,12 @@
-"""Runs a Consul server in a local cluster. Test keys are stored in its KV store."""
+"""Run a Consul server in a local cluster. Test keys are stored in its KV store."""
 
 from __future__ import annotations
 
 from base64 import b64decode, b64encode
 from typing import Any, Final
 
-from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
-from raftsim.local_cluster.product_node import REQUEST_S, Answer, RaftState
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
+from raftsim.local_cluster.product_node import REQUEST_S, RaftState, Response
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.consul.endpoints import KV, TRANSACTION, TRANSFER_LEADER
 from raftsim.products.facts import release
@@ -18,7 +18,7 @@ class Consul(GossipNode):
     product = "consul"
     version_banner = "Consul"
     arguments = ("agent", "-config-file")
-    raft_folder = "raft"
+    raft_subdir = "raft"
     id_file = "node-id"
     paths = (RAFT_CONFIGURATION, RAFT_PEER, "/v1/status/", AGENT_JOIN)
 
@@ -31,7 +31,7 @@ class Consul(GossipNode):
             "node_name": plan.name,
             "server": True,
             "bootstrap_expect": self.spec.nodes,
-            "bind_addr": BEHIND,
+            "bind_addr": BACKEND_HOST,
             "advertise_addr": LOOPBACK,
             "client_addr": LOOPBACK,
             "ports": {"http": plan.http_port, "server": plan.rpc_port, "serf_lan": plan.gossip_port, **unused},
@@ -45,23 +45,23 @@ class Consul(GossipNode):
         return self.state_of(stats["raft"], stats["consul"]["leader_addr"])
 
     def get(self, key: str) -> tuple[str | None, int]:
-        found = self.ask("GET", f"{KV}/{key}?consistent", none=404)
-        return (b64decode(found[0]["Value"] or "").decode(), found[0]["ModifyIndex"]) if found else (None, 0)
+        entries = self.ask("GET", f"{KV}/{key}?consistent", none=404)
+        return (b64decode(entries[0]["Value"] or "").decode(), entries[0]["ModifyIndex"]) if entries else (None, 0)
 
     def put(self, key: str, value: str, version: int | None) -> int:
-        """A transaction, because only its answer has the new version."""
-        how = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
-        write = {"Key": key, "Value": b64encode(value.encode()).decode(), **how}
-        done = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)
-        return int(done["Results"][0]["KV"]["ModifyIndex"]) if done else 0
+        """Write a key using a transaction, because only a transaction's response includes the new version."""
+        verb = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
+        write = {"Key": key, "Value": b64encode(value.encode()).decode(), **verb}
+        result = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)
+        return int(result["Results"][0]["KV"]["ModifyIndex"]) if result else 0
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("DELETE", f"{KV}/{key}", None, timeout_s)
 
-    def transfer(self, id: str) -> Answer:
+    def transfer(self, id: str) -> Response:
         return self.request("POST", f"{TRANSFER_LEADER}?id={id}")
 
-    def join(self, other: NodePlan) -> Answer:
+    def join(self, other: NodePlan) -> Response:
         return self.request("PUT", f"{AGENT_JOIN}/{LOOPBACK}:{other.gossip_port}")
 
 

@@ -1,4 +1,4 @@
-"""Runs an etcd server in a local cluster. raftsim identifies members by name, because etcd chooses their IDs."""
+"""Run an etcd server in a local cluster. raftsim identifies members by name, because etcd assigns their IDs."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from contextlib import suppress
 from typing import Any, Final
 
 from raftsim.agent.process import RUNNING
-from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Answer, Member, ProductNode, RaftState
+from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Member, ProductNode, RaftState, Response
 from raftsim.products.etcd import endpoints
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.raft.roles import FOLLOWER, LEADER
 
-_NOT_YET: Final = (b"unhealthy cluster", b"in sync with leader")
-_CONNECTED_S: Final = 8.0  # etcd changes its members only after they have been connected for 5 s
+_TRANSIENT_ERRORS: Final = (b"unhealthy cluster", b"in sync with leader")
+_CONNECTED_S: Final = 8.0  # etcd rejects membership changes until the members have been connected for 5 s
 
 
 class Etcd(RegisteredNode):
@@ -24,101 +24,106 @@ class Etcd(RegisteredNode):
     version_banner = "etcd"
     ids_are_names = True
     arguments = ("--config-file",)
-    raft_folder = "member"
+    raft_subdir = "member"
     lacks = ("readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index")
     slack = 3.0
 
     @classmethod
-    def election_s(cls, wanted_s: float) -> float:
-        return min(50, max(0.1, wanted_s))
+    def election_s(cls, requested_s: float) -> float:
+        return min(50, max(0.1, requested_s))
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
         election_ms = round(1000 * self.election_s(self.spec.election_timeout_min_s))
-        is_founder = self.process() is None and [*self._nodes()].index(self) < self.spec.nodes
-        members = [self, *self.peers] if is_founder or self.raft_dir.exists() else self._enter()
+        is_initial = self.process() is None and [*self._nodes()].index(self) < self.spec.nodes
+        members = [self, *self.peers] if is_initial or self.raft_dir.exists() else self._add_as_learner()
         return {
             "name": plan.name,
             "data-dir": plan.data_dir,
-            "listen-peer-urls": f"http://{BEHIND}:{plan.rpc_port}",
+            "listen-peer-urls": f"http://{BACKEND_HOST}:{plan.rpc_port}",
             "initial-advertise-peer-urls": f"http://{plan.rpc_address}",
             "listen-client-urls": f"http://{plan.http_address}",
             "advertise-client-urls": f"http://{plan.http_address}",
             "initial-cluster": ",".join(f"{node.plan.name}=http://{node.plan.rpc_address}" for node in members),
-            "initial-cluster-state": "new" if is_founder else "existing",
+            "initial-cluster-state": "new" if is_initial else "existing",
             "election-timeout": election_ms,
             "heartbeat-interval": max(1, min(round(1000 * self.spec.heartbeat_interval_s), election_ms // 5)),
             "pre-vote": self.spec.pre_vote,
             "enable-grpc-gateway": True,
         }
 
-    def _enter(self) -> list[ProductNode]:
-        """Add this server as a learner, unless it is a member, and return all members. That comes before its start."""
+    def _add_as_learner(self) -> list[ProductNode]:
+        """Add this server as a learner if it isn't already a member, and return all members.
+
+        etcd requires this before the server starts.
+        """
         try:
             leader, state = self.leader()
         except FAILURES as error:
-            raise ClusterError(f"{self.plan.name} cannot join: {error}") from None
+            raise ClusterError(f"{self.plan.name} can't join the cluster: {error}") from None
         ids = {member.id for member in state.members}
         if self.plan.id not in ids:
-            status, said = _change(
+            status, content = _change_membership(
                 leader, endpoints.MEMBER_ADD, {"peerURLs": [f"http://{self.plan.rpc_address}"], "isLearner": True}
             )
             if status != 200:
-                raise ClusterError(f"etcd does not add {self.plan.name}: {said.decode(errors='replace')}")
+                raise ClusterError(f"etcd refused to add {self.plan.name}: {content.decode(errors='replace')}")
         return [self, *(node for node in self.peers if node.plan.id in ids)]
 
     def prepare(self) -> None:
-        """A server without a majority answers nothing yet, so it is ready when it listens."""
+        """Treat the server as ready once it's listening, because it doesn't respond until it has a quorum."""
         try:
             self.request("GET", endpoints.VERSION, None, 0.5)
         except TimeoutError:
             return
 
     def raft_state(self, timeout_s: float) -> RaftState:
-        """etcd tells neither a candidate from a follower, nor the entries after the last committed one."""
-        said = self.ask("POST", endpoints.STATUS, {}, timeout_s)
-        is_learner = said.get("isLearner")  # a learner refuses to list the members
-        members = self._members_by_others(timeout_s) if is_learner else self._members(timeout_s)
-        leader = members[said["leader"]].id if said.get("leader") in members else None
-        term = int(said.get("raftTerm", 0))
-        commit_index = int(said.get("raftIndex", 0))
-        role = LEADER if said.get("leader") == said["header"]["member_id"] else FOLLOWER
-        own = () if is_learner else tuple(sorted(members.values()))
+        """Return the server's state. etcd reports candidates as followers, and doesn't report uncommitted entries."""
+        status = self.ask("POST", endpoints.STATUS, {}, timeout_s)
+        is_learner = status.get("isLearner")  # Learners reject member list requests.
+        members = self._members_from_peers(timeout_s) if is_learner else self._members(timeout_s)
+        leader = members[status["leader"]].id if status.get("leader") in members else None
+        term = int(status.get("raftTerm", 0))
+        commit_index = int(status.get("raftIndex", 0))
+        role = LEADER if status.get("leader") == status["header"]["member_id"] else FOLLOWER
+        known_members = () if is_learner else tuple(sorted(members.values()))
         return RaftState(
             role=role,
             term=term,
             leader=leader,
-            members=own,
+            members=known_members,
             commit_index=commit_index,
-            applied_index=int(said.get("raftAppliedIndex", 0)),
+            applied_index=int(status.get("raftAppliedIndex", 0)),
             last_log_index=commit_index,
             last_log_term=term,
         )
 
     def get(self, key: str) -> tuple[str | None, int]:
-        found = self.ask("POST", endpoints.RANGE, {"key": _encoded(key)}).get("kvs")
-        return (b64decode(found[0].get("value", "")).decode(), int(found[0]["mod_revision"])) if found else (None, 0)
+        entries = self.ask("POST", endpoints.RANGE, {"key": _encoded(key)}).get("kvs")
+        return (
+            (b64decode(entries[0].get("value", "")).decode(), int(entries[0]["mod_revision"])) if entries else (None, 0)
+        )
 
     def put(self, key: str, value: str, version: int | None) -> int:
         compare = [] if version is None else [{"key": _encoded(key), "target": "MOD", "mod_revision": version}]
         write = {"request_put": {"key": _encoded(key), "value": _encoded(value)}}
-        done = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]})
-        return int(done["header"]["revision"]) if done.get("succeeded") else 0
+        result = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]})
+        return int(result["header"]["revision"]) if result.get("succeeded") else 0
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("POST", endpoints.DELETE_RANGE, {"key": _encoded(key)}, timeout_s)
 
-    def remove(self, id: str) -> Answer:
-        return _change(self, endpoints.MEMBER_REMOVE, {"ID": self._number(id)})
+    def remove(self, id: str) -> Response:
+        return _change_membership(self, endpoints.MEMBER_REMOVE, {"ID": self._etcd_id(id)})
 
-    def promote(self, id: str) -> Answer:
-        return _change(self.leader()[0], endpoints.MEMBER_PROMOTE, {"ID": self._number(id)})
+    def promote(self, id: str) -> Response:
+        return _change_membership(self.leader()[0], endpoints.MEMBER_PROMOTE, {"ID": self._etcd_id(id)})
 
-    def transfer(self, id: str) -> Answer:
-        return self.leader()[0].request("POST", endpoints.TRANSFER_LEADERSHIP, {"targetID": self._number(id)})
+    def transfer(self, id: str) -> Response:
+        return self.leader()[0].request("POST", endpoints.TRANSFER_LEADERSHIP, {"targetID": self._etcd_id(id)})
 
     def _members(self, timeout_s: float) -> dict[str, Member]:
-        """By the ids of etcd."""
+        """Return the members, keyed by their etcd IDs."""
         listed = self.ask("POST", endpoints.MEMBER_LIST, {}, timeout_s)["members"]
         members = {}
         for member in listed:
@@ -126,26 +131,29 @@ class Etcd(RegisteredNode):
             members[member["ID"]] = Member(self.id_at(address) or address, address, voter=not member.get("isLearner"))
         return members
 
-    def _members_by_others(self, timeout_s: float) -> dict[str, Member]:
+    def _members_from_peers(self, timeout_s: float) -> dict[str, Member]:
         for node in self.peers:
             if isinstance(node, Etcd) and node.state() == RUNNING:
                 with suppress(*FAILURES):
                     return node._members(timeout_s)
         return {}
 
-    def _number(self, id: str) -> str:
+    def _etcd_id(self, id: str) -> str:
         return {member.id: number for number, member in self._members(REQUEST_S).items()}[id]
 
 
-def _change(node: ProductNode, path: str, body: dict[str, Any]) -> Answer:
-    """Change the members. A refusal that stays gets the status 409, since etcd's 503 would mean an unknown outcome."""
+def _change_membership(node: ProductNode, path: str, body: dict[str, Any]) -> Response:
+    """Request a membership change, retrying while etcd isn't ready for it.
+
+    A persistent rejection is returned as status 409, because etcd's 503 would be interpreted as an unknown outcome.
+    """
     deadline = time.monotonic() + _CONNECTED_S
     while True:
-        status, said = node.request("POST", path, body)
-        if not any(words in said for words in _NOT_YET):
-            return status, said
+        status, content = node.request("POST", path, body)
+        if not any(message in content for message in _TRANSIENT_ERRORS):
+            return status, content
         if time.monotonic() > deadline:
-            return 409, said
+            return 409, content
         time.sleep(0.5)
 
 

@@ -1,4 +1,4 @@
-"""Facts and operator commands that the products built on hashicorp/raft share."""
+"""Facts and operator commands shared by the products that are built on hashicorp/raft."""
 
 from __future__ import annotations
 
@@ -12,10 +12,12 @@ LEAVE_ON_TERMINATE: Final = ON_SERVER + "stop the agent, with `leave_on_terminat
 
 
 def refuse_quorum_loss(change: Change, members: Membership) -> str:
-    """Reject a change that loses quorum. Unlike raftsim, hashicorp/raft would start it and never commit it."""
+    """Reject a change that would lose quorum. Unlike raftsim, hashicorp/raft would start it but never commit it."""
     after = members.after(change, starts=True)
     if _has_quorum(members) and after.voters and not _has_quorum(after):
-        return "too few of the new voters are up; the leader would try it, and writes would stop"
+        return (
+            "too few voters in the new configuration are up; the leader would attempt the change, and writes would stop"
+        )
     return ""
 
 
@@ -35,7 +37,7 @@ hashicorp_product = partial(
 gossip_product = partial(
     hashicorp_product,
     takeover_s=2.0,
-    adds_again=True,
+    readds_running_servers=True,
     when={"readdress": "{name} is without a vote for 20 to 40 s; if it is down and cannot leave, for minutes"},
 )
 
@@ -43,7 +45,7 @@ gossip_product = partial(
 def agent_commands(
     *, transfer: str, remove: str, leave: str, leaves_to_move: bool = True
 ) -> dict[str, tuple[str, ...]]:
-    """Return the operator commands for agents that join through their configuration, as Nomad's and Consul's do."""
+    """Return the operator commands for agents that join based on their configuration, such as Nomad and Consul."""
     join = ON_SERVER + "start the agent with `retry_join`"
     move = ON_SERVER + "start the agent at the new address"
     return {

@@ -1,7 +1,7 @@
-"""Runs a Vault server with integrated storage in a local cluster. Test keys are in a KV v2 engine at `secret/`.
+"""Run a Vault server with integrated storage in a local cluster. Test keys are stored in a KV v2 engine at `secret/`.
 
-raftsim initializes the cluster, and unseals each server after its start. No API tells a server's role or term, so they
-are read from its log.
+raftsim initializes the cluster and unseals each server after it starts. Vault's API doesn't report a server's role or
+term, so they're read from its log.
 """
 
 from __future__ import annotations
@@ -16,17 +16,18 @@ from threading import Lock
 from types import MappingProxyType
 from typing import Any, Final
 
-from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.credentials import read_secret, write_secret
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
-from raftsim.local_cluster.product_node import REQUEST_S, Answer, Member, RaftState, decoded
+from raftsim.local_cluster.product_node import REQUEST_S, Member, RaftState, Response, decoded
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.products.vault import endpoints
 from raftsim.raft.roles import FOLLOWER, LEADER
 
 _ROLE: Final = re.compile(rb"storage\.raft: (?:entering (follower|candidate) state|election won: term=(\d+))")
-_KNOWN_S: Final = 1.0  # until then a standby may still send clients to the server that was active before
-_reading: Final = Lock()
+# For this long after a takeover, a standby may still redirect clients to the previous active server.
+_REDIRECT_SETTLE_S: Final = 1.0
+_log_lock: Final = Lock()
 
 
 class Vault(RegisteredNode):
@@ -34,23 +35,27 @@ class Vault(RegisteredNode):
     version_banner = "Vault"
     ids_are_names = True
     arguments = ("server", "-config")
-    raft_folder = "raft"
-    # `step-down` takes no heir
+    raft_subdir = "raft"
+    # `transfer` is unsupported because `step-down` doesn't accept a target.
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
-    _logged = 0, FOLLOWER, 0  # the bytes of the log that are read, the last role in them, and the last term won
+    _logged = 0, FOLLOWER, 0  # bytes of the log read so far, the latest role, and the latest term won
     _term = 0
-    _said: Mapping[str, Any] = MappingProxyType({})  # the last answer on its leader
+    _last_leader_status: Mapping[str, Any] = MappingProxyType({})  # the last response from the leader endpoint
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
         others = [{"leader_api_addr": f"http://{node.plan.http_address}"} for node in self.peers]
         is_first = not self._keys() and not any(node.process() for node in self.peers)
-        listener = {"address": plan.http_address, "cluster_address": f"{BEHIND}:{plan.rpc_port}", "tls_disable": True}
+        listener = {
+            "address": plan.http_address,
+            "cluster_address": f"{BACKEND_HOST}:{plan.rpc_port}",
+            "tls_disable": True,
+        }
         storage = {
             "path": plan.data_dir,
             "node_id": plan.id,
             "performance_multiplier": str(self.election_s(self.spec.election_timeout_min_s)),
-            "autopilot_reconcile_interval": "2s",  # of 10 s, for which the first votes would wait
+            "autopilot_reconcile_interval": "2s",  # The default of 10 s would delay the first promotions.
             **({"retry_join": others} if others and not is_first else {}),
         }
         return {
@@ -66,11 +71,13 @@ class Vault(RegisteredNode):
             keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
             write_secret(self._keys_path, json.dumps(keys))
         if self.ask("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})["sealed"]:
-            raise LookupError("it is still sealed")  # until it has joined
+            raise LookupError("it's still sealed")  # It stays sealed until it has joined.
 
     def await_formed(self) -> None:
         engine = {"type": "kv", "options": {"version": "2"}}
-        self.retry(lambda: self.ask("POST", endpoints.SECRET_MOUNT, engine, none=400), "mounts no KV engine")
+        self.retry(
+            lambda: self.ask("POST", endpoints.SECRET_MOUNT, engine, none=400), "couldn't mount the KV secrets engine"
+        )
         super().await_formed()
 
     def headers(self) -> dict[str, str]:
@@ -80,22 +87,30 @@ class Vault(RegisteredNode):
         return super().client_environment() | {"VAULT_TOKEN": self._keys()["root_token"]}
 
     def raft_state(self, timeout_s: float) -> RaftState:
-        """The term is that of the last leader that it has named. It tells the end of its log as `committed`."""
+        """Return the server's state.
+
+        The term comes from the last leader that the server reported. Vault reports its last log index as
+        `raft_committed_index`.
+        """
         try:
-            said = self._said = self.ask("GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S))
-        except TimeoutError:  # it does not answer while it takes over, for up to 20 s
-            said = {**self._said, "is_self": False}
-        role, won = self._read_log()
-        leader = self.plan.id if role == LEADER else self.id_at(said["leader_cluster_address"])
-        named = [node._read_log()[1] for node in self.peers if isinstance(node, Vault) and node.plan.id == leader]
-        term = self._term = max(self._term, won, *named)
+            leader_status = self._last_leader_status = self.ask(
+                "GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S)
+            )
+        except TimeoutError:  # Vault doesn't respond for up to 20 s while it's taking over as leader.
+            leader_status = {**self._last_leader_status, "is_self": False}
+        role, won_term = self._read_log()
+        leader = self.plan.id if role == LEADER else self.id_at(leader_status["leader_cluster_address"])
+        leader_terms = [
+            node._read_log()[1] for node in self.peers if isinstance(node, Vault) and node.plan.id == leader
+        ]
+        term = self._term = max(self._term, won_term, *leader_terms)
         members: tuple[Member, ...] = ()
         serves = False
-        if role == LEADER and said["is_self"]:
-            serves = time.time() - datetime.fromisoformat(said["active_time"]).timestamp() > _KNOWN_S
+        if role == LEADER and leader_status["is_self"]:
+            serves = time.time() - datetime.fromisoformat(leader_status["active_time"]).timestamp() > _REDIRECT_SETTLE_S
             listed = self.ask("GET", endpoints.RAFT_CONFIGURATION, None, timeout_s)["data"]["config"]["servers"]
             members = tuple(Member(peer["node_id"], peer["address"], peer["voter"]) for peer in listed)
-        applied_index = said.get("raft_applied_index", 0)
+        applied_index = leader_status.get("raft_applied_index", 0)
         return RaftState(
             role=role,
             term=term,
@@ -103,7 +118,7 @@ class Vault(RegisteredNode):
             members=members,
             commit_index=applied_index,
             applied_index=applied_index,
-            last_log_index=said.get("raft_committed_index", 0),
+            last_log_index=leader_status.get("raft_committed_index", 0),
             last_log_term=term,
             serves=serves,
         )
@@ -115,30 +130,34 @@ class Vault(RegisteredNode):
     def put(self, key: str, value: str, version: int | None) -> int:
         if version != 0:
             return self._write(key, value, version)
-        before, version = self._read(key)  # a deleted key has a version, too
-        if before is not None:
+        old_value, version = self._read(key)  # A deleted key still has a version.
+        if old_value is not None:
             return 0
         new_version = self._write(key, value, version)
         if not new_version:
-            raise ConnectionRefusedError("the key has changed, and may be deleted again")
+            raise ConnectionRefusedError("the key was modified concurrently and may have been deleted again")
         return new_version
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
-        """Writes a null. Vault's own `delete` keeps the version, with which a check-and-set would still succeed."""
+        """Delete a key by writing a null.
+
+        Vault's own `delete` doesn't change the version, so a check-and-set with the old version would still succeed.
+        """
         self.ask("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": None}}, timeout_s)
 
-    def remove(self, id: str) -> Answer:
+    def remove(self, id: str) -> Response:
         return self.leader()[0].request("POST", endpoints.REMOVE_PEER, {"server_id": id})
 
-    def transfer(self, id: str) -> Answer:  # noqa: ARG002 - for `leave` any other server will do
+    def transfer(self, id: str) -> Response:  # noqa: ARG002 - `leave` accepts any successor
         return self.request("PUT", endpoints.STEP_DOWN)
 
     def _read(self, key: str) -> tuple[str | None, int]:
         status, content = self.request("GET", f"{endpoints.SECRET_DATA}/{key}")
-        if status == 404 and json.loads(content)["errors"] == []:  # with an error the engine is not mounted yet
+        # A 404 with errors means the engine isn't mounted yet.
+        if status == 404 and json.loads(content)["errors"] == []:
             return None, 0
-        said = decoded(status, content)["data"]
-        return said["data"]["value"], said["metadata"]["version"]
+        secret = decoded(status, content)["data"]
+        return secret["data"]["value"], secret["metadata"]["version"]
 
     def _write(self, key: str, value: str, version: int | None) -> int:
         body = {"data": {"value": value}, "options": {} if version is None else {"cas": version}}
@@ -146,15 +165,15 @@ class Vault(RegisteredNode):
         return 0 if status == 400 and b"check-and-set" in content else int(decoded(status, content)["data"]["version"])
 
     def _read_log(self) -> tuple[str, int]:
-        with _reading, self.log_path.open("rb") as log:
-            read, role, won = self._logged
-            log.seek(read)
+        with _log_lock, self.log_path.open("rb") as log:
+            offset, role, won_term = self._logged
+            log.seek(offset)
             lines = log.read().rpartition(b"\n")[0]
             for entered, term in _ROLE.findall(lines):
                 role = entered.decode() or LEADER
-                won = int(term or won)
-            self._logged = read + len(lines), role, won
-        return role, won
+                won_term = int(term or won_term)
+            self._logged = offset + len(lines), role, won_term
+        return role, won_term
 
     @property
     def _keys_path(self) -> Path:

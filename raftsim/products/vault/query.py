@@ -1,4 +1,4 @@
-"""Queries a Vault cluster through its active server."""
+"""Query a Vault cluster through its active server."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from raftsim.api_client.client import Answer, ApiError, Client
+from raftsim.api_client.client import ApiError, Client, Response
 from raftsim.products.hashicorp.query import OperatorApi, ask_leader
 from raftsim.products.observed_cluster import Observed
 from raftsim.products.query import Election, with_short_timeout
@@ -21,8 +21,8 @@ class VaultApi(OperatorApi):
     detail_paths = (AUTOPILOT_STATE,)
 
     def members(self, client: Client) -> tuple[Client, Observed, bool]:
-        active, answer = _ask_active_server(client)
-        return active, self.read(active, answer), True
+        active, response = _ask_active_server(client)
+        return active, self.read(active, response), True
 
     def named_leader(self, client: Client) -> str:
         return urlsplit(str(_leader_status(client).get("leader_cluster_address") or "")).netloc
@@ -31,24 +31,25 @@ class VaultApi(OperatorApi):
 ask_cluster: Final = VaultApi().ask_cluster
 
 
-def _ask_active_server(client: Client) -> tuple[Client, Answer]:
-    """The active server of Vault, and its answer. Raises ApiError.
+def _ask_active_server(client: Client) -> tuple[Client, Response]:
+    """Return a client for Vault's active server, along with its Raft configuration response. Raises ApiError.
 
-    A standby redirects to it. The token follows only if Vault itself names that server as its leader.
+    A standby redirects to the active server. The token is only sent to the redirect target if Vault also reports that
+    server as its leader.
     """
-    answer = ask_leader(client, RAFT_CONFIGURATION)
-    if answer is None:
+    response = ask_leader(client, RAFT_CONFIGURATION)
+    if response is None:
         raise _no_active_server(client)
-    if answer.status not in (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT):
-        return client, answer
+    if response.status not in (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT):
+        return client, response
     leader = _leader_status(client).get("leader_address") or ""
-    target = urlsplit(answer.location)
-    named = urlsplit(str(leader))
-    asked = urlsplit(client.address)
-    if not named.netloc or target[:2] != named[:2] or target.scheme not in ("https", asked.scheme):
-        place = f"{target.scheme}://{target.hostname}"
-        raise ApiError(f"{client.address} redirects to {place}, which it does not name as its leader")
-    active = client.at(f"{named.scheme}://{named.netloc}")
+    target = urlsplit(response.location)
+    reported = urlsplit(str(leader))
+    original = urlsplit(client.address)
+    if not reported.netloc or target[:2] != reported[:2] or target.scheme not in ("https", original.scheme):
+        origin = f"{target.scheme}://{target.hostname}"
+        raise ApiError(f"{client.address} redirects to {origin}, which it does not name as its leader")
+    active = client.at(f"{reported.scheme}://{reported.netloc}")
     try:
         return active, with_short_timeout(active).ask(RAFT_CONFIGURATION)
     except ApiError as error:
@@ -56,7 +57,10 @@ def _ask_active_server(client: Client) -> tuple[Client, Answer]:
 
 
 def _no_active_server(client: Client) -> ApiError:
-    """The reason why this server of Vault does not tell its peers. Raises ApiError if it answers nothing."""
+    """Return an error that explains why this Vault server can't list its peers.
+
+    Raises ApiError if the server doesn't respond at all.
+    """
     seal = with_short_timeout(client.without_nomad({})).ask(SEAL_STATUS).document()
     if not isinstance(seal, dict):
         seal = {}
@@ -76,6 +80,6 @@ def _no_active_server(client: Client) -> ApiError:
 
 
 def _leader_status(client: Client) -> dict[str, Any]:
-    """The answer to a request that needs no token."""
+    """Return the server's leader status, which doesn't require a token."""
     document = client.without_nomad({}).ask(LEADER).document()
     return document if isinstance(document, dict) else {}

@@ -1,4 +1,4 @@
-"""asyncio's event loop in virtual time: its clock, its selector and its sockets are simulated."""
+"""An asyncio event loop that runs in virtual time, with a simulated clock, selector, and sockets."""
 
 from __future__ import annotations
 
@@ -16,17 +16,20 @@ T = TypeVar("T")
 
 
 class Simulation(Protocol):
-    """The simulated world, as event loops use it."""
+    """The part of the simulation that event loops use."""
 
     @property
     def now(self) -> float: ...
 
     def advance(self, end: float, predicate: Callable[[], bool]) -> bool:
-        """Run to the time `end`, or until `predicate()` holds after an event."""
+        """Run until the time `end`, or until `predicate()` returns true after an event."""
 
 
 class _Selector(Selector):
-    """Waits by `wait`, until `awake` at most: then there are new callbacks, or a socket may be ready."""
+    """A selector that blocks by calling `wait`.
+
+    The wait ends early if `awake` is set, which means that there are new callbacks or a socket may be ready.
+    """
 
     def __init__(self, network: Network, wait: Callable[[float | None], None]) -> None:
         super().__init__(network.open)
@@ -44,7 +47,7 @@ class _Selector(Selector):
 
 
 class _Future(asyncio.Future[Any]):
-    """Its hash is its number, not its address: sets of futures have the same order in every run."""
+    """A future that hashes by sequence number instead of by address, so that set order is the same in every run."""
 
     def __init__(self, number: int, loop: asyncio.AbstractEventLoop) -> None:
         super().__init__(loop=loop)
@@ -55,7 +58,7 @@ class _Future(asyncio.Future[Any]):
 
 
 class _Task(asyncio.Task[Any]):
-    """See `_Future`."""
+    """A task that hashes by sequence number, like `_Future`."""
 
     def __init__(self, number: int, *args: Any, **options: Any) -> None:
         self._number = number
@@ -65,30 +68,36 @@ class _Task(asyncio.Task[Any]):
         return self._number
 
 
-class _Moment(float):
-    """The time of a timer. Of equal ones the first that was set comes first, as in real time, where none are equal."""
+class _Deadline(float):
+    """A timer's deadline, with ties broken by the order in which the timers were set.
+
+    This matches real time, where the clock advances between calls and so deadlines don't tie.
+    """
 
     number: int
 
     def __new__(cls, time: float, number: int) -> Self:
-        moment = super().__new__(cls, time)
-        moment.number = number
-        return moment
+        deadline = super().__new__(cls, time)
+        deadline.number = number
+        return deadline
 
     def __lt__(self, other: float) -> bool:
-        if isinstance(other, _Moment) and self == other:
+        if isinstance(other, _Deadline) and self == other:
             return self.number < other.number
         return super().__lt__(other)
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """`wait` lets the time pass for so many seconds, or until the loop is `awake`."""
+    """An event loop that runs in virtual time.
+
+    `wait` advances time by the given number of seconds, or until the loop is woken.
+    """
 
     def __init__(self, simulation: Simulation, network: Network, wait: Callable[[float | None], None]) -> None:
         self.alarm = _Selector(network, wait)
         self._simulation = simulation
         self._network = network
-        self._made = 0  # futures, tasks and timers
+        self._sequence = 0  # counts futures, tasks, and timers
         super().__init__(self.alarm)
         self.set_task_factory(self._make_task)
 
@@ -111,16 +120,16 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self, when: float, callback: Any, *args: Any, context: Context | None = None
     ) -> asyncio.TimerHandle:
         self.alarm.awake = True
-        self._made += 1
-        return super().call_at(_Moment(when, self._made), callback, *args, context=context)
+        self._sequence += 1
+        return super().call_at(_Deadline(when, self._sequence), callback, *args, context=context)
 
     def create_future(self) -> asyncio.Future[Any]:
-        self._made += 1
-        return _Future(self._made, self)
+        self._sequence += 1
+        return _Future(self._sequence, self)
 
     def _make_task(self, _: asyncio.AbstractEventLoop, *args: Any, **options: Any) -> asyncio.Task[Any]:
-        self._made += 1
-        return _Task(self._made, *args, loop=self, **options)
+        self._sequence += 1
+        return _Task(self._sequence, *args, loop=self, **options)
 
     async def getaddrinfo(self, host: Any, port: Any, **_: Any) -> list[Any]:
         return self._network.getaddrinfo(host, port)
@@ -129,19 +138,19 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         return str(sockaddr[0]), str(sockaddr[1])
 
     async def create_datagram_endpoint(self, *_: Any, **__: Any) -> NoReturn:
-        raise OutsideSimulation("create_datagram_endpoint is refused in virtual time: the simulation has TCP only")
+        raise OutsideSimulation("create_datagram_endpoint isn't allowed in virtual time: only TCP is simulated")
 
     def run_in_executor(  # type: ignore[override]
         self, executor: Executor | None, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
         if isinstance(executor, ProcessPoolExecutor):
-            raise OutsideSimulation("a ProcessPoolExecutor is refused in virtual time: use a thread")
+            raise OutsideSimulation("ProcessPoolExecutor isn't allowed in virtual time: use a thread instead")
         return super().run_in_executor(executor, func, *args)
 
-    # signals of the real process
+    # Signals sent to the real process
 
     def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
-        """Does nothing: signals do not reach a simulated program."""
+        """Do nothing, because a simulated program never receives signals."""
 
     def remove_signal_handler(self, sig: int) -> bool:  # noqa: ARG002
         return False

@@ -1,4 +1,4 @@
-"""Serves the HTTP and RPC ports of simulated servers, using the same code as real servers."""
+"""Serves the HTTP and RPC ports of simulated servers, using the same code as live servers."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftsim.http.http_server import HttpServer
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.inbound_connection import Listener
 from raftsim.network.limits import RpcLimits
-from raftsim.network.remote_log import LogTap, LogWanted
+from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire.cluster_key import NO_KEY
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
@@ -28,12 +28,12 @@ from raftsim.trace.server_event_buffer import ServerEventBuffer
 
 HTTP_PORT: Final = 24646
 RPC_PORT: Final = 24647
-_NO_PEERS: Final = "simulated servers have no peers outside the simulation"
+_NO_PEERS: Final = "simulated servers can't have peers outside the simulation"
 _LOGGER: Final = logging.getLogger("raftsim.network")
 
 
 class _Agent(VirtualAgent):
-    """Serves the RPC port, too."""
+    """A virtual agent that also serves the RPC port."""
 
     observe_all: Callable[[], None]
 
@@ -48,35 +48,38 @@ class _Agent(VirtualAgent):
     def knocked(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:  # noqa: ARG002
         raise ProtocolViolation(_NO_PEERS)
 
-    def log_wanted(self, wanted: LogWanted) -> LogTap:
+    def open_log(self, wanted: LogRequest) -> LogTap:
         return self.follow_log(wanted.level, as_json=wanted.as_json, location=wanted.location)
 
 
 class ServerPorts:
-    """Opens the ports of every server that starts, at its address in `ips` (by name), and breaks them when it ends."""
+    """Opens each server's ports when it starts, and aborts its connections when it goes down.
+
+    `ips` maps each server's name to its IP address.
+    """
 
     def __init__(self, ips: Mapping[str, str]) -> None:
         self._ips = ips
         self._lives: dict[str, Life] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
-        self._unobserved: list[list[Observer]] = []  # the observers of the other kinds of events
+        self._unobserved: list[list[Observer]] = []  # observer lists for the event kinds that we're skipping
         self._world: World
         self._loop: VirtualLoop
 
     def serve(self, world: World, loop: VirtualLoop) -> None:
-        """Serve this world, whose `observers` and `listener` are methods of this object."""
+        """Start serving `world`, which must use this object's methods in its `observers` and `listener`."""
         self._world = world
         self._loop = loop
         for kind, observers in world.listeners.items():
             if kind not in {START, CRASH}.union(*(life.logged for life in self._lives.values())):
-                observers.remove(self.observe)  # most events, which cost time
+                observers.remove(self.observe)  # This skips most events, which would be expensive to observe.
                 self._unobserved.append(observers)
         for name in world.alive:
             loop.call_soon(self._start, name)
 
     def begin_life(self, name: str) -> Events:
-        """A server starts."""
+        """Start a new incarnation of a server."""
         life = self._lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return life.events
 
@@ -86,12 +89,12 @@ class ServerPorts:
             return
         self._lives[event.node].observe(event.kind, event.subject)
         if event.kind == CRASH:
-            self._loop.call_soon(self._end, event.node)
+            self._loop.call_soon(self._abort, event.node)
         elif event.kind == START and event.time > 0:
             self._loop.call_soon(self._start, event.node)
 
     def observe_all(self) -> None:
-        """Observe all kinds of events from now on."""
+        """Start observing every kind of event."""
         for observers in self._unobserved:
             observers.append(self.observe)
         self._unobserved.clear()
@@ -116,7 +119,7 @@ class ServerPorts:
             key=NO_KEY,
             check_identity=lambda _, __, done: done(_NO_PEERS),
             greeted=lambda _: None,
-            deliver=_refuse,
+            deliver=_reject,
         )
         port.service = agent
         rpc = Listener(port)
@@ -127,12 +130,12 @@ class ServerPorts:
     def close(self) -> None:
         """Close all ports and connections."""
         for name in list(self._open):
-            self._end(name)
+            self._abort(name)
 
-    def _end(self, name: str) -> None:
+    def _abort(self, name: str) -> None:
         for port in self._open.pop(name, ()):
             port.abort()
 
 
-def _refuse(_: PeerInfo, __: bytes) -> None:
+def _reject(_: PeerInfo, __: bytes) -> None:
     raise ProtocolViolation(_NO_PEERS)

@@ -16,12 +16,12 @@ Ready = list[tuple[SelectorKey, int]]
 
 
 class Selector(SelectSelector):
-    """`sockets`: those of the simulation, by the number of their file."""
+    """A selector for simulated sockets. `sockets` maps each file descriptor to its socket."""
 
     def __init__(self, sockets: WeakValueDictionary[int, TcpSocket]) -> None:
         super().__init__()
         self._sockets = sockets
-        self._changed: dict[int, None] = {}  # files that may be ready, in this order
+        self._changed: dict[int, None] = {}  # ordered set of file descriptors that may be ready
 
     def register(self, fileobj: Any, events: int, data: Any = None) -> SelectorKey:
         key = super().register(fileobj, events, data)
@@ -31,7 +31,7 @@ class Selector(SelectSelector):
             self.notice(key.fd)
         elif is_simulated():
             self.unregister(fileobj)
-            raise refusal(f"waiting for the file {fileobj}", "only TCP sockets are simulated, no pipes or socket pairs")
+            raise refusal(f"waiting on the file {fileobj}", "only TCP sockets are simulated, not pipes or socket pairs")
         return key
 
     def unregister(self, fileobj: Any) -> SelectorKey:
@@ -41,23 +41,23 @@ class Selector(SelectSelector):
         return key
 
     def notice(self, file: int) -> None:
-        """This socket may be ready."""
+        """Mark a socket as possibly ready."""
         self._changed[file] = None
 
     def ready(self) -> Ready:
-        """The sockets that are ready now, and for which events."""
-        found: Ready = []
+        """Return the sockets that are currently ready, with their events."""
+        ready_keys: Ready = []
         if not self._changed:
-            return found
+            return ready_keys
         for file in list(self._changed):
             key = self.get_map().get(file)
             sock = self._sockets.get(file)
             events = key.events & _events(sock) if key is not None and sock is not None else 0
             if key is not None and events:
-                found.append((key, events))
+                ready_keys.append((key, events))
             else:
                 del self._changed[file]
-        return found
+        return ready_keys
 
     def select(self, timeout: float | None = None) -> Ready:
         wait(lambda: bool(self.ready()), timeout)
@@ -73,7 +73,7 @@ def _event_mask(*, read: bool, write: bool) -> int:
 
 
 class Poll:
-    """`select.poll()`."""
+    """The simulated replacement for `select.poll()`."""
 
     def __init__(self, sockets: WeakValueDictionary[int, TcpSocket]) -> None:
         self._sockets = sockets
@@ -101,17 +101,17 @@ class Poll:
         return mask
 
 
-def select_among(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:
-    """`select.select` for these sockets."""
+def make_select(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:
+    """Return a replacement for `select.select` that works on these sockets."""
 
     def function(
         readers: Iterable[Any], writers: Iterable[Any], _: Iterable[Any], timeout: float | None = None
     ) -> tuple[list[Any], list[Any], list[Any]]:
         with Selector(sockets) as selector:
-            wanted: dict[Any, int] = dict.fromkeys(readers, EVENT_READ)
+            interests: dict[Any, int] = dict.fromkeys(readers, EVENT_READ)
             for file in writers:
-                wanted[file] = wanted.get(file, 0) | EVENT_WRITE
-            for file, events in wanted.items():
+                interests[file] = interests.get(file, 0) | EVENT_WRITE
+            for file, events in interests.items():
                 selector.register(file, events)
             ready = selector.select(timeout)
             return (

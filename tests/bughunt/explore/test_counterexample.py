@@ -1,4 +1,4 @@
-"""The path to a violation as a scenario: it fails with the planted bug and passes without it."""
+"""The scenario for the path to a violation fails with the injected bug and passes without it."""
 
 from collections.abc import Callable
 from functools import partial
@@ -8,12 +8,12 @@ import pytest
 
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import DELIVER, Action, World, Worlds
-from raftsim.bughunt.explore.counterexample import CannotBeTold, as_scenario
-from raftsim.bughunt.explore.dead_ends import Mapper
+from raftsim.bughunt.explore.counterexample import InexpressiblePath, as_scenario
+from raftsim.bughunt.explore.dead_ends import DeadEndExplorer
 from raftsim.bughunt.explore.invariants import Violation
 from raftsim.bughunt.explore.server_transitions import TIMEOUT
 from raftsim.bughunt.explore.state_search import Explorer
-from raftsim.check.all_checkers import Judges
+from raftsim.check.all_checkers import Checkers
 from raftsim.check.commitment import CommitQuorum, Durability
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness
 from raftsim.raft.messages import Vote
@@ -32,12 +32,12 @@ from tests.bughunt.explore.planted import (
     votes_counted_not_voters,
 )
 
-JUDGES: dict[str, type[Any]] = {  # invariant of the model checker -> the checker of the same invariant in a trace
+JUDGES: dict[str, type[Any]] = {  # model checker invariant -> the equivalent trace checker
     "commit of the own term": CommitQuorum,
     "election safety": ElectionSafety,
     "leader completeness": LeaderCompleteness,
 }
-FIRST: dict[Plant, str] = {  # the invariant that all checkers together report first: often the cause of the other
+FIRST: dict[Plant, str] = {  # the invariant reported first with all checkers enabled, which is often the root cause
     figure_8: "commit quorum",
     vote_not_durable: "durable before send",
     vote_forgotten: "one vote per term",
@@ -46,7 +46,7 @@ FIRST: dict[Plant, str] = {  # the invariant that all checkers together report f
 }
 
 
-def told(bounds: dict[str, Any]) -> str:
+def counterexample_for(bounds: dict[str, Any]) -> str:
     explorer = Explorer(Bounds(**bounds))
     result = explorer.run()
     assert result.violation is not None
@@ -59,15 +59,15 @@ def play(text: str, seed: int = 7) -> Report:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
-def test_it_leads_to_the_same_violation_and_passes_without_the_mistake(
+def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
         plant(patch)
-        text = told(bounds)
+        text = counterexample_for(bounds)
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[plant]}")
-        patch.setattr("raftsim.sim.world.Judges", partial(Judges, invariants=(JUDGES[invariant], Durability)))
+        patch.setattr("raftsim.sim.world.Judges", partial(Checkers, invariants=(JUDGES[invariant], Durability)))
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {JUDGES[invariant].name}")
     for seed in range(3):
@@ -82,12 +82,12 @@ def test_it_leads_to_the_same_violation_and_passes_without_the_mistake(
         (refusals_ignored, {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2}, "{converged: true}"),
     ],
 )
-def test_a_dead_end_is_one_in_the_simulator_too(
+def test_a_dead_end_reproduces_in_the_simulator(
     plant: Plant, bounds: dict[str, Any], condition: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
         plant(patch)
-        mapper = Mapper(Bounds(**bounds))
+        mapper = DeadEndExplorer(Bounds(**bounds))
         result = mapper.run()
         assert result.violation is not None
         assert mapper.goal is not None
@@ -98,21 +98,21 @@ def test_a_dead_end_is_one_in_the_simulator_too(
 
 
 def hand_made(*actions: Callable[[Worlds, World], Action], **bounds: Any) -> str:
-    """The scenario for a path that the test chooses."""
+    """Return the scenario for a handpicked path."""
     worlds = Worlds(Bounds(**bounds))
-    story, world = [], worlds.first()
+    story, world = [], worlds.initial()
     for choose in actions:
         action = choose(worlds, world)
         story.append((world, action))
-        after = worlds.after(world, action)
+        after = worlds.successor(world, action)
         assert isinstance(after, World)
         world = after
     return as_scenario(worlds, story, Violation("election safety", ""))
 
 
-def times_out(place: int) -> Callable[[Worlds, World], Action]:
+def times_out(position: int) -> Callable[[Worlds, World], Action]:
     return lambda worlds, world: next(
-        action for action in worlds.actions(world) if (action.kind, action.place) == (TIMEOUT, place)
+        action for action in worlds.actions(world) if (action.kind, action.position) == (TIMEOUT, position)
     )
 
 
@@ -122,19 +122,19 @@ def receives(kind: type[Any], term: int) -> Callable[[Worlds, World], Action]:
             message = worlds.table.messages[action.message] if action.kind == DELIVER else None
             if isinstance(message, kind) and message.term == term:
                 return action
-        raise AssertionError("there is no such message")
+        raise AssertionError("no matching message")
 
     return choose
 
 
-def test_a_link_of_two_messages_gives_the_oldest_or_the_newest() -> None:
+def test_a_link_with_two_messages_can_deliver_either_one() -> None:
     newest = hand_made(times_out(0), times_out(0), receives(Vote, 2), receives(Vote, 1), nodes=2, terms=2, inflight=2)
     assert newest.count("which: newest") == 1
     assert play(newest).verdict == PASS
 
 
-def test_one_in_the_middle_cannot_be_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_delivering_the_middle_of_three_messages_cannot_be_expressed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Worlds, "_is_idle", lambda *_: False)
     way = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
-    with pytest.raises(CannotBeTold, match="of the messages that wait from n1 to n2, one in the middle is next"):
+    with pytest.raises(InexpressiblePath, match="from n1 to n2 is neither the oldest nor the newest on that link"):
         hand_made(*way, nodes=2, terms=3, inflight=3)

@@ -6,11 +6,11 @@ import pytest
 
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import World
-from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant
 
-Cluster = tuple[View, ...]
+Cluster = tuple[ServerSummary, ...]
 
 
 class Watched(Explorer):
@@ -24,7 +24,7 @@ class Watched(Explorer):
     def _is_new(self, world: World) -> bool:
         if world.servers not in self._seen_servers:
             self._seen_servers.add(world.servers)
-            self.clusters.add(tuple(sorted(self.worlds.views(world), key=repr)))
+            self.clusters.add(tuple(sorted(self.worlds.summaries(world), key=repr)))
         return super()._is_new(world)
 
 
@@ -48,7 +48,7 @@ def watched(bounds: dict[str, Any], *, reduced: bool) -> tuple[Result, set[Clust
         pytest.param({"terms": 2, "entries": 1, "crashes": 0}, marks=pytest.mark.soak),
     ],
 )
-def test_the_same_is_seen(bounds: dict[str, Any]) -> None:
+def test_reductions_preserve_the_reachable_states(bounds: dict[str, Any]) -> None:
     (less, some), (more, every) = (watched(bounds, reduced=reduced) for reduced in (True, False))
     assert less.states < more.states
     assert some == every
@@ -59,7 +59,7 @@ def test_the_same_is_seen(bounds: dict[str, Any]) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
-def test_the_same_is_violated_as_soon(
+def test_reductions_find_the_same_violation_at_the_same_depth(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)

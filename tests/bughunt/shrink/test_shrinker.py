@@ -1,4 +1,4 @@
-"""Shrinks scenarios with a planted bug and many unrelated steps: the result is short, and fails in the same way."""
+"""A scenario with a mutant and many unrelated steps shrinks to a short one that fails the same way."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import Played, is_the_same, play
+from raftsim.bughunt.shrink.play_candidate import Played, is_same_failure, play
 from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
 from raftsim.bughunt.shrink.shrunk_file import result_of
 from raftsim.scenario.language.yaml_output import read, verb_of, with_steps, write
@@ -55,7 +55,7 @@ def shrunk(text: str, seed: int, runner: CandidateRunner | None = None, runs: in
 
 
 def padded(name: str) -> str:
-    """The bundled scenario with unrelated steps before it, if it does not depend on indexes and bytes of the log."""
+    """Return a bundled scenario with unrelated steps prepended, unless it depends on exact log indexes or bytes."""
     text = (FOLDER / f"{name}.yaml").read_text()
     head, _, steps = text.partition("steps:\n")
     return text if name in EXACT else f"{head}steps:\n{NOISE}{steps}"
@@ -66,7 +66,7 @@ def padded(name: str) -> str:
     ("name", "mutant", "judge", "steps", "servers"),
     [*TRAPS, *(pytest.param(*trap, marks=pytest.mark.soak) for trap in LONG_TRAPS)],
 )
-def test_a_planted_bug_is_shrunk_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
+def test_a_mutant_failure_shrinks_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
     text, runner = padded(name), CandidateRunner(mutant)
     seed = next(seed for seed in range(20) if (found := runner.play(text, seed)) and found.judge == judge)
     best = shrunk(text, seed, runner, 60).best
@@ -80,7 +80,7 @@ def test_a_planted_bug_is_shrunk_to_a_few_steps(name: str, mutant: str, judge: s
     assert healthy.judge != judge, best.text
 
 
-DEMANDS = """
+ASSERTIONS = """
 name: demands
 cluster: {nodes: 3}
 settings: {fast_failover: false}
@@ -94,11 +94,9 @@ steps:
 """
 
 
-def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
-    """The demand must not be checked sooner, nor with more servers down, nor without the server that was to be
-    replaced.
-    """
-    document = read(DEMANDS)
+def test_shrinking_does_not_make_an_assertion_harder_to_meet() -> None:
+    """The assertion can't be checked sooner, with more servers down, or without the server to be replaced."""
+    document = read(ASSERTIONS)
     first = play(write(document), 0)
     assert first is not None
     assert first.judge == "expectation"
@@ -107,14 +105,14 @@ def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
         less = {**document, "cluster": {"nodes": nodes}, "steps": [document["steps"][number] for number in steps]}
         other = play(write(less), 0)
         assert other is not None
-        return other.judge == first.judge and is_the_same(first, other)
+        return other.judge == first.judge and is_same_failure(first, other)
 
     assert same([0, 1, 2, 3, 4])
     assert same([0, 2, 3, 4])
     assert not same([0, 2, 4])
     assert not same([0, 3, 4])
     assert not same([0, 1, 2, 3, 4], nodes=5)
-    assert [next(iter(step)) for step in shrunk(DEMANDS, 0).best.document["steps"]] == [
+    assert [next(iter(step)) for step in shrunk(ASSERTIONS, 0).best.document["steps"]] == [
         "until",
         "crash",
         "run",
@@ -122,9 +120,9 @@ def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
     ]
 
 
-def test_every_seed_that_fails_by_the_same_condition_is_counted() -> None:
+def test_every_seed_that_fails_the_same_condition_is_counted() -> None:
     impossible = "name: x\nsteps: [{until: {leader: one}}, {put: 5}]\nexpect: {elections: {max: 0}}\n"
-    assert shrunk(impossible, 1).seeds(5) == 5
+    assert shrunk(impossible, 1).count_failing_seeds(5) == 5
 
 
 TWO_BUGS = """
@@ -153,8 +151,8 @@ class Counter:
 """
 
 
-def test_another_exception_is_another_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without the first commands, the machine fails sooner, but by its other bug."""
+def test_a_different_exception_is_a_different_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without the first commands, the machine fails sooner, but because of its other bug."""
     (tmp_path / "two_bugs.py").write_text(TWO_BUGS)
     monkeypatch.chdir(tmp_path)
     steps = "[{until: {leader: one}}, {put: 4}, {get: {count: 1, every: 1ms}}, {put: 4}]"
@@ -177,8 +175,8 @@ steps:
 
 
 @pytest.mark.slow
-def test_a_failure_without_the_mutant_is_no_reduction() -> None:
-    """A leader without requests has no reason to notice that its disk hangs."""
+def test_a_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
+    """A leader that gets no requests can't tell that its disk has stalled."""
     runner, document = CandidateRunner("leader-with-stuck-disk-stays"), read(STUCK)
     idle = write(with_steps(document, [step for step in document["steps"] if "put" not in step]))
     assert [verb_of(step) for step in shrunk(STUCK, 0, runner, 20).best.document["steps"]] == [
@@ -190,12 +188,12 @@ def test_a_failure_without_the_mutant_is_no_reduction() -> None:
     first, without_the_put = runner.play(write(document), 0), runner.play(idle, 0)
     assert first is not None
     assert without_the_put is not None
-    assert is_the_same(first, without_the_put)
-    with pytest.raises(DoesNotFail, match="seed 0 without leader-with-stuck-disk-stays too"):
+    assert is_same_failure(first, without_the_put)
+    with pytest.raises(DoesNotFail, match=r"seed 0 fails .* without the mutant leader-with-stuck-disk-stays"):
         shrunk(idle, 0, runner)
 
 
-def test_no_more_disks_are_lost_than_a_quorum_can_bear() -> None:
+def test_a_candidate_cannot_lose_more_disks_than_the_quorum_tolerates() -> None:
     def played(text: str) -> Played:
         found = play(text, 1)
         assert found is not None
@@ -203,8 +201,8 @@ def test_no_more_disks_are_lost_than_a_quorum_can_bear() -> None:
 
     lost = "name: x\ncluster: {nodes: %d}\nsteps:\n  - until: {leader: one}\n  - put: 2\n  - wipe: n1\n  - run: 1s\n"
     three, two = played(lost % 3), played(lost % 2)
-    assert is_the_same(three, three)
-    assert not is_the_same(three, two)
+    assert is_same_failure(three, three)
+    assert not is_same_failure(three, two)
 
 
 def test_clocks_stay_within_the_drift_that_leases_allow() -> None:
@@ -216,14 +214,14 @@ steps: [{run: 1s}]
     with_bound, without = play(text, 1), play(text.replace(", max_clock_drift: 20%", ""), 1)
     assert with_bound is not None
     assert without is not None
-    assert is_the_same(with_bound, with_bound)
-    assert not is_the_same(with_bound, without)
+    assert is_same_failure(with_bound, with_bound)
+    assert not is_same_failure(with_bound, without)
 
 
 def test_a_passing_run_is_not_shrunk() -> None:
-    with pytest.raises(DoesNotFail, match="nothing is violated with seed 4"):
+    with pytest.raises(DoesNotFail, match="seed 4 doesn't cause a violation"):
         shrunk("name: x\nsteps:\n  - until: {leader: one}\n", 4)
-    with pytest.raises(DoesNotFail, match="nothing is violated with seed 4"):
+    with pytest.raises(DoesNotFail, match="seed 4 doesn't cause a violation"):
         shrunk("name: x\nsteps:\n  - heal: all\n", 4)
 
 
@@ -237,10 +235,10 @@ def test_the_same_input_gives_the_same_file() -> None:
 
 
 @pytest.mark.slow
-def test_the_best_so_far_stands_when_the_budget_is_spent() -> None:
+def test_the_best_result_is_kept_when_the_budget_runs_out() -> None:
     runner = CandidateRunner("commit-prior-term")
     text = (FOLDER / "figure-8.yaml").read_text()
     few, some = shrunk(text, 0, runner, 1), shrunk(text, 0, runner, 24)
     assert len(some.best.document["steps"]) < len(few.best.document["steps"]) < len(few.start["steps"])
     assert some.best.played.judge == "commit quorum"
-    assert 1 <= some.seeds(2) <= 2
+    assert 1 <= some.count_failing_seeds(2) <= 2

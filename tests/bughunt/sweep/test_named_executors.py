@@ -4,26 +4,26 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
 
 
 @pytest.mark.parametrize(
     ("name", "why"),
     [
-        ("nothing", "neither dask://HOST:PORT nor module:factory"),
-        (":factory", "neither"),
-        ("no.such.module:x", "cannot import no.such.module: ModuleNotFoundError"),
-        ("tests.bughunt.sweep.planted:absent", "has no factory called absent"),
-        ("tests.bughunt.sweep.planted:failing", "it failed: OSError: no workers today"),
-        ("tests.bughunt.sweep.planted:nothing", "it made a object, which is no concurrent.futures.Executor"),
+        ("nothing", "expected dask://HOST:PORT or module:factory, got 'nothing'"),
+        (":factory", "or module:factory, got ':factory'"),
+        ("no.such.module:x", "can't import no.such.module: ModuleNotFoundError"),
+        ("tests.bughunt.sweep.planted:absent", "has no callable named 'absent'"),
+        ("tests.bughunt.sweep.planted:failing", "the factory raised OSError: no workers today"),
+        ("tests.bughunt.sweep.planted:nothing", "must return a concurrent.futures.Executor, got object"),
     ],
 )
-def test_an_invalid_executor_is_refused(name: str, why: str) -> None:
-    with pytest.raises(BadExecutor, match=why), executor_of(name):
+def test_an_invalid_executor_is_rejected(name: str, why: str) -> None:
+    with pytest.raises(BadExecutor, match=why), create_executor(name):
         pass
 
 
-def test_dask_that_is_not_installed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_dask_suggests_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(__import__("sys").modules, "distributed", None)
-    with pytest.raises(BadExecutor, match="pip install"), executor_of("dask://127.0.0.1:1"):
+    with pytest.raises(BadExecutor, match="pip install"), create_executor("dask://127.0.0.1:1"):
         pass

@@ -62,7 +62,7 @@ def test_the_first_five_minutes(home: Path) -> None:
     assert re.fullmatch(r"==> Leader elected: n[123], term \d+, after \d+ ms", demo.lines[4])
     assert [line.split()[0] for line in demo.lines[5:9]] == ["Node", "n1.global", "n2.global", "n3.global"]
     assert demo.lines[9].startswith("==> Raft protocol 2: ")
-    assert re.fullmatch(r"==> See it in the browser: http://127\.0\.0\.1:\d+/ui/\?live\#token=\S+", demo.lines[10])
+    assert re.fullmatch(r"==> Web UI: http://127\.0\.0\.1:\d+/ui/\?live\#token=\S+", demo.lines[10])
     assert f"      export NOMAD_ADDR=http://127.0.0.1:{http}" in demo.lines
     assert demo.lines[-1] == "==> Stopping..."
     assert all(re.match(r"\d\d:\d\d:\d\d  n[123]  [A-Z]+", line) for line in demo.lines[16:-1])
@@ -150,7 +150,7 @@ def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     with socket.create_server(("127.0.0.1", rpc + 20)):
         result = raftsim("demo", f"-http-port={http}", f"-rpc-port={rpc}")
     assert result.returncode == 1
-    reason = f"n3 failed to start: cannot listen for peers on 127.0.0.1:{rpc + 20}: Address already in use"
+    reason = f"n3 failed to start: can't listen for peers on 127.0.0.1:{rpc + 20}: Address already in use"
     assert result.stderr == f"{reason}; choose free ports with -http-port=0 -rpc-port=0\n"
     assert is_free(http)
     assert is_free(rpc)

@@ -67,11 +67,11 @@ def test_peers_through_a_template(stub: Stub) -> None:
 @pytest.mark.parametrize(
     ("flags", "message"),
     [
-        (["-t={{.Index"], "template line 1: an action is not closed by }}"),
-        (["-t={{.Index.x}}"], "template line 1: can't take the field x of int"),
-        (["-t="], "the template of -t is empty"),
-        (["-json", "-t={{.}}"], "-json and -t cannot both be given"),
-        (["-t={{.}}", "-json"], "-json and -t cannot both be given"),
+        (["-t={{.Index"], "template line 1: unclosed action: expected }}"),
+        (["-t={{.Index.x}}"], "template line 1: can't evaluate field x in type int"),
+        (["-t="], "the -t template is empty"),
+        (["-json", "-t={{.}}"], "-json and -t can't be used together"),
+        (["-t={{.}}", "-json"], "-json and -t can't be used together"),
     ],
 )
 def test_a_bad_template_is_an_error(stub: Stub, flags: list[str], message: str) -> None:
@@ -155,8 +155,8 @@ def test_empty_configuration_prints_only_the_header(stub: Stub) -> None:
         (502, "", "Unexpected response code: 502"),
         (307, "", "Unexpected response code: 307"),
         (200, "<html>", "invalid JSON"),
-        (200, "[]", "the answer is not what Nomad's API says"),
-        (200, '{"Servers": [1]}', "the answer is not what Nomad's API says"),
+        (200, "[]", "the response doesn't match Nomad's API"),
+        (200, '{"Servers": [1]}', "the response doesn't match Nomad's API"),
     ],
 )
 def test_an_error_is_one_line_on_stderr(stub: Stub, status: int, body: str, error: str) -> None:
@@ -255,7 +255,7 @@ def test_hints_are_only_shown_in_a_terminal(stub: Stub) -> None:
     assert run_on_terminal(*args, NOMAD_ADDR=stub.address, NOMAD_CLI_SHOW_HINTS="0") == (1, error)
     code, shown = run_on_terminal(*args, NOMAD_ADDR=stub.address)
     assert code == 1
-    assert shown.startswith(error + "Hint: this needs a leader")
+    assert shown.startswith(error + "Hint: this request requires a leader")
 
 
 # add-peer, promote-peer, demote-peer, replace-peers
@@ -340,7 +340,7 @@ def test_only_members_can_be_replaced(stub: Stub) -> None:
 
 
 def test_lagging_server_is_rejected_with_a_reason(stub: Stub) -> None:
-    why = f"refused, nothing was done: {ADDRESS} is 30 entries behind, and its last contact was 0.010 s ago"
+    why = f"request rejected, nothing was changed: {ADDRESS} is 30 entries behind, and its last contact was 0.010 s ago"
     stub.on("PUT", MEMBERS_PATH, why, status=500)
     told = f"Error promoting peer: Unexpected response code: 500 ({why})\n"
     assert run(*PREFIX, "promote-peer", f"-peer-id={ADDRESS}", NOMAD_ADDR=stub.address) == (1, "", told)

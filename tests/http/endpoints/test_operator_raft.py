@@ -1,4 +1,4 @@
-"""/v1/operator/raft/ with Raft protocols 2 and 3, and the message for every failure."""
+"""Test /v1/operator/raft/ with Raft protocols 2 and 3, including the error message for every failure."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ NEITHER = "Must specify either ?id with the server's ID or ?address with IP:port
 
 
 def config(first: str, second: str, node: str = "n1.global") -> str:
-    """The JSON of `membership`, with these values of RaftProtocol and this name of the second member."""
+    """Return the expected JSON for `membership`, given the RaftProtocol values and the second member's name."""
     one = '"Address":"127.0.0.1:4647","ID":"127.0.0.1:4647","Leader":true,"Node":"n1.global"'
     two = f'"Address":"127.0.0.1:4657","ID":"127.0.0.1:4657","Leader":false,"Node":"{node}"'
     return (
@@ -127,11 +127,16 @@ FAILURES = [
     failing("leadership lost while committing log", UNKNOWN, unknown(LEADERSHIP_LOST)),
     failing("rpc error: leadership lost while committing log", UNKNOWN, unknown(LEADERSHIP_LOST, forwarded=True)),
     failing(
-        "rpc error: timed out waiting for the leader's answer; the outcome is unknown", UNKNOWN, unknown(TIMED_OUT)
+        "rpc error: timed out waiting for the leader to respond; the outcome is unknown", UNKNOWN, unknown(TIMED_OUT)
     ),
-    failing("rpc error: timed out waiting for the leader's answer; nothing was changed", REFUSED, refused(TIMED_OUT)),
+    failing("rpc error: timed out waiting for the leader to respond; nothing was changed", REFUSED, refused(TIMED_OUT)),
     failing("raft is already shutdown", UNKNOWN, unknown(STOPPED)),
-    failing("too busy, nothing was done: max_x is reached", REFUSED, refused(BUSY, "max_x", forwarded=True), 429),
+    failing(
+        "server is busy, nothing was changed: the max_x limit was reached",
+        REFUSED,
+        refused(BUSY, "max_x", forwarded=True),
+        429,
+    ),
     failing("RPC Error:: 400,why", REFUSED, refused(INVALID, "why", forwarded=True), 400),
 ]
 

@@ -5,7 +5,7 @@ from concurrent.futures import Executor
 
 from raftsim.measure.published import catch_up
 from raftsim.measure.published.charts import svg, text
-from raftsim.measure.published.experiment_result import Report, judge
+from raftsim.measure.published.experiment_result import Report, add_series
 from raftsim.measure.published.run_experiment import run
 from tests.measure.published.test_run_experiment import _nobody
 
@@ -14,7 +14,7 @@ def _drawn(executor: Executor) -> Report:
     return run("figure16", 3, 0, executor, _nobody)
 
 
-def test_the_picture_is_well_formed_and_names_every_series(executor: Executor) -> None:
+def test_svg_is_well_formed_and_labels_every_series(executor: Executor) -> None:
     report = _drawn(executor)
     root = ET.fromstring(svg(report))
     words = "".join(root.itertext())
@@ -23,17 +23,17 @@ def test_the_picture_is_well_formed_and_names_every_series(executor: Executor) -
     assert len(lines) == 2 * len(report.simulated)
 
 
-def test_the_drawing_rises_from_left_to_right(executor: Executor) -> None:
+def test_text_plot_rises_from_left_to_right(executor: Executor) -> None:
     rows = [line.split("|")[1] for line in text(_drawn(executor), "150-300") if "|" in line]
     places = [max(row.find("*"), row.find("@")) for row in rows]
     assert places == sorted(places, reverse=True)
     assert places[0] > places[-1]
 
 
-def test_charts_with_other_axes_than_distributions() -> None:
+def test_chart_with_custom_axes() -> None:
     report = Report("catch-up", 1, chart=catch_up.CHART)
     part = catch_up.SERIES["arrivals 0.5"]
-    judge(report, "arrivals 0.5", part, [part.trial(0)])
+    add_series(report, "arrivals 0.5", part, [part.trial(0)])
     rows = text(report, "arrivals 0.5")
     assert "o geometric" in rows[0]
     assert rows[-1].split() == ["1", "round", "3", "rounds"]

@@ -16,7 +16,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.pem_files import issuing
+from raftsim.network.tls.pem_files import import_certificates
 from raftsim.network.wire.refusal import encode_refusal
 from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running
 from tests.network.tls.test_https import PLAIN
@@ -67,12 +67,12 @@ async def test_a_cluster_elects_replicates_and_survives(cluster: LocalCluster) -
 
     for node in cluster.plan.nodes:
         assert in_the_clear(node.http_port, b"GET /v1/vars HTTP/1.1\r\n\r\n") == PLAIN
-        assert in_the_clear(node.rpc_port, b"\0\0\0\1x") == encode_refusal("TLS is required here")
+        assert in_the_clear(node.rpc_port, b"\0\0\0\1x") == encode_refusal("TLS is required")
         api = f"the API is at https://{node.http_address}\n".encode()
         assert in_the_clear(node.rpc_port, b"GET /v1/vars HTTP/1.1\r\n\r\n").endswith(api)
 
 
-def test_keys_are_for_their_owner_alone(cluster: LocalCluster) -> None:
+def test_only_the_owner_can_read_keys(cluster: LocalCluster) -> None:
     found = {path.name: stat.S_IMODE(path.stat().st_mode) for path in (cluster.directory / "tls").iterdir()}
     assert sorted(found) == [
         "global-cli-nomad-key.pem",
@@ -103,11 +103,11 @@ def test_commands_and_demo(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
         assert "already exists with different options (-tls)" in again.stderr
 
 
-def test_without_the_library_the_extra_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_library_error_mentions_the_extra(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
     with pytest.raises(ClusterError, match=r"pip install 'raftsim\[tls\]'"):
         LocalCluster.create(tmp_path / "c", ClusterSpec(tls=True))
     assert not (tmp_path / "c").exists()
-    with pytest.raises(TlsError, match="cryptography, which is not installed"):
-        issuing()
+    with pytest.raises(TlsError, match="requires the cryptography package"):
+        import_certificates()

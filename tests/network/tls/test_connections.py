@@ -35,7 +35,7 @@ def run(request: pytest.FixtureRequest) -> Run:
 
 
 class Echo(asyncio.Protocol):
-    """Sends back all data, counts the ends of the other side, and pauses reading after every piece."""
+    """Echoes all data, counts EOFs from the other side, and pauses reading after each chunk."""
 
     def __init__(self) -> None:
         self.transport: asyncio.Transport
@@ -120,7 +120,7 @@ def test_everything_arrives_both_ways_in_order(run: Run, pki: Pki) -> None:
     run(main())
 
 
-def test_our_own_ends_understand_each_other(run: Run, pki: Pki) -> None:
+def test_two_tls_layers_interoperate(run: Run, pki: Pki) -> None:
     async def main() -> None:
         got = bytearray()
 
@@ -150,7 +150,7 @@ def test_our_own_ends_understand_each_other(run: Run, pki: Pki) -> None:
     run(main())
 
 
-def test_the_other_sides_end_is_told_once_and_can_be_answered(run: Run, pki: Pki) -> None:
+def test_eof_is_reported_once_and_a_reply_can_follow(run: Run, pki: Pki) -> None:
     """The client ends its stream twice, with a TLS close_notify and a TCP FIN. The protocol sees a single EOF."""
 
     def connect_and_echo(port: int) -> ssl.SSLSocket:
@@ -180,7 +180,7 @@ def test_the_other_sides_end_is_told_once_and_can_be_answered(run: Run, pki: Pki
 
 
 async def raw(server: TlsEchoServer, data: bytes) -> bytes:
-    """Send this without TLS; returns the response until the connection closes."""
+    """Send data without TLS, and return everything received until the connection closes."""
     reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
     writer.write(data)
     writer.write_eof()
@@ -194,12 +194,12 @@ async def raw(server: TlsEchoServer, data: bytes) -> bytes:
     ("sent", "answer", "complaint"),
     [
         (b"", b"", None),
-        (b"GET / HTTP/1.1\r\n\r\n" * 10_000, IN_THE_CLEAR, "it does not speak TLS, which is required here"),
-        (b"\x00", IN_THE_CLEAR, "it does not speak TLS, which is required here"),
-        (b"\x16\x03\x01", b"", "it ended the connection in the TLS handshake"),
+        (b"GET / HTTP/1.1\r\n\r\n" * 10_000, IN_THE_CLEAR, "TLS is required, but the remote side isn't using it"),
+        (b"\x00", IN_THE_CLEAR, "TLS is required, but the remote side isn't using it"),
+        (b"\x16\x03\x01", b"", "the remote side closed the connection during the TLS handshake"),
     ],
 )
-def test_what_is_no_handshake(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
+def test_input_that_is_not_a_handshake(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
             assert await raw(server, sent) == answer
@@ -217,27 +217,25 @@ def test_garbage_in_the_handshake_is_answered_with_an_alert(run: Run, pki: Pki) 
             answer = await raw(server, b"\x16\x03\x01\x00\x05garbage and more")
             assert answer[:1] == b"\x15"  # the type of an alert
             (complaint,) = server.complaints
-            assert complaint.startswith("127.0.0.1 TLS failed: ")
+            assert complaint.startswith("127.0.0.1 TLS error: ")
 
     run(main())
 
 
-def test_who_does_not_come_to_an_end_with_the_handshake_is_given_up(
-    run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "LINGER_S", 0.05)
 
     async def main() -> None:
         async with TlsEchoServer(pki, handshake_s=0.05) as server:
             _, writer = await asyncio.open_connection("127.0.0.1", server.port)  # and sends nothing
-            await eventually(lambda: server.complaints == ["127.0.0.1 no TLS handshake within 0.05 s"])
+            await eventually(lambda: server.complaints == ["127.0.0.1 TLS handshake timed out after 0.05 s"])
             writer.close()
 
     run(main())
 
 
 def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The client sends more data before it reads; a closed socket would answer that with a reset."""
+    """The client sends more data before it reads, which would trigger a reset if the socket were closed."""
     monkeypatch.setattr(connections, "LINGER_S", BOUND_S)
 
     def send_and_listen(port: int) -> None:
@@ -254,14 +252,14 @@ def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pyte
         async with TlsEchoServer(pki, demands_certificate=True) as server:
             await asyncio.to_thread(send_and_listen, server.port)
             await eventually(lambda: server.complaints)
-            assert server.complaints == ["127.0.0.1 it showed no certificate, and one is required"]
+            assert server.complaints == ["127.0.0.1 a certificate is required, but the remote side didn't present one"]
             assert isinstance(server.echoes[0].lost[0], TlsError)
 
     run(main())
 
 
-def test_nobody_is_known_from_before(run: Run, pki: Pki) -> None:
-    """With a session ticket, a client could return with an expired certificate, or one that is not trusted now."""
+def test_sessions_are_not_resumed(run: Run, pki: Pki) -> None:
+    """With a session ticket, a client could reconnect with a certificate that's expired or no longer trusted."""
 
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
@@ -277,7 +275,7 @@ def test_nobody_is_known_from_before(run: Run, pki: Pki) -> None:
     run(main())
 
 
-def test_old_versions_of_tls_are_refused(run: Run, pki: Pki) -> None:
+def test_old_tls_versions_are_rejected(run: Run, pki: Pki) -> None:
     async def main() -> None:
         context = client_context(ca_file=pki.file("ca"))
         with pytest.warns(DeprecationWarning, match="TLSv1_1"):
@@ -289,6 +287,6 @@ def test_old_versions_of_tls_are_refused(run: Run, pki: Pki) -> None:
             with pytest.raises(ssl.SSLError, match="PROTOCOL_VERSION"):
                 await secure(server, context)
             await eventually(lambda: server.complaints)
-            assert server.complaints == ["127.0.0.1 no version of TLS is common to both sides"]
+            assert server.complaints == ["127.0.0.1 the two sides have no TLS version in common"]
 
     run(main())

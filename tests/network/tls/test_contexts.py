@@ -1,4 +1,4 @@
-"""Tests of invalid TLS settings and files, and of the reload of certificates."""
+"""Tests of invalid TLS settings and files, and of reloading certificates."""
 
 from __future__ import annotations
 
@@ -33,48 +33,51 @@ def error_of(settings: TlsSettings) -> str:
     return str(caught.value)
 
 
-def test_what_a_port_needs(pki: Pki) -> None:
+def test_required_files_for_each_port(pki: Pki) -> None:
     mine = TlsSettings(cert_file=pki.file("server"), key_file=pki.key("server"))
-    assert error_of(TlsSettings(http=True)) == "tls.http needs tls.cert_file and tls.key_file"
-    assert error_of(TlsSettings(rpc=True, ca_file="x")) == "tls.rpc needs tls.cert_file and tls.key_file"
-    assert error_of(dataclasses.replace(mine, rpc=True)) == "tls.rpc needs tls.ca_file"
+    assert error_of(TlsSettings(http=True)) == "tls.http requires tls.cert_file and tls.key_file"
+    assert error_of(TlsSettings(rpc=True, ca_file="x")) == "tls.rpc requires tls.cert_file and tls.key_file"
+    assert error_of(dataclasses.replace(mine, rpc=True)) == "tls.rpc requires tls.ca_file"
     assert error_of(dataclasses.replace(mine, http=True, verify_https_client=True)) == (
-        "tls.verify_https_client needs tls.ca_file"
+        "tls.verify_https_client requires tls.ca_file"
     )
     TlsPorts(dataclasses.replace(mine, http=True), "global")
     TlsPorts(TlsSettings(), "global")  # no port with TLS
 
 
-def test_a_certificate_that_peers_would_refuse_is_refused_at_once(pki: Pki) -> None:
+def test_a_certificate_that_peers_would_reject_fails_on_load(pki: Pki) -> None:
     for kind, why in (
         ("expired", "certificate has expired"),
         ("foreign", "(unable to get local issuer|self-signed) certificate.*"),
         ("cli", "Hostname mismatch, certificate is not valid for 'server.global.nomad'"),
-        ("eu", "its certificate is for server.eu.nomad, a server of another region"),
+        ("eu", "the certificate is for server.eu.nomad, a server in another region"),
     ):
-        with pytest.raises(TlsError, match=rf"{kind}.pem: other servers would refuse it: .*{why}"):
+        with pytest.raises(TlsError, match=rf"{kind}.pem: other servers would reject this certificate: .*{why}"):
             TlsPorts(pki.settings(kind), "global")
     TlsPorts(pki.settings("cli", verify_server_hostname=False), "global")
 
 
-def test_files_that_are_no_good(pki: Pki, tmp_path: Path) -> None:
+def test_invalid_files(pki: Pki, tmp_path: Path) -> None:
     good = pki.settings()
     missing, empty = str(tmp_path / "missing.pem"), str(tmp_path / "empty.pem")
     Path(empty).touch()
     replace = dataclasses.replace
-    no_key = f"{pki.key('cli')}: this is not the key of the certificate in {good.cert_file}"
+    no_key = f"{pki.key('cli')}: the key doesn't match the certificate in {good.cert_file}"
     for settings, error in (
         (replace(good, ca_file=missing), f"open {missing}: no such file or directory"),
         (replace(good, cert_file=missing), f"open {missing}: no such file or directory"),
         (replace(good, key_file=str(tmp_path)), f"open {tmp_path}: is a directory"),
         (replace(good, ca_file=empty), f"Couldn't parse PEM in: {empty}"),
-        (replace(good, cert_file=empty), f"{empty} and {good.key_file}: no certificate and its key in PEM form"),
+        (
+            replace(good, cert_file=empty),
+            f"{empty} and {good.key_file}: expected a certificate and its key in PEM format",
+        ),
         (replace(good, key_file=pki.key("cli")), no_key),
     ):
         assert error_of(settings) == error
 
 
-def test_an_encrypted_key_is_not_asked_about(pki: Pki, tmp_path: Path) -> None:
+def test_an_encrypted_key_does_not_prompt_for_a_password(pki: Pki, tmp_path: Path) -> None:
     key = form.load_pem_private_key(Path(pki.key("server")).read_bytes(), None)
     path = tmp_path / "key.pem"
     path.write_bytes(
@@ -83,10 +86,10 @@ def test_an_encrypted_key_is_not_asked_about(pki: Pki, tmp_path: Path) -> None:
     assert "is encrypted" in error_of(dataclasses.replace(pki.settings(), key_file=str(path)))
 
 
-def test_a_reload_keeps_what_it_cannot_replace(pki: Pki) -> None:
+def test_a_failed_reload_keeps_the_old_contexts(pki: Pki) -> None:
     ports = TlsPorts(pki.settings(), "global")
     before = ports._contexts
-    with pytest.raises(TlsError, match="cannot be changed"):
+    with pytest.raises(TlsError, match="can't be changed"):
         ports.reload(dataclasses.replace(pki.settings(), http=False))
     with pytest.raises(TlsError, match="certificate has expired"):
         ports.reload(pki.settings("expired"))
@@ -127,7 +130,7 @@ class Reloaded:
         shutil.copy(self.pki.key(kind), self.directory / "mine-key.pem")
 
     def serial(self) -> int:
-        """The serial number of the certificate on a new connection."""
+        """Return the serial number of the certificate that a new connection gets."""
         return x509.load_pem_x509_certificate(ssl.get_server_certificate(self.address).encode()).serial_number
 
 
@@ -137,7 +140,7 @@ def reload(agent: Running, times: int) -> None:
 
 
 @pytest.mark.live
-def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
+def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
     with running("agent", f"-config={files.config}") as agent:
         agent.wait_for(STARTED)
@@ -150,12 +153,12 @@ def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
         (tmp_path / "mine.pem").write_text("half a fi")
         reload(agent, 1)
         agent.wait_for("==> Error reloading TLS, keeping the previous configuration: ")
-        agent.wait_for("mine-key.pem: no certificate and its key in PEM form")
+        agent.wait_for("mine-key.pem: expected a certificate and its key in PEM format")
         assert files.serial() == old
 
         files.use("foreign")
         reload(agent, 2)
-        agent.wait_for("mine.pem: other servers would refuse it: its certificate is no good: ")
+        agent.wait_for("mine.pem: other servers would reject this certificate: certificate verification failed: ")
         assert files.serial() == old
 
         pki.issue("newer", directory=tmp_path)
@@ -176,14 +179,14 @@ def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
 
 
 @pytest.mark.live
-def test_an_agent_does_not_start_with_files_that_are_no_good(pki: Pki, tmp_path: Path) -> None:
+def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
     files.use("expired")
     ended = raftsim("agent", f"-config={files.config}")
     assert ended.returncode == 1
     assert ended.stderr == (
-        f"==> Error starting agent: {tmp_path}/mine.pem: other servers would refuse it:"
-        " its certificate is no good: certificate has expired\n"
+        f"==> Error starting agent: {tmp_path}/mine.pem: other servers would reject this certificate:"
+        " certificate verification failed: certificate has expired\n"
     )
 
 

@@ -1,4 +1,4 @@
-"""Tests of discovery questions over TLS to servers with and without a cluster."""
+"""Tests of discovery requests over TLS to servers with and without a cluster."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.discovery import Decision, Discovery, DiscoveryView
 from raftsim.server.regions import RegionServer
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Peers
@@ -29,25 +29,25 @@ def knocking(pki: Pki, kind: str = "server") -> TlsPorts:
 
 async def refused(address: str, tls: TlsPorts | None) -> str:
     with pytest.raises((ProtocolViolation, TlsError)) as caught:
-        await ask_server(address, DiscoveryRequest(View(info_of("n9", 1))), tls)
+        await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n9", 1))), tls)
     return str(caught.value)
 
 
-async def test_a_server_answers_servers_and_nobody_else(
-    pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(tls_ports, "_rehearse", lambda *_, **__: "")
+async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
-    address, question = peers.addresses["n1"], DiscoveryRequest(View(info_of("n9", 1)))
+    address, question = peers.addresses["n1"], DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
     assert await ask_server(address, question, knocking(pki)) == Answer(question.view, "nobody is at home")
-    assert "its certificate is for client.global.nomad" in await refused(address, knocking(pki, "client"))
+    assert "the certificate is valid for client.global.nomad" in await refused(address, knocking(pki, "client"))
     assert "certificate" in await refused(address, knocking(pki, "expired"))
-    assert "TLS is required here" in await refused(address, None)
+    assert "TLS is required" in await refused(address, None)
 
 
-async def test_so_does_a_server_without_a_cluster(pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tls_ports, "_rehearse", lambda *_, **__: "")
-    assembly = Assembly(info_of("n1", ports[0]), 2, [])
+async def test_a_server_without_a_cluster_only_responds_to_other_servers(
+    pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
+    assembly = Discovery(info_of("n1", ports[0]), 2, [])
     gathering = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings(), "global"))
     deciding = asyncio.create_task(gathering.run(("127.0.0.1", ports[0]), 0))
     address = f"127.0.0.1:{ports[0]}"
@@ -58,10 +58,10 @@ async def test_so_does_a_server_without_a_cluster(pki: Pki, ports: list[int], mo
                 break
             except ConnectionRefusedError:
                 await asyncio.sleep(0.01)
-    assert "its certificate is for client.global.nomad" in said
-    assert "TLS is required here" in await refused(address, None)
+    assert "the certificate is valid for client.global.nomad" in said
+    assert "TLS is required" in await refused(address, None)
     assert not deciding.done()
-    answer = await ask_server(address, DiscoveryRequest(View(info_of("n2", ports[1]), "c")), knocking(pki))
+    answer = await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), knocking(pki))
     assert answer.view.cluster_id == ""
     assert await asyncio.wait_for(deciding, 20) == Decision("c", None, running=True)
 
@@ -73,14 +73,14 @@ def server(region: str) -> RegionServer:
     return RegionServer(region, "127.0.0.1:1", "https://127.0.0.1")
 
 
-async def test_a_server_speaks_for_the_region_of_its_certificate(pki: Pki, ports: list[int]) -> None:
-    assembly = Assembly(info_of("n1", ports[0]), 0, [], (server("global"),))
+async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
+    assembly = Discovery(info_of("n1", ports[0]), 0, [], (server("global"),))
     port = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))
     waiting = asyncio.create_task(port.run(("127.0.0.1", ports[0]), 0))
     abroad = TlsPorts(pki.settings("eu"), "eu")
 
     async def ask(region: str) -> str:
-        view = View(info_of("n2", ports[1]), "c", regional=(server(region),))
+        view = DiscoveryView(info_of("n2", ports[1]), "c", regional=(server(region),))
         while True:
             with suppress(ConnectionRefusedError):  # it does not listen yet
                 answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), abroad)
@@ -88,7 +88,7 @@ async def test_a_server_speaks_for_the_region_of_its_certificate(pki: Pki, ports
 
     assert await ask("eu") == "global"
     with pytest.raises(
-        ProtocolViolation, match=r"its certificate is for server\.eu\.nomad, a server of another region"
+        ProtocolViolation, match=r"the certificate is for server\.eu\.nomad, a server in another region"
     ):
         await ask("global")
     assert assembly.decision is None
@@ -100,7 +100,7 @@ async def test_a_server_speaks_for_the_region_of_its_certificate(pki: Pki, ports
 
 
 async def test_with_tls_and_a_key_a_server_that_restarted_is_accepted(ports: list[int], pki: Pki) -> None:
-    """The former process is asked over TLS, and the connection of the new one waits for that."""
+    """The new process's connection waits while the previous process is queried over TLS."""
     key = ClusterKey(b"k" * 32)
     first = Process("n1", ports[0], tls=knocking(pki), key=key)
     await first.start(n2=ports[1])

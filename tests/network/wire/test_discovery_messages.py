@@ -13,80 +13,80 @@ from raftsim.network.wire.discovery_messages import (
     Answer,
     DiscoveryRequest,
     decode_answer,
-    decode_knock,
-    encode_knock,
-    is_knock,
+    decode_discovery_request,
+    encode_discovery,
+    is_discovery_message,
 )
 from raftsim.network.wire.frames import FrameDecoder
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_MET, View
+from raftsim.server.discovery import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 
 INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
 addresses = st.sampled_from(["127.0.0.1:1", "[::1]:4647", "host:65535"])
 firsts = st.lists(st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0])
 views = st.builds(
-    View,
+    DiscoveryView,
     st.just(INFO),
     st.text(max_size=5),
     st.integers(0, 25),
-    st.lists(addresses, max_size=MAX_MET).map(tuple),
+    st.lists(addresses, max_size=MAX_INITIAL_SERVERS).map(tuple),
     st.booleans(),
     firsts.map(tuple),
 )
 
 
 def payload_of(said: DiscoveryRequest | Answer) -> bytes:
-    (payload,) = FrameDecoder().feed(encode_knock(said))
+    (payload,) = FrameDecoder().feed(encode_discovery(said))
     return payload
 
 
 @given(st.builds(DiscoveryRequest, views, st.booleans()), st.builds(Answer, views, st.text(max_size=20)))
-def test_what_is_said_arrives(knock: DiscoveryRequest, answer: Answer) -> None:
-    assert is_knock(payload_of(knock))
-    assert decode_knock(payload_of(knock)) == knock
+def test_messages_round_trip(knock: DiscoveryRequest, answer: Answer) -> None:
+    assert is_discovery_message(payload_of(knock))
+    assert decode_discovery_request(payload_of(knock)) == knock
     assert decode_answer(payload_of(answer)) == answer
 
 
-def test_a_question_is_no_answer() -> None:
-    with pytest.raises(ProtocolViolation, match="not the answer to a knock"):
-        decode_answer(payload_of(DiscoveryRequest(View(INFO))))
-    with pytest.raises(ProtocolViolation, match="not a knock"):
-        decode_knock(payload_of(Answer(View(INFO))))
+def test_requests_and_responses_are_not_interchangeable() -> None:
+    with pytest.raises(ProtocolViolation, match="expected a discovery response"):
+        decode_answer(payload_of(DiscoveryRequest(DiscoveryView(INFO))))
+    with pytest.raises(ProtocolViolation, match="expected a discovery request"):
+        decode_discovery_request(payload_of(Answer(DiscoveryView(INFO))))
 
 
 @pytest.mark.parametrize(
     "view",
     [
-        View(INFO, met=("127.0.0.1:1",) * (MAX_MET + 2)),
-        View(INFO, met=("nowhere",)),
-        View(INFO, first=(("a", "127.0.0.1:1"), ("a", "127.0.0.1:2"))),
-        View(INFO, first=(("", "127.0.0.1:1"),)),
-        View(INFO, first=(("a",),)),  # type: ignore[arg-type]
-        View(INFO, expect=-1),
+        DiscoveryView(INFO, met=("127.0.0.1:1",) * (MAX_INITIAL_SERVERS + 2)),
+        DiscoveryView(INFO, met=("nowhere",)),
+        DiscoveryView(INFO, first=(("a", "127.0.0.1:1"), ("a", "127.0.0.1:2"))),
+        DiscoveryView(INFO, first=(("", "127.0.0.1:1"),)),
+        DiscoveryView(INFO, first=(("a",),)),  # type: ignore[arg-type]
+        DiscoveryView(INFO, expect=-1),
     ],
 )
-def test_what_no_server_says(view: View) -> None:
+def test_malformed_messages(view: DiscoveryView) -> None:
     with pytest.raises(ProtocolViolation):
-        decode_knock(payload_of(DiscoveryRequest(view)))
+        decode_discovery_request(payload_of(DiscoveryRequest(view)))
 
 
 @pytest.mark.parametrize(
     ("plain", "reason"),
     [
-        (("raftsim-knock", 1, "whatever"), "it knocks in version 1, this server in 2"),
-        (("raftsim-knock", 2), "not a knock"),
-        (("raftsim", 1), "it does not speak the raftsim peer protocol"),
-        (7, "it does not speak"),
+        (("raftsim-knock", 1, "whatever"), "discovery protocol mismatch: received version 1, expected version 2"),
+        (("raftsim-knock", 2), "expected a discovery message"),
+        (("raftsim", 1), "the remote side doesn't speak the raftsim peer protocol"),
+        (7, "doesn't speak"),
     ],
 )
-def test_strangers(plain: Any, reason: str) -> None:
+def test_other_protocols_and_versions(plain: Any, reason: str) -> None:
     with pytest.raises(ProtocolViolation, match=reason):
-        decode_knock(msgpack.packb(plain))
+        decode_discovery_request(msgpack.packb(plain))
 
 
 @given(st.binary(max_size=60))
-def test_any_bytes(payload: bytes) -> None:
-    is_knock(payload)
+def test_arbitrary_bytes(payload: bytes) -> None:
+    is_discovery_message(payload)
     with pytest.raises(ProtocolViolation):
-        decode_knock(payload)
+        decode_discovery_request(payload)

@@ -25,7 +25,7 @@ def payload_of(hello: Hello) -> bytes:
     return payload
 
 
-def test_a_peer_says_who_it_is() -> None:
+def test_a_hello_identifies_the_peer() -> None:
     assert accept_hello(payload_of(THEIRS), MINE, expected="n2") == THEIRS
     assert accept_hello(payload_of(MINE), THEIRS) == MINE
 
@@ -37,27 +37,27 @@ def test_a_peer_says_who_it_is() -> None:
             replace(THEIRS, cluster_id="cluster-b"),
             "belongs to cluster 'cluster-b', but this server belongs to 'cluster-a'",
         ),
-        (replace(THEIRS, info=MINE.info), "it has this server's own id 'n1'"),
-        (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "server 'n3' answered where 'n2' was expected"),
-        (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "'nowhere' is not an address"),
-        (replace(THEIRS, info=replace(THEIRS.info, raft_protocol=-1)), "not a number"),
-        (replace(THEIRS, info=replace(THEIRS.info, id="")), "not an id"),
+        (replace(THEIRS, info=MINE.info), "the peer has the same ID as this server"),
+        (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "expected server 'n2', but reached 'n3'"),
+        (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "invalid address 'nowhere'"),
+        (replace(THEIRS, info=replace(THEIRS.info, raft_protocol=-1)), "expected a non-negative"),
+        (replace(THEIRS, info=replace(THEIRS.info, id="")), "expected an ID"),
     ],
 )
-def test_reasons_to_part(theirs: Hello, reason: str) -> None:
+def test_rejection_reasons(theirs: Hello, reason: str) -> None:
     with pytest.raises(ProtocolViolation, match=reason):
         accept_hello(payload_of(theirs), MINE, expected="n2")
 
 
 @pytest.mark.parametrize("region", ["rome", ""])  # earlier releases do not send it
-def test_servers_of_two_regions_refuse_each_other(region: str) -> None:
+def test_servers_in_different_regions_reject_each_other(region: str) -> None:
     theirs = Hello("cluster-a", replace(THEIRS.info, name="n2.rome"), region)
     with pytest.raises(ProtocolViolation, match=r"^n2 is in region rome, but this server is in oslo$"):
         accept_hello(payload_of(theirs), replace(MINE, region="oslo"))
     assert accept_hello(payload_of(theirs), replace(MINE, region="rome")) == theirs
 
 
-def test_a_server_of_an_earlier_release_in_the_same_region_is_accepted() -> None:
+def test_a_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
     dotted = replace(THEIRS, info=replace(THEIRS.info, name="n2.eu.west"))
     assert accept_hello(payload_of(dotted), replace(MINE, region="eu.west")) == dotted
 
@@ -65,21 +65,21 @@ def test_a_server_of_an_earlier_release_in_the_same_region_is_accepted() -> None
 @pytest.mark.parametrize(
     ("plain", "reason"),
     [
-        (("raftsim", 10, 9, "whatever", "comes", "then"), "it speaks peer protocol 9 to 10, this server 8"),
-        (("raftsim", 5, "cluster-a", ()), "it speaks peer protocol 5, this server 6 to 8"),
-        (("redis", 1, "cluster-a"), "it does not speak the raftsim peer protocol"),
-        (("raftsim",), "it does not speak the raftsim peer protocol"),
-        (("raftsim", 7, 6, "cluster-a"), "not a hello"),
-        (("raftsim", 7), "not a hello"),
-        ({"raftsim": 1}, "it does not speak"),
+        (("raftsim", 10, 9, "whatever", "comes", "then"), "the peer supports versions 9 to 10, but this server uses 8"),
+        (("raftsim", 5, "cluster-a", ()), "the peer uses version 5, but this server supports 6 to 8"),
+        (("redis", 1, "cluster-a"), "the remote side doesn't speak the raftsim peer protocol"),
+        (("raftsim",), "the remote side doesn't speak the raftsim peer protocol"),
+        (("raftsim", 7, 6, "cluster-a"), "expected a hello"),
+        (("raftsim", 7), "expected a hello"),
+        ({"raftsim": 1}, "doesn't speak"),
     ],
 )
-def test_strangers(plain: Any, reason: str) -> None:
+def test_other_protocols_and_versions(plain: Any, reason: str) -> None:
     with pytest.raises(ProtocolViolation, match=reason):
         accept_hello(msgpack.packb(plain), MINE)
 
 
-def test_neighbours_of_two_versions_accept_each_other() -> None:
+def test_adjacent_versions_accept_each_other() -> None:
     older = replace(THEIRS, info=replace(THEIRS.info, peer_protocol=OLDEST_PROTOCOL))
     assert accept_hello(payload_of(older), MINE) == older
     assert accept_hello(payload_of(MINE), older) == MINE
@@ -87,7 +87,7 @@ def test_neighbours_of_two_versions_accept_each_other() -> None:
     info = (*INFOS.to_plain(THEIRS.info), "news")
     newer = ("raftsim", PEER_PROTOCOL + 1, PEER_PROTOCOL, tag, cluster, info, *rest, 0)
     assert accept_hello(msgpack.packb(newer), MINE) == THEIRS
-    with pytest.raises(ProtocolViolation, match="it speaks peer protocol 8 to 9, this server 6"):
+    with pytest.raises(ProtocolViolation, match="the peer supports versions 8 to 9, but this server uses 6"):
         accept_hello(msgpack.packb(newer), older)
 
 

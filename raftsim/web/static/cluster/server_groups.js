@@ -1,20 +1,20 @@
-/** Groups of servers: partitions and zones. Pure. */
+/** Groups servers by partition or by zone. This module has no side effects. */
 
 /**
- * Groups of servers that can reach each other, also through others, and also if only one direction works.
+ * Return the groups of servers that are connected, even if only indirectly or in one direction.
  * @param {Iterable<string>} names @param {ReadonlySet<string>} cuts @returns {string[][]}
  */
 export function groups(names, cuts) {
-  const left = new Set(names);
+  const remaining = new Set(names);
   const groups = [];
-  for (const first of left) {
+  for (const first of remaining) {
     const group = [first];
-    left.delete(first);
-    for (const one of group) {
-      for (const other of left) {
-        if (cuts.has(`${one} ${other}`) && cuts.has(`${other} ${one}`)) continue;
-        group.push(other); // the loop visits it later
-        left.delete(other);
+    remaining.delete(first);
+    for (const member of group) {
+      for (const other of remaining) {
+        if (cuts.has(`${member} ${other}`) && cuts.has(`${other} ${member}`)) continue;
+        group.push(other); // the outer loop will visit this server too
+        remaining.delete(other);
       }
     }
     groups.push(group.sort());
@@ -25,14 +25,14 @@ export function groups(names, cuts) {
 const IN_ZONE = /\bid:\s*["']?([\w.-]+)["']?\s*,?\s*zone:\s*["']?([\w.-]+)/g;
 
 /**
- * The zone of each server, read from the text of a scenario.
+ * Extract each server's zone from a scenario's source text.
  * @param {string} scenario @returns {Map<string, string>}
  */
 export const zonesOf = (scenario) => new Map([...scenario.matchAll(IN_ZONE)].map(([, name, zone]) => [name, zone]));
 
 /**
- * The names of the servers in each zone.
- * @param {Iterable<string>} names @param {Map<string, string>} zones by server
+ * Return the names of the servers in each zone.
+ * @param {Iterable<string>} names @param {Map<string, string>} zones each server's zone
  */
 export function byZone(names, zones) {
   /** @type {Map<string, string[]>} */

@@ -1,7 +1,7 @@
-/** Compares the run with a second one: their common part, the first difference, and the same moment in either. */
+/** Compares two runs. Shows where they first differ and lets the user switch between them at any point in time. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
-import { count, duration } from "../page/number_format.js";
+import { digits, duration } from "../page/number_format.js";
 import { eventText } from "../run/event_text.js";
 import { readTrace } from "../run/read_trace.js";
 import { BadTrace } from "../trace/trace_format.js";
@@ -11,48 +11,48 @@ import { eventsAfter, firstDifference } from "./run_differences.js";
 /** @typedef {import("../panels/run_view.js").RunView} RunView */
 
 const NAMES = ["A", "B"];
-const TOLD = 40; // events shown from the first difference on
+const MAX_EVENTS = 40; // how many events to list, starting at the first difference
 
 export class SecondRun {
-  /** Both runs; empty until there are two. @type {Run[]} */
+  /** The two runs, or an empty list until the second one is loaded. @type {Run[]} */
   #runs = [];
 
-  /** @param {() => RunView | null} viewer @param {(run: Run) => RunView} watch shows a run on the page */
+  /** @param {() => RunView | null} viewer @param {(run: Run) => RunView} watch displays a run */
   constructor(viewer, watch) {
     this.viewer = viewer;
     this.watch = watch;
     for (const id of ["compare", "pair-swap"]) byId(id).addEventListener("click", () => this.handle("compare"));
     byId("pair-leave").addEventListener("click", () => this.leave());
     byId("pair-choose").addEventListener("click", () => {
-      byId("other").value = ""; // allows choosing the same file again
+      byId("other").value = ""; // lets the user choose the same file again
       byId("other").click();
     });
     byId("other").addEventListener("change", () => this.add(byId("other").files[0].stream()));
   }
 
-  /** Whether the next dropped file is the second run. */
+  /** Whether the next dropped file should be treated as the second run. */
   get waits() {
     return !byId("pair").hidden && !this.#runs.length;
   }
 
-  /** The run that a second one is compared with. */
+  /** The run that the second run is compared with. */
   get first() {
     return this.#runs[0] ?? this.viewer()?.run;
   }
 
-  /** Asks for the second run. */
+  /** Prompt for the second run. */
   begin() {
     if (!byId("pair").hidden) return;
-    this.#setMessage("Which run shall this one be compared with? Drop its trace here, or choose it.");
+    this.#setMessage("To compare this run with another, drop the other trace here or choose a file.");
     byId("pair-choose").focus();
   }
 
-  /** Shows the same moment of the other run, or asks for one. @param {string} command */
+  /** Switch to the other run at the same point in time, or prompt for a second run. @param {string} command */
   handle(command) {
     const viewer = this.viewer();
     if (command !== "compare") return false;
     if (viewer?.run.header.so_far)
-      this.#setMessage("This is a part of a long run. Read the whole run, then compare it.");
+      this.#setMessage("This is only part of a long run. Load the full run to compare it.");
     if (!viewer?.run.complete) return true;
     const { time } = viewer.player;
     if (this.#runs.length) this.#show(this.#runs[1 - this.#runs.indexOf(viewer.run)]).seek(time);
@@ -61,17 +61,18 @@ export class SecondRun {
   }
 
   /**
-   * Compares the first run with this trace and jumps to the first difference, unless `stays` is set.
+   * Compare the first run with this trace. Then jump to the first difference, unless `stays` is set.
    * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes
-   * @param {{stays?: boolean, shows?: 0 | 1}} [how] `shows`: the run to show there
+   * @param {{stays?: boolean, shows?: 0 | 1}} [options] `shows` selects which run to display at the difference
    */
   async add(bytes, { stays = false, shows = 0 } = {}) {
     const run = this.first;
     if (!run?.complete) return;
-    this.#setMessage("Reading the other trace.");
+    this.#setMessage("Loading the second trace…");
     try {
       const other = await readTrace(bytes, () => {});
-      if (run !== this.first || byId("pair").hidden) return; // the user has opened another run or closed the comparison
+      // The user has since opened a different run or closed the comparison.
+      if (run !== this.first || byId("pair").hidden) return;
       this.#runs = [run, other];
       const seq = firstDifference(run, other);
       this.#drawDifference(seq);
@@ -79,11 +80,11 @@ export class SecondRun {
       if (seq && !stays) player.go(seq);
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
-      this.#setMessage(`The other trace cannot be shown. ${error.message}`);
+      this.#setMessage(`Can't open the second trace. ${error.message}`);
     }
   }
 
-  /** Ends the comparison, unless `shown` is one of the two runs. @param {Run} [shown] */
+  /** End the comparison, unless `shown` is one of the two runs. @param {Run} [shown] */
   leave(shown) {
     if (shown && this.#runs.includes(shown)) return;
     this.#runs = [];
@@ -100,25 +101,25 @@ export class SecondRun {
     setAttributes(byId("pair-events"), { hidden: !isPair });
   }
 
-  /** @param {number} seq the first difference; 0: none */
+  /** @param {number} seq the first differing event, or 0 if the runs match */
   #drawDifference(seq) {
     const [a, b] = this.#runs;
-    const needless = !seq && a.header.mutant !== b.header.mutant ? " That rule made no difference here." : "";
-    this.#setMessage(`A is ${described(a)}; B is ${described(b)}. ${common(a, seq)}${needless}`);
-    const events = seq ? eventsAfter(this.#runs, seq).slice(0, TOLD) : [];
+    const noEffect = !seq && a.header.mutant !== b.header.mutant ? " The mutant made no difference in this run." : "";
+    this.#setMessage(`A: ${describeRun(a)}. B: ${describeRun(b)}. ${describeDifference(a, seq)}${noEffect}`);
+    const events = seq ? eventsAfter(this.#runs, seq).slice(0, MAX_EVENTS) : [];
     byId("pair-events").replaceChildren(...events.map(({ run, seq }) => this.#event(run, seq)));
   }
 
-  /** @param {Run} run @param {number} seq 0: the run has ended */
+  /** @param {Run} run @param {number} seq an event number, or 0 if the run has ended */
   #event(run, seq) {
     const name = NAMES[this.#runs.indexOf(run)];
-    const place = seq || run.count;
-    const text = seq ? eventText(run, seq) : "the trace has ended";
-    const parts = [h("b", {}, name), h("time", {}, duration(run.time(place))), h("span", {}, text)];
-    return h("li", { class: name }, h("button", { type: "button", click: () => this.#show(run).go(place) }, ...parts));
+    const target = seq || run.count;
+    const text = seq ? eventText(run, seq) : "(end of trace)";
+    const parts = [h("b", {}, name), h("time", {}, duration(run.time(target))), h("span", {}, text)];
+    return h("li", { class: name }, h("button", { type: "button", click: () => this.#show(run).go(target) }, ...parts));
   }
 
-  /** Shows one of the two runs. @param {Run} run @returns {import("../run/player.js").Player} */
+  /** Display one of the two runs. @param {Run} run @returns {import("../run/player.js").Player} */
   #show(run) {
     const viewer = this.viewer();
     this.#labelSwap(run);
@@ -132,15 +133,14 @@ export class SecondRun {
 }
 
 /** @param {Run} run */
-const described = ({ title, header: { seed, mutant } }) =>
-  `${title}, seed ${seed}${mutant && `, planted bug ${mutant}`}`;
+const describeRun = ({ title, header: { seed, mutant } }) => `${title}, seed ${seed}${mutant && `, mutant ${mutant}`}`;
 
 /**
- * Describes the common part of two runs that differ from event `seq` on.
- * @param {Run} run one of the runs @param {number} seq
+ * Describe where two runs first differ.
+ * @param {Run} run either run @param {number} seq the first differing event, or 0 if the runs match
  */
-function common(run, seq) {
-  if (!seq) return `All ${count(run.count, "event")} are the same.`;
-  if (seq === 1) return "They differ from the first event on:";
-  return `${count(seq - 1, "event")} in common, until ${duration(run.time(seq - 1))}; then they part:`;
+function describeDifference(run, seq) {
+  if (!seq) return `All ${digits(run.count)} events match.`;
+  if (seq === 1) return "The runs differ at event 1:";
+  return `The runs match up to ${duration(run.time(seq - 1))} and differ at event ${digits(seq)}:`;
 }

@@ -1,6 +1,6 @@
-/** Prepares a canvas at the resolution of the screen, and reads the colours of the page for it. */
+/** Sets up a canvas at the screen's resolution and reads the theme colors for drawing on it. */
 
-/** @typedef {Record<string, string>} Colours */
+/** @typedef {Record<string, string>} Colors */
 
 const NAMES = [
   "ink",
@@ -20,23 +20,24 @@ const NAMES = [
 ];
 
 /**
- * Clears a canvas and returns its context, scaled to CSS pixels. Null while the canvas has no size.
+ * Clear a canvas and return its context, scaled to CSS pixels. Returns null if the canvas has no size.
  * @param {HTMLCanvasElement} canvas
  */
-export function clean(canvas) {
+export function clearCanvas(canvas) {
   const { clientWidth: width, clientHeight: height } = canvas;
   const context = canvas.getContext("2d");
   if (!width || !height || !context) return null;
   const scale = devicePixelRatio;
-  const [wide, high] = [Math.round(width * scale), Math.round(height * scale)];
-  if (canvas.width !== wide || canvas.height !== high) [canvas.width, canvas.height] = [wide, high];
+  const [pixelWidth, pixelHeight] = [Math.round(width * scale), Math.round(height * scale)];
+  if (canvas.width !== pixelWidth || canvas.height !== pixelHeight)
+    [canvas.width, canvas.height] = [pixelWidth, pixelHeight];
   context.setTransform(scale, 0, 0, scale, 0, 0);
   context.clearRect(0, 0, width, height);
   return { context, width, height };
 }
 
 /**
- * Draws a line with the present style of the context.
+ * Draw a line in the context's current style.
  * @param {CanvasRenderingContext2D} context @param {{x: number, y: number}} start @param {{x: number, y: number}} end
  */
 export function drawLine(context, start, end) {
@@ -46,20 +47,20 @@ export function drawLine(context, start, end) {
   context.stroke();
 }
 
-/** The kind of lesson that fills the screen: `plain`, `lesson` or `lecture`; empty if there is none. */
+/** Return the kind of lesson being presented (`plain`, `lesson`, or `lecture`), or an empty string if there is none. */
 export const lessonKind = () => (document.body.hasAttribute("data-presents") && document.body.dataset.tour) || "";
 
-/** @type {Colours | null} */
-let known = null;
+/** @type {Colors | null} */
+let cached = null;
 for (const query of ["(prefers-color-scheme: dark)", "(forced-colors: active)"]) {
-  matchMedia(query).addEventListener("change", () => (known = null));
+  matchMedia(query).addEventListener("change", () => (cached = null));
 }
 
-/** The present colours of the page, by name. @returns {Colours} */
-export function colours() {
-  if (!known) {
+/** Return the current theme colors, keyed by name. @returns {Colors} */
+export function colors() {
+  if (!cached) {
     const style = getComputedStyle(document.documentElement);
-    known = Object.fromEntries(NAMES.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
+    cached = Object.fromEntries(NAMES.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
   }
-  return known;
+  return cached;
 }

@@ -1,67 +1,69 @@
-/** Draws the servers on a ring: role, term, election timer, faults, and the messages between them. */
+/** Draws the servers in a ring, with their roles, terms, election timers, faults, and messages. */
 
 import { newServer } from "../cluster/cluster_state.js";
 import { leaseLeft } from "../cluster/leader_lease.js";
 import { newestConfig, quorumText, votesText } from "../cluster/quorum.js";
 import { classNames, h, setAttributes, setText, svg } from "../page/dom.js";
 import { timerEnd } from "../run/elections.js";
-import { clean, colours, lessonKind } from "./canvas.js";
+import { clearCanvas, colors, lessonKind } from "./canvas.js";
 import { drawClients } from "./clients.js";
 import { SvgContext, styledCopy } from "./diagram_file.js";
-import { CENTRE, CROWD, LABEL, RADIUS, SHAPES, serverPoints, WIDTH } from "./geometry.js";
+import { CENTER, CROWDED_ABOVE, LABEL, RADIUS, SHAPES, serverPoints, WIDTH } from "./geometry.js";
 import { linkFaults, linkLine, linkSentences } from "./link_faults.js";
 import { draw as drawDots } from "./moving_messages.js";
 import { serverStatus, statusText } from "./server_status.js";
 import { StatusIcons } from "./status_icons.js";
-import { EDGE, ZoneAreas } from "./zone_areas.js";
+import { ZONE_MARGIN, ZoneAreas } from "./zone_areas.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("../cluster/cluster_state.js").Server} Server */
 /** @typedef {import("./geometry.js").Place} Place */
 
-const SILENCE = RADIUS + 6;
-const LEASE = RADIUS + 10;
-const GAUGE = 30;
-const ROOMY = 6; // servers; with more of them there is no room for text beside the icons
+const TIMER_RADIUS = RADIUS + 6;
+const LEASE_RADIUS = RADIUS + 10;
+const GAUGE_WIDTH = 30;
+const MAX_WITH_ICON_TEXT = 6; // with more servers than this, there's no space for text next to the icons
 const PROGRAM = { ...newServer(), up: true, role: "program" };
-const MARGIN = 6; // above and below the diagram
-const PLAIN_MARGIN = 14; // the labels of the first minute stand further out
-const AROUND = 70; // room beside and above the middle of a server that has no label there
+const MARGIN = 6; // space above and below the diagram
+const PLAIN_MARGIN = 14; // labels sit farther out in the opening lessons
+const SERVER_CLEARANCE = 70; // space to leave to the side of and above a server's center when it has no label there
 
 export class ClusterDiagram {
-  /** Three layers, each redrawn only when it changes: zones and links, moving messages, servers. */
+  /**
+   * The diagram has three layers: zones and links, moving messages, and servers. Each is redrawn only when it changes.
+   */
   #background = svg("svg", { "aria-hidden": "true" });
   #canvas = h("canvas", { "aria-hidden": "true" });
-  #foreground = svg("svg", { role: "group", "aria-label": "Servers on a ring" });
+  #foreground = svg("svg", { role: "group", "aria-label": "Cluster diagram" });
   /** @type {ZoneAreas} */
   #zoneAreas;
   #links = svg("g");
   #linkTexts = svg("g", { "aria-hidden": "true" });
-  #drawnFaults = ""; // text of the links that are drawn now
-  /** @type {Map<string, ReturnType<typeof glyph>>} */
+  #drawnFaults = ""; // describes the link faults that are currently drawn
+  /** @type {Map<string, ReturnType<typeof serverElements>>} */
   #servers = new Map();
 
   /**
    * @param {{ring: Element, quorum: Element, standing: Element, flaws: Element}} places
-   * @param {(name: string) => void} choose @param {number} patience_s the longest election timeout
+   * @param {(name: string) => void} choose @param {number} maxTimeout_s the longest election timeout
    */
-  constructor(places, choose, patience_s) {
+  constructor(places, choose, maxTimeout_s) {
     this.places = places;
     this.choose = choose;
-    this.patience_s = patience_s;
+    this.maxTimeout_s = maxTimeout_s;
     this.#zoneAreas = new ZoneAreas(places.standing);
     this.#background.append(this.#zoneAreas.layer, this.#links);
     this.#foreground.append(this.#linkTexts);
     places.ring.replaceChildren(this.#background, this.#canvas, this.#foreground);
   }
 
-  /** Draws messages, election timers and leases. Called for every frame. @param {Moment} moment */
+  /** Draw the messages, election timers, and leases. This is called on every frame. @param {Moment} moment */
   move(moment) {
-    const canvas = clean(this.#canvas);
+    const canvas = clearCanvas(this.#canvas);
     if (!canvas) return;
     const points = serverPoints(moment);
     const { context, width, height } = canvas;
-    const { left, top, wide, high } = sight(moment, points);
+    const { left, top, wide, high } = visibleArea(moment, points);
     const scale = Math.min(width / wide, height / high);
     context.translate((width - scale * wide) / 2 - scale * left, (height - scale * high) / 2 - scale * top);
     context.scale(scale, scale);
@@ -71,15 +73,15 @@ export class ClusterDiagram {
   /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points */
   #drawMoving(context, moment, points) {
     this.#drawElectionTimers(context, moment, points);
-    leases(context, moment, points);
+    drawLeases(context, moment, points);
     drawDots(context, moment, points);
-    if (lessonKind() !== "plain") drawClients(context, moment, points, sight(moment, points).top);
+    if (lessonKind() !== "plain") drawClients(context, moment, points, visibleArea(moment, points).top);
   }
 
-  /** The whole diagram as one picture. @param {Moment} moment */
+  /** Return the whole diagram as a single SVG element. @param {Moment} moment */
   picture(moment) {
     const points = serverPoints(moment);
-    const { left, top, wide, high } = sight(moment, points);
+    const { left, top, wide, high } = visibleArea(moment, points);
     const moving = new SvgContext();
     this.#drawMoving(/** @type {any} */ (moving), moment, points);
     const layers = [styledCopy(this.#background), moving.layer, styledCopy(this.#foreground)];
@@ -92,20 +94,21 @@ export class ClusterDiagram {
   /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points */
   #drawElectionTimers(context, moment, points) {
     const { state, time, run } = moment;
-    const votes = voters(newestConfig([...state.servers.values()]), run);
-    context.strokeStyle = colours()[lessonKind() === "plain" ? "ink" : "follower"]; // the visitor compares them
+    const isVoter = voterTest(newestConfig([...state.servers.values()]), run);
+    // In the opening lessons, the user has to compare the timers, so draw them with more contrast.
+    context.strokeStyle = colors()[lessonKind() === "plain" ? "ink" : "follower"];
     const isLarge = document.body.hasAttribute("data-presents");
     context.lineWidth = isLarge ? 5 : 3;
     context.lineCap = "round";
     context.globalAlpha = isLarge ? 0.8 : 0.55;
     for (const [name, { up, role, heard }] of state.servers) {
-      const ends = timerEnd(name, moment);
-      if (ends === null && lessonKind()) continue; // a lesson draws no arc whose length is a guess
-      const left = ((ends ?? heard + this.patience_s) - time) / this.patience_s;
-      if (!up || role === "leader" || left <= 0 || !votes(name)) continue;
+      const expiry = timerEnd(name, moment);
+      if (expiry === null && lessonKind()) continue; // lessons only show timers whose exact length is known
+      const remaining = ((expiry ?? heard + this.maxTimeout_s) - time) / this.maxTimeout_s;
+      if (!up || role === "leader" || remaining <= 0 || !isVoter(name)) continue;
       const { x, y, size } = /** @type {Place} */ (points.get(name));
       context.beginPath();
-      context.arc(x, y, SILENCE * size, -Math.PI / 2, (2 * Math.min(1, left) - 0.5) * Math.PI);
+      context.arc(x, y, TIMER_RADIUS * size, -Math.PI / 2, (2 * Math.min(1, remaining) - 0.5) * Math.PI);
       context.stroke();
     }
   }
@@ -114,18 +117,21 @@ export class ClusterDiagram {
   draw(moment) {
     const { state, run } = moment;
     const points = serverPoints(moment);
-    const { left, top, wide, high } = sight(moment, points);
-    const seen = { viewBox: `${left} ${top} ${wide} ${high}`, class: points.size > ROOMY && "crowded" };
-    for (const layer of [this.#background, this.#foreground]) setAttributes(layer, seen);
+    const { left, top, wide, high } = visibleArea(moment, points);
+    const attributes = {
+      viewBox: `${left} ${top} ${wide} ${high}`,
+      class: points.size > MAX_WITH_ICON_TEXT && "crowded",
+    };
+    for (const layer of [this.#background, this.#foreground]) setAttributes(layer, attributes);
     this.#zoneAreas.draw(moment, points);
     const config = newestConfig([...state.servers.values()]);
     const end = Math.max(1, ...[...state.servers.values()].map((server) => server.log.last));
-    const votes = voters(config, run);
+    const votes = voterTest(config, run);
     for (const [name, server] of state.servers) {
       const place = /** @type {Place} */ (points.get(name));
       const isPlain = lessonKind() === "plain";
-      const isUsual = isPlain && server.up && (server.role === "follower" || points.size === 1);
-      const text = isUsual ? "" : roleText(server, points.size > CROWD);
+      const hideRole = isPlain && server.up && (server.role === "follower" || points.size === 1);
+      const text = hideRole ? "" : roleText(server, points.size > CROWDED_ABOVE);
       const inside = isPlain ? (server.up && run.variants.value(server.log, server.commit)) || "" : String(server.term);
       const around = { place, end, text, inside, votes: votes(name), signs: serverStatus(name, moment) };
       this.#drawServer(name, server, moment.chosen === name, around);
@@ -141,12 +147,12 @@ export class ClusterDiagram {
 
   /** @param {Moment} moment @param {Map<string, Place>} points */
   #drawLinkFaults({ state, time }, points) {
-    const flaws = linkFaults(state, time);
-    const text = linkSentences(flaws);
-    const linked = `${text} ${[...points.keys()]}`;
-    if (linked === this.#drawnFaults) return;
-    this.#drawnFaults = linked;
-    const drawn = flaws.map((flaw) => linkLine(flaw, points));
+    const faults = linkFaults(state, time);
+    const text = linkSentences(faults);
+    const key = `${text} ${[...points.keys()]}`;
+    if (key === this.#drawnFaults) return;
+    this.#drawnFaults = key;
+    const drawn = faults.map((fault) => linkLine(fault, points));
     this.#links.replaceChildren(...drawn.flatMap(({ lines }) => lines));
     this.#linkTexts.replaceChildren(...drawn.flatMap(({ texts }) => texts));
     setText(this.places.flaws, text);
@@ -160,7 +166,7 @@ export class ClusterDiagram {
   #drawServer(name, server, chosen, { place, end, text, inside, votes, signs }) {
     let parts = this.#servers.get(name);
     if (!parts) {
-      parts = glyph(name, () => this.choose(name));
+      parts = serverElements(name, () => this.choose(name));
       this.#servers.set(name, parts);
       this.#foreground.append(parts.group);
     }
@@ -178,8 +184,8 @@ export class ClusterDiagram {
     });
     setAttributes(parts.shape, { d: SHAPES[server.role] });
     setText(parts.term, inside);
-    setAttributes(parts.last, { width: (GAUGE * server.log.last) / end });
-    setAttributes(parts.commit, { width: (GAUGE * Math.min(server.commit, server.log.last)) / end });
+    setAttributes(parts.last, { width: (GAUGE_WIDTH * server.log.last) / end });
+    setAttributes(parts.commit, { width: (GAUGE_WIDTH * Math.min(server.commit, server.log.last)) / end });
     setText(parts.role, text);
     parts.badges.draw(signs);
     setText(parts.mark, !server.up ? "✕" : server.paused ? "❚❚" : "");
@@ -187,55 +193,55 @@ export class ClusterDiagram {
 }
 
 /**
- * Draws the remaining lease of each leader as an arc.
+ * Draw the time left on each leader's lease as an arc.
  * @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points
  */
-function leases(context, { state, time, run }, points) {
+function drawLeases(context, { state, time, run }, points) {
   if (!state.lease_s) return;
-  context.strokeStyle = colours().leader;
+  context.strokeStyle = colors().leader;
   context.lineWidth = 1.5;
   context.globalAlpha = 1;
   for (const name of state.servers.keys()) {
-    const left = leaseLeft(name, state, time, run.names) / state.lease_s;
-    if (!left) continue;
+    const remaining = leaseLeft(name, state, time, run.names) / state.lease_s;
+    if (!remaining) continue;
     const { x, y, size } = /** @type {Place} */ (points.get(name));
     context.beginPath();
-    context.arc(x, y, LEASE * size, -Math.PI / 2, (2 * left - 0.5) * Math.PI);
+    context.arc(x, y, LEASE_RADIUS * size, -Math.PI / 2, (2 * remaining - 0.5) * Math.PI);
     context.stroke();
   }
 }
 
-/** The visible part of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
-function sight({ run }, points) {
-  const middles = [CENTRE.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
-  const margin = LABEL.height / 2 + (run.zones.size ? EDGE : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
-  const top = Math.min(Math.min(...middles) - margin, CENTRE.y - AROUND);
-  const reach = Math.max(AROUND, ...[...points.values()].map(({ x }) => x - CENTRE.x)) + AROUND;
+/** Return the visible area of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
+function visibleArea({ run }, points) {
+  const labelCenters = [CENTER.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
+  const margin = LABEL.height / 2 + (run.zones.size ? ZONE_MARGIN : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
+  const top = Math.min(Math.min(...labelCenters) - margin, CENTER.y - SERVER_CLEARANCE);
+  const reach = Math.max(SERVER_CLEARANCE, ...[...points.values()].map(({ x }) => x - CENTER.x)) + SERVER_CLEARANCE;
   const wide = lessonKind() === "plain" ? 2 * reach : WIDTH;
-  return { left: CENTRE.x - wide / 2, top, wide, high: Math.max(...middles) + margin - top };
+  return { left: CENTER.x - wide / 2, top, wide, high: Math.max(...labelCenters) + margin - top };
 }
 
 /**
- * Returns a function that tells whether a server has a vote.
- * @param {any} config in force @param {import("../run/run.js").Run} run
+ * Return a function that checks whether a server is a voter.
+ * @param {any} config the active configuration @param {import("../run/run.js").Run} run
  */
-function voters(config, { names }) {
+function voterTest(config, { names }) {
   const ids = new Set(config && [...config.voters, ...config.outgoing]);
   return (/** @type {string} */ name) => !config || ids.has(names.ids.get(name) ?? name);
 }
 
 /**
- * The role of a server, or the votes of a candidate. A crowd has room for "2 votes" only.
- * @param {Server} server @param {boolean} isCrowd
+ * Return a server's role, or a candidate's vote count. A crowded diagram only has space for text like "2 votes".
+ * @param {Server} server @param {boolean} isCrowded
  */
-function roleText(server, isCrowd) {
+function roleText(server, isCrowded) {
   const text = votesText(server) || statusText(server);
-  return isCrowd ? text.replace(/^follower(, )?|, .*/, "").replace("pre-", "") : text;
+  return isCrowded ? text.replace(/^follower(, )?|, .*/, "").replace("pre-", "") : text;
 }
 
-/** Creates the elements of a server. @param {string} name @param {() => void} choose */
-function glyph(name, choose) {
-  const gauge = { x: -GAUGE / 2, y: 17, height: 4, rx: 2 };
+/** Create the SVG elements for a server. @param {string} name @param {() => void} choose */
+function serverElements(name, choose) {
+  const gauge = { x: -GAUGE_WIDTH / 2, y: 17, height: 4, rx: 2 };
   const parts = {
     body: svg("g"),
     label: svg("g"),
@@ -257,9 +263,9 @@ function glyph(name, choose) {
       if (event.key === "Enter") choose();
     },
   });
-  const trough = svg("rect", { class: "trough", ...gauge, width: GAUGE });
+  const trough = svg("rect", { class: "trough", ...gauge, width: GAUGE_WIDTH });
   body.append(
-    svg("circle", { class: "target", r: LEASE + 4 }),
+    svg("circle", { class: "target", r: LEASE_RADIUS + 4 }),
     shape,
     svg("text", { class: "word", y: -10 }, "term"),
     term,

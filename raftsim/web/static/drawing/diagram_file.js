@@ -1,31 +1,31 @@
-/** Saves the cluster diagram as one SVG file, for slides. Its moving parts are drawn again, as elements. */
+/** Exports the cluster diagram as an SVG file for slides. The animated parts are redrawn as SVG elements. */
 
 import { saveFile, svg } from "../page/dom.js";
 
-const SHOWN = [
+const STYLE_PROPERTIES = [
   ...["fill", "fill-opacity", "stroke", "stroke-width", "stroke-dasharray", "stroke-linecap", "stroke-opacity"],
   ...["font-family", "font-size", "font-weight", "text-anchor", "text-decoration", "paint-order", "opacity", "display"],
 ];
 
-/** Lets the browser save a picture. @param {SVGSVGElement} picture @param {string} name */
+/** Download an SVG element as a file. @param {SVGSVGElement} picture @param {string} name */
 export function saveSvg(picture, name) {
   const file = new Blob([new XMLSerializer().serializeToString(picture)], { type: "image/svg+xml" });
   saveFile(file, `${name}.svg`);
 }
 
-/** A copy of an element whose look does not depend on the style sheets of the page. @param {SVGElement} element */
+/** Return a copy of an element that looks the same without the page's stylesheets. @param {SVGElement} element */
 export function styledCopy(element) {
   const copy = /** @type {SVGElement} */ (element.cloneNode(true));
   const copies = [copy, ...copy.querySelectorAll("*")];
-  for (const [place, original] of [element, ...element.querySelectorAll("*")].entries()) {
+  for (const [index, original] of [element, ...element.querySelectorAll("*")].entries()) {
     const style = getComputedStyle(original);
-    for (const name of SHOWN) copies[place].setAttribute(name, style.getPropertyValue(name));
-    for (const name of ["class", "role", "tabindex", "aria-label", "aria-pressed"]) copies[place].removeAttribute(name);
+    for (const name of STYLE_PROPERTIES) copies[index].setAttribute(name, style.getPropertyValue(name));
+    for (const name of ["class", "role", "tabindex", "aria-label", "aria-pressed"]) copies[index].removeAttribute(name);
   }
   return copy;
 }
 
-/** Has the methods of a canvas that the diagram uses, and makes SVG elements. */
+/** Implements the canvas methods that the diagram uses, but produces SVG elements. */
 export class SvgContext {
   layer = svg("g");
   strokeStyle = "";
@@ -37,7 +37,7 @@ export class SvgContext {
   textAlign = "center";
   #dash = "";
   #path = "";
-  #moves = [""];
+  #transforms = [""];
 
   beginPath() {
     this.#path = "";
@@ -57,14 +57,14 @@ export class SvgContext {
     this.#path += `L${x} ${y}`;
   }
 
-  /** @param {number} x @param {number} y @param {number} wide @param {number} high */
-  rect(x, y, wide, high) {
-    this.#path += `M${x} ${y}h${wide}v${high}h${-wide}Z`;
+  /** @param {number} x @param {number} y @param {number} width @param {number} height */
+  rect(x, y, width, height) {
+    this.#path += `M${x} ${y}h${width}v${height}h${-width}Z`;
   }
 
   /** @param {number} x @param {number} y @param {number} radius @param {number} from @param {number} to */
   arc(x, y, radius, from, to) {
-    const end = Math.min(to, from + 2 * Math.PI - 1e-3); // an arc that ends where it begins would be nothing
+    const end = Math.min(to, from + 2 * Math.PI - 1e-3); // SVG doesn't draw an arc that ends at its starting point
     const at = (/** @type {number} */ angle) => `${x + radius * Math.cos(angle)} ${y + radius * Math.sin(angle)}`;
     this.#path += `${this.#path ? "L" : "M"}${at(from)}A${radius} ${radius} 0 ${Number(end - from > Math.PI)} 1 ${at(end)}`;
   }
@@ -75,21 +75,21 @@ export class SvgContext {
   }
 
   save() {
-    this.#moves.push(this.#moves[this.#moves.length - 1]);
+    this.#transforms.push(this.#transforms[this.#transforms.length - 1]);
   }
 
   restore() {
-    this.#moves.pop();
+    this.#transforms.pop();
   }
 
   /** @param {number} x @param {number} y */
   translate(x, y) {
-    this.#moves[this.#moves.length - 1] += ` translate(${x} ${y})`;
+    this.#transforms[this.#transforms.length - 1] += ` translate(${x} ${y})`;
   }
 
   /** @param {number} x @param {number} y */
   scale(x, y) {
-    this.#moves[this.#moves.length - 1] += ` scale(${x} ${y})`;
+    this.#transforms[this.#transforms.length - 1] += ` scale(${x} ${y})`;
   }
 
   fill() {
@@ -104,8 +104,8 @@ export class SvgContext {
   /** @param {string} text @param {number} x @param {number} y */
   fillText(text, x, y) {
     const [, weight = "400", size, family] = /^(?:(\d+) )?([\d.]+)px (.*)$/.exec(this.font) ?? [];
-    const look = { "font-weight": weight, "font-size": size, "font-family": family, "text-anchor": "middle" };
-    this.#add(svg("text", { x, y, fill: this.fillStyle, ...look }, text));
+    const font = { "font-weight": weight, "font-size": size, "font-family": family, "text-anchor": "middle" };
+    this.#add(svg("text", { x, y, fill: this.fillStyle, ...font }, text));
   }
 
   /** @param {string} text */
@@ -118,7 +118,7 @@ export class SvgContext {
   /** @param {SVGElement} element */
   #add(element) {
     element.setAttribute("opacity", String(this.globalAlpha));
-    element.setAttribute("transform", this.#moves[this.#moves.length - 1]);
+    element.setAttribute("transform", this.#transforms[this.#transforms.length - 1]);
     this.layer.append(element);
   }
 }

@@ -1,56 +1,61 @@
 /**
- * Draws messages between servers. With many messages, each link has one dot with a number. Heartbeats are no letters:
- * while time passes quickly, one soft pulse a second goes from the leader to each follower that hears it.
+ * Draws the messages between servers. When there are many, each link gets a single dot with a count.
+ *
+ * Heartbeats aren't drawn as letters. At higher playback speeds, they appear as one soft pulse per second from the
+ * leader to each follower that's receiving them.
  */
 
 import { assignment } from "../trace/commands.js";
 import { glyph, HEARTBEAT } from "../trace/messages.js";
-import { colours, drawLine, lessonKind } from "./canvas.js";
+import { colors, drawLine, lessonKind } from "./canvas.js";
 import { RADIUS } from "./geometry.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("./geometry.js").Point} Point */
 /** @typedef {import("./geometry.js").Place} Place */
-/** `count`: the number of messages for which this one is drawn. @typedef {{seq: number, src: string, dst: string, count: number}} Dot */
+/**
+ * `count` is the number of messages that the dot represents.
+ * @typedef {{seq: number, src: string, dst: string, count: number}} Dot
+ */
 
-const CROWD = 40; // messages; with more of them each link has one dot
-const ASIDE = 10; // keeps the two directions of a link apart
-const WORDS_ASIDE = 15; // the same for the words of a lesson
-const HELD = 3; // a message that takes this many times as long as others waits in the middle of its way
-const PULSES = 3; // a pulse takes this many times as long as a message
-const BEAT = 0.7; // part of that time in which the pulse is on its way
-const LARGE = 2; // factor of the letters in presentation mode
-const LARGE_WORD = 1.5;
-const FAST_S = 0.05; // if messages are shown for longer than this, heartbeats would overlap
+const MAX_DOTS = 40; // with more messages than this, each link gets a single dot
+const OFFSET = 10; // separates the two directions of a link
+const LESSON_OFFSET = 15; // a wider offset for lessons, which show words
+const SLOW_FACTOR = 3; // a message that takes this many times longer than usual pauses halfway
+const PULSE_PERIOD = 3; // a pulse's period, as a multiple of a message's display time
+const PULSE_TRAVEL = 0.7; // the fraction of that period during which the pulse is moving
+const LETTER_SCALE = 2; // scale factor for letters in presentation mode
+const WORD_SCALE = 1.5;
+const FAST_S = 0.05; // heartbeats would overlap if messages were shown for longer than this
 
-const still = matchMedia("(prefers-reduced-motion: reduce)");
+const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
-/** By type of message. @type {Record<string, string>} */
-const COLOURS = { Vote: "candidate", Append: "leader", Install: "committed", TimeoutNow: "accent" };
+/** Keyed by message type. @type {Record<string, string>} */
+const COLORS = { Vote: "candidate", Append: "leader", Install: "committed", TimeoutNow: "accent" };
 
 /**
- * @param {CanvasRenderingContext2D} context in units of the diagram @param {Moment} moment
- * @param {Map<string, Place>} points by name
+ * @param {CanvasRenderingContext2D} context scaled to diagram units @param {Moment} moment
+ * @param {Map<string, Place>} points keyed by name
  */
 export function draw(context, moment, points) {
   const { run } = moment;
-  const aside = lessonKind() ? WORDS_ASIDE : ASIDE;
+  const offset = lessonKind() ? LESSON_OFFSET : OFFSET;
   context.font = "700 10px system-ui, sans-serif";
   context.textAlign = "center";
   if (moment.seen_s > FAST_S) drawPulses(context, moment, points);
   for (const dot of dots(moment)) {
     const [from, to] = [points.get(dot.src), points.get(dot.dst)];
     if (!from || !to) continue;
-    const point = pointBetween(from, to, dot.count > 1 ? 0.5 : progress(moment, dot.seq), aside);
+    const point = pointBetween(from, to, dot.count > 1 ? 0.5 : progress(moment, dot.seq), offset);
     const text = dot.count > 1 && run.letter(dot.seq) !== HEARTBEAT ? String(dot.count) : messageText(run, dot.seq);
-    const asks = run.event(dot.seq).fields.type === "Append";
-    if (text !== HEARTBEAT) drawLetter(context, pointBetween(from, to, 0, aside), point, run, dot.seq, text);
-    else if (asks || lessonKind() !== "plain") drawBeat(context, point, asks);
+    const isRequest = run.event(dot.seq).fields.type === "Append";
+    if (text !== HEARTBEAT) drawLetter(context, pointBetween(from, to, 0, offset), point, run, dot.seq, text);
+    else if (isRequest || lessonKind() !== "plain") drawHeartbeat(context, point, isRequest);
   }
 }
 
 /**
- * The letter of a message. The guided tour has words instead, which need no legend.
+ * Return a message's label. This is normally a letter, but the guided tour uses words so that it doesn't need a legend.
  * @param {import("../run/run.js").Run} run @param {number} seq
  */
 function messageText(run, seq) {
@@ -62,7 +67,7 @@ function messageText(run, seq) {
   if (fields.type === "Vote") return "vote?";
   if (fields.type === "VoteReply") return fields.granted ? "yes" : "no";
   const write = fields.type === "Append" && assignment(String(fields.entries.at(-1).data));
-  if (write || kind === "plain") return write || HEARTBEAT; // the first minute knows no other entries
+  if (write || kind === "plain") return write || HEARTBEAT; // the opening lessons only show writes
   return fields.type === "Append" ? "entry" : { "+": "ok", "−": "no", "": letter }[result];
 }
 
@@ -74,8 +79,8 @@ function drawLetter(context, start, point, run, seq, text) {
   const { fields } = run.event(seq);
   const { reply } = glyph(fields);
   const isLost = run.kind(run.arrival(seq)) === "drop";
-  const colour = colours()[isLost ? "fault" : (COLOURS[fields.type.replace("Reply", "")] ?? "follower")];
-  context.strokeStyle = colour;
+  const color = colors()[isLost ? "fault" : (COLORS[fields.type.replace("Reply", "")] ?? "follower")];
+  context.strokeStyle = color;
   context.lineWidth = 1;
   context.globalAlpha = 0.35;
   context.setLineDash(reply ? [2, 3] : []);
@@ -83,9 +88,9 @@ function drawLetter(context, start, point, run, seq, text) {
   context.lineWidth = 1.5;
   context.globalAlpha = 1;
   context.setLineDash([]);
-  const large = text.length > 2 ? LARGE_WORD : LARGE;
-  const size = document.body.hasAttribute("data-presents") ? large : 1;
-  const half = Math.max(0, context.measureText(text).width / 2 - 5); // of the straight part
+  const scale = text.length > 2 ? WORD_SCALE : LETTER_SCALE;
+  const size = document.body.hasAttribute("data-presents") ? scale : 1;
+  const half = Math.max(0, context.measureText(text).width / 2 - 5); // half the straight section's length
   context.save();
   context.translate(point.x, point.y);
   context.scale(size, size);
@@ -93,42 +98,45 @@ function drawLetter(context, start, point, run, seq, text) {
   context.arc(-half, 0, 9, Math.PI / 2, 1.5 * Math.PI);
   context.arc(half, 0, 9, -Math.PI / 2, Math.PI / 2);
   context.closePath();
-  context.fillStyle = reply ? colours().card : colour;
+  context.fillStyle = reply ? colors().card : color;
   context.fill();
   context.stroke();
-  context.fillStyle = reply ? colour : colours()["on-role"];
+  context.fillStyle = reply ? color : colors()["on-role"];
   context.fillText(text, 0, 3.5);
   context.restore();
 }
 
-/** A single heartbeat, or the reply to one. @param {CanvasRenderingContext2D} context @param {Point} point @param {boolean} asks */
-function drawBeat(context, point, asks) {
+/**
+ * Draw a single heartbeat or heartbeat reply.
+ * @param {CanvasRenderingContext2D} context @param {Point} point @param {boolean} isRequest
+ */
+function drawHeartbeat(context, point, isRequest) {
   context.globalAlpha = 1;
   context.beginPath();
-  context.arc(point.x, point.y, asks ? 4 : 3, 0, 2 * Math.PI);
-  context.fillStyle = colours()[asks ? "leader" : "follower"];
+  context.arc(point.x, point.y, isRequest ? 4 : 3, 0, 2 * Math.PI);
+  context.fillStyle = colors()[isRequest ? "leader" : "follower"];
   context.fill();
 }
 
 /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points */
 function drawPulses(context, { state, run, time, seen_s }, points) {
-  const period = PULSES * seen_s;
-  const part = still.matches ? 1 : (time / period - Math.floor(time / period)) / BEAT;
-  context.strokeStyle = context.fillStyle = colours().leader;
+  const period = PULSE_PERIOD * seen_s;
+  const phase = reducedMotion.matches ? 1 : (time / period - Math.floor(time / period)) / PULSE_TRAVEL;
+  context.strokeStyle = context.fillStyle = colors().leader;
   context.lineCap = "round";
   for (const [name, { up, role, leader, heard }] of state.servers) {
     const [from, to] = [points.get(run.names.of(leader ?? "")), points.get(name)];
     if (!up || role !== "follower" || !from || !to || from === to || time - heard > period) continue;
-    const [start, point, end] = [0, Math.min(1, part), 1].map((gone) => pointBetween(from, to, gone, 0));
+    const [start, point, end] = [0, Math.min(1, phase), 1].map((fraction) => pointBetween(from, to, fraction, 0));
     context.lineWidth = 2;
     context.globalAlpha = 0.12;
     drawLine(context, start, end);
-    if (part >= 1) continue;
+    if (phase >= 1) continue;
     for (const [radius, alpha] of [
       [9, 0.15],
       [4.5, 0.6],
     ]) {
-      context.globalAlpha = alpha * Math.sin(Math.PI * part);
+      context.globalAlpha = alpha * Math.sin(Math.PI * phase);
       context.beginPath();
       context.arc(point.x, point.y, radius, 0, 2 * Math.PI);
       context.fill();
@@ -137,32 +145,33 @@ function drawPulses(context, { state, run, time, seen_s }, points) {
 }
 
 /**
- * The messages to draw: one for each, or one for each link if there are many.
+ * Return the dots to draw: one per message, or one per link if there are many messages.
  * @param {Moment} moment @returns {Iterable<Dot>}
  */
 export function dots(moment) {
   const all = [...visible(moment)];
-  if (all.length <= CROWD) return all;
+  if (all.length <= MAX_DOTS) return all;
   /** @type {Map<string, Dot>} */
   const links = new Map();
   for (const dot of all) {
     const key = `${dot.src} ${dot.dst}`;
-    const one = links.get(key);
-    if (one) one.count += 1;
+    const existing = links.get(key);
+    if (existing) existing.count += 1;
     else links.set(key, dot);
   }
   return links.values();
 }
 
 /**
- * The messages on their way, and those that arrived a moment ago but are still shown.
+ * Yield the messages that are in flight, plus those that just arrived and are still displayed.
  * @param {Moment} moment @returns {Iterable<Dot>}
  */
 function* visible({ run, state, seq, time, seen_s, since, real }) {
   for (const { seq: sent, src, dst } of state.flying.values()) {
-    if (sent <= run.first) continue; // the run has forgotten the message
+    if (sent <= run.first) continue; // the send event has been discarded
     if (seen_s > FAST_S && run.letter(sent) === HEARTBEAT) continue;
-    if (real && !run.arrival(sent) && time - run.time(sent) >= seen_s) continue; // lost, or the page has not heard of it
+    // The message was lost, or the UI hasn't received its delivery event.
+    if (real && !run.arrival(sent) && time - run.time(sent) >= seen_s) continue;
     yield { seq: sent, src: run.names.of(src), dst: run.names.of(dst), count: 1 };
   }
   const from = Math.max(since, time - seen_s);
@@ -175,7 +184,7 @@ function* visible({ run, state, seq, time, seen_s, since, real }) {
 }
 
 /**
- * The position of a message; null if one of its servers is not drawn, or if the run has forgotten when it was sent.
+ * Return a message's position, or null if either server isn't drawn or the send event has been discarded.
  * @param {Moment} moment @param {import("../cluster/cluster_state.js").InFlight} flying
  * @param {Map<string, Place>} points
  */
@@ -186,28 +195,31 @@ export function messagePoint(moment, flying, points) {
   return isDrawn ? pointBetween(from, to, progress(moment, flying.seq)) : null;
 }
 
-/** The part of its way that a message has behind it. A lost one ends in the middle. @param {Moment} moment @param {number} seq */
+/**
+ * Return the fraction of its path that a message has traveled. A dropped message stops halfway.
+ * @param {Moment} moment @param {number} seq
+ */
 function progress({ run, time, seen_s, since, flight_s }, seq) {
-  if (still.matches) return 0.5;
+  if (reducedMotion.matches) return 0.5;
   const arrival = run.arrival(seq);
   const sent = run.time(seq);
-  const part = run.kind(arrival) === "drop" ? 0.5 : 1;
+  const limit = run.kind(arrival) === "drop" ? 0.5 : 1;
   const shown_s = sent > since ? seen_s : 0;
-  const all = arrival ? Math.max(run.time(arrival) - sent, shown_s) : Infinity;
+  const total_s = arrival ? Math.max(run.time(arrival) - sent, shown_s) : Infinity;
   const usual_s = Math.max(flight_s, shown_s);
-  if (all <= HELD * usual_s) return all ? (part * (time - sent)) / all : part;
-  const [gone, left] = [(time - sent) / usual_s, (sent + all - time) / usual_s];
-  return part * Math.max(Math.min(0.5, gone / 2), 1 - left / 2);
+  if (total_s <= SLOW_FACTOR * usual_s) return total_s ? (limit * (time - sent)) / total_s : limit;
+  const [elapsed, remaining] = [(time - sent) / usual_s, (sent + total_s - time) / usual_s];
+  return limit * Math.max(Math.min(0.5, elapsed / 2), 1 - remaining / 2);
 }
 
 /**
- * @param {Point & {size?: number}} from @param {Point & {size?: number}} to @param {number} part
- * @param {number} [aside] to the right of the sender
+ * @param {Point & {size?: number}} from @param {Point & {size?: number}} to @param {number} fraction
+ * @param {number} [offset] distance to the sender's right
  */
-export function pointBetween(from, to, part, aside = ASIDE) {
+export function pointBetween(from, to, fraction, offset = OFFSET) {
   const [x, y] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(x, y) || 1;
-  const [begin, end] = [RADIUS * (from.size ?? 1) + 9, RADIUS * (to.size ?? 1) + 9];
-  const gone = begin + part * (length - begin - end);
-  return { x: from.x + (x * gone - y * aside) / length, y: from.y + (y * gone + x * aside) / length };
+  const [start, end] = [RADIUS * (from.size ?? 1) + 9, RADIUS * (to.size ?? 1) + 9];
+  const distance = start + fraction * (length - start - end);
+  return { x: from.x + (x * distance - y * offset) / length, y: from.y + (y * distance + x * offset) / length };
 }

@@ -1,4 +1,4 @@
-/** The status of a server besides its role: a lease, a snapshot in transfer, and faults of disk and clock. */
+/** Describes a server's status other than its role: its lease, an incoming snapshot, and disk or clock faults. */
 
 import { activeFaults, clockOffset } from "../cluster/active_faults.js";
 import { leaseLeft } from "../cluster/leader_lease.js";
@@ -6,19 +6,19 @@ import { duration } from "../page/number_format.js";
 import { diskText } from "../trace/sentences.js";
 
 /**
- * `text` is shown beside the icon of this `kind`. `says` is the text for screen readers.
- * @typedef {{kind: string, text: string, says: string}} Status
+ * `text` appears next to the icon for this `kind`. `description` is for screen readers.
+ * @typedef {{kind: string, text: string, description: string}} Status
  */
 
-const RIGHT_S = 0.001; // smaller errors of a clock are not shown
+const MIN_CLOCK_OFFSET_S = 0.001; // smaller clock offsets aren't shown
 /** @type {Record<string, string>} */
-const DISKS = {
-  stall: "hangs",
+const DISK_LABELS = {
+  stall: "hung",
   slow: "slow",
-  fail: "fails",
+  fail: "failing",
   "read-only": "read-only",
   full: "full",
-  "lying syncs": "lies",
+  "lying syncs": "lying",
 };
 
 /** @param {string} name @param {import("../run/player.js").Moment} moment @returns {Status[]} */
@@ -30,41 +30,47 @@ export function serverStatus(name, { state, time, place, axis, run }) {
   const clock = faults.get(String(["clock", name]));
   const rate = Number(Number(clock?.values[0] ?? 1).toPrecision(4));
   const ahead_s = clockOffset(faults, name, time);
-  const signs = [];
+  const statuses = [];
   if (disk.length) {
-    const says = disk.map(({ target, values }) => diskText([...target, ...values])).join(" and ");
-    signs.push({ kind: "disk", text: DISKS[disk[0].target[2]] ?? "", says: `its disk ${says}` });
+    const faultText = disk.map(({ target, values }) => diskText([...target, ...values])).join(" and ");
+    statuses.push({ kind: "disk", text: DISK_LABELS[disk[0].target[2]] ?? "", description: `disk ${faultText}` });
   }
-  if (rate !== 1) signs.push({ kind: "clock", text: `${rate}×`, says: `its clock runs ${rate} times as fast` });
-  else if (clock && ahead_s > RIGHT_S && axis.isNews(clock.since, place)) {
-    signs.push({
+  if (rate !== 1) statuses.push({ kind: "clock", text: `${rate}×`, description: `clock runs at ${rate}x speed` });
+  else if (clock && ahead_s > MIN_CLOCK_OFFSET_S && axis.isRecent(clock.since, place)) {
+    statuses.push({
       kind: "clock",
       text: `+${duration(ahead_s)}`,
-      says: `its clock is ${duration(ahead_s)} ahead`,
+      description: `clock is ${duration(ahead_s)} ahead`,
     });
   }
   if (busy) {
-    const each = duration(Number(busy.values[0]));
-    signs.push({ kind: "busy", text: "busy", says: `it takes ${each} to apply an entry` });
+    const perEntry = duration(Number(busy.values[0]));
+    statuses.push({ kind: "busy", text: "busy", description: `takes ${perEntry} to apply each entry` });
   }
   const { incoming, up } = /** @type {import("../cluster/cluster_state.js").Server} */ (state.servers.get(name));
   if (incoming && up) {
-    const got = bytes(incoming.bytes);
-    signs.push({ kind: "snapshot", text: got, says: `it has ${got} of the snapshot at ${incoming.index}` });
+    const received = bytes(incoming.bytes);
+    statuses.push({
+      kind: "snapshot",
+      text: received,
+      description: `has received ${received} of the snapshot at index ${incoming.index}`,
+    });
   }
-  if (leaseLeft(name, state, time, run.names)) signs.push({ kind: "lease", text: "", says: "it has a lease" });
-  return signs;
+  if (leaseLeft(name, state, time, run.names)) statuses.push({ kind: "lease", text: "", description: "holds a lease" });
+  return statuses;
 }
 
 /** @param {number} size */
 const bytes = (size) => (size < 1e6 ? `${(size / 1e3).toPrecision(2)} kB` : `${(size / 1e6).toFixed(1)} MB`);
 
 /**
- * Describes a server: down, frozen or its role, and its status.
- * @param {import("../cluster/cluster_state.js").Server} server @param {Status[]} [signs]
+ * Describe a server's role (or that it's down), whether it's paused, and any other statuses.
+ * @param {import("../cluster/cluster_state.js").Server} server @param {Status[]} [statuses]
  */
-export function statusText({ up, paused, role, trouble }, signs = []) {
-  const down = trouble ? "stopped" : "down";
-  const is = up ? role : down;
-  return [is, up && paused && "frozen", ...signs.map(({ says }) => says)].filter(Boolean).join(", ");
+export function statusText({ up, paused, role, error }, statuses = []) {
+  const down = error ? "stopped" : "down";
+  const label = up ? role : down;
+  return [label, up && paused && "paused", ...statuses.map(({ description }) => description)]
+    .filter(Boolean)
+    .join(", ");
 }

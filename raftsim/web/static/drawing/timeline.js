@@ -1,50 +1,51 @@
-/** Draws the timeline: a lane for every server, time from left to right, messages as slanted lines. */
+/** Draws the timeline, with one lane per server, time running left to right, and messages as diagonal lines. */
 
-import { machines } from "../cluster/cluster_state.js";
+import { hostNames } from "../cluster/cluster_state.js";
 import { duration } from "../page/number_format.js";
-import { clean, colours } from "./canvas.js";
+import { clearCanvas, colors } from "./canvas.js";
 import { TimelineMessages } from "./timeline_messages.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /**
- * A marked moment. `seq` tells events at the same time apart.
+ * A bookmarked point in the run. `seq` distinguishes between events with the same timestamp.
  * @typedef {{time: number, seq: number, word: string}} Bookmark
  */
 /** @typedef {{context: CanvasRenderingContext2D, width: number, height: number}} Canvas */
 
-const LEFT = 34; // room for names
-const FOOT = 20; // room for times
-const AHEAD = 0.35; // part of the width for the future
-const NEAR = 12; // pixels
+const LEFT = 34; // space for server names
+const FOOTER_HEIGHT = 20; // space for time labels
+const AHEAD = 0.35; // fraction of the width that shows upcoming events
+const CLICK_RADIUS = 12; // how close a click must be to an event, in pixels
 
 export class Timeline {
   beats = false;
-  /** The visible units of the axis. */
+  /** The visible width, in axis units. */
   width = 40;
   #from = 0;
-  /** Pixels per unit when it was last drawn. */
+  /** Pixels per axis unit, as of the last redraw. */
   #scale = 1;
   /**
-   * The pointer drags the timeline. With `marks` it selects an interval up to `now` instead.
+   * The drag in progress. Dragging pans the timeline, unless `marks` is set, in which case it selects the interval from
+   * `x` to `now`.
    * @type {{x: number, now: number, from: number, moved: boolean, marks: boolean} | null}
    */
   #drag = null;
   #seq = -1;
-  /** The values on which the drawing depends. @type {unknown[]} */
+  /** The inputs to the last redraw, for detecting changes. @type {unknown[]} */
   #drawn = [];
-  #traffic = new TimelineMessages();
+  #messages = new TimelineMessages();
   /** @type {Moment | null} */
   #moment = null;
 
   /**
    * @param {HTMLCanvasElement} canvas @param {(seq: number) => void} go
-   * @param {(from_s: number, to_s: number) => void} measure called with an interval that was selected with shift
+   * @param {(from_s: number, to_s: number) => void} measure called when the user shift-drags to select an interval
    * @param {() => void} changed @param {AbortSignal} signal removes the listeners
    */
   constructor(canvas, go, measure, changed, signal) {
     this.canvas = canvas;
-    const on = (/** @type {string} */ event, /** @type {(event: any) => void} */ act) =>
-      canvas.addEventListener(event, act, { signal });
+    const on = (/** @type {string} */ event, /** @type {(event: any) => void} */ listener) =>
+      canvas.addEventListener(event, listener, { signal });
     on("pointerdown", ({ offsetX: x, pointerId, shiftKey: marks }) => {
       this.#drag = { x, now: x, from: this.#from, moved: false, marks };
       canvas.setPointerCapture(pointerId);
@@ -57,17 +58,17 @@ export class Timeline {
       changed();
     });
     on("pointerup", ({ offsetX, offsetY }) => {
-      const held = this.#drag;
+      const drag = this.#drag;
       this.#drag = null;
-      const seq = held && !held.moved ? this.#nearest(offsetX, offsetY) : 0;
-      if (held?.moved && held.marks) measure(this.#time(held.x), this.#time(offsetX));
+      const seq = drag && !drag.moved ? this.#nearest(offsetX, offsetY) : 0;
+      if (drag?.moved && drag.marks) measure(this.#time(drag.x), this.#time(offsetX));
       else if (seq) go(seq);
     });
     canvas.addEventListener(
       "wheel",
       (event) => {
         const scrolls = !event.ctrlKey && !event.shiftKey && Math.abs(event.deltaX) < Math.abs(event.deltaY);
-        if (scrolls) return; // the page scrolls
+        if (scrolls) return; // let the page scroll
         event.preventDefault();
         if (event.ctrlKey)
           this.zoom(Math.exp(event.deltaY / 200), (event.offsetX - LEFT) / (canvas.clientWidth - LEFT));
@@ -78,80 +79,82 @@ export class Timeline {
     );
   }
 
-  /** The visible part of the axis. @returns {[number, number]} */
+  /** The visible range of the axis. @returns {[number, number]} */
   get sight() {
     return [this.#from, this.#from + this.width];
   }
 
   /**
-   * Changes the visible width by a factor. The place at `part` of the width stays where it is.
-   * @param {number} factor @param {number} [part]
+   * Scale the visible width by `factor`. The point at `anchor`, a fraction of the width, stays fixed.
+   * @param {number} factor @param {number} [anchor]
    */
-  zoom(factor, part = 1 - AHEAD) {
+  zoom(factor, anchor = 1 - AHEAD) {
     const width = Math.max(4, Math.min(100_000, this.width * factor));
-    this.#from += (this.width - width) * part;
+    this.#from += (this.width - width) * anchor;
     this.width = width;
   }
 
   /**
-   * @param {Moment} moment @param {[number, number] | null} marked seconds
-   * @param {Bookmark[]} notes
+   * @param {Moment} moment @param {[number, number] | null} selection the selected interval, in seconds
+   * @param {Bookmark[]} bookmarks
    */
-  draw(moment, marked, notes) {
+  draw(moment, selection, bookmarks) {
     const { axis, place, seq } = moment;
-    const sight = this.#from + this.width * (1 - AHEAD / 2);
-    const follows = this.#moment?.axis !== axis || seq !== this.#seq;
-    if (follows && !this.#drag && (place > sight || place < this.#from + this.width * 0.08)) {
-      this.#from = place - this.width * (place > sight && place - sight < this.width / 4 ? 1 - AHEAD / 2 : 1 - AHEAD);
+    const scrollLimit = this.#from + this.width * (1 - AHEAD / 2);
+    const hasMoved = this.#moment?.axis !== axis || seq !== this.#seq;
+    if (hasMoved && !this.#drag && (place > scrollLimit || place < this.#from + this.width * 0.08)) {
+      this.#from =
+        place - this.width * (place > scrollLimit && place - scrollLimit < this.width / 4 ? 1 - AHEAD / 2 : 1 - AHEAD);
     }
     this.#from = Math.max(axis.begin - 1, Math.min(this.#from, axis.end + 2 - this.width * 0.3));
     this.#seq = seq;
     this.#moment = moment;
-    const band = this.#drag?.marks ? [this.#time(this.#drag.x), this.#time(this.#drag.now)] : marked;
-    if (!this.#isOutdated(band, notes)) return;
-    const canvas = clean(this.canvas);
+    const band = this.#drag?.marks ? [this.#time(this.#drag.x), this.#time(this.#drag.now)] : selection;
+    if (!this.#isOutdated(band, bookmarks)) return;
+    const canvas = clearCanvas(this.canvas);
     if (!canvas) return;
     const { context } = canvas;
-    const names = machines(moment.state);
+    const names = hostNames(moment.state);
     context.save();
     context.beginPath();
     context.rect(LEFT, 0, canvas.width, canvas.height);
     context.clip();
     if (band) this.#drawInterval(canvas, band);
     for (const [lane, name] of names.entries()) this.#drawLane(canvas, name, lane, names.length);
-    const [width, height] = [canvas.width - LEFT, canvas.height - FOOT];
-    this.#traffic.draw(context, LEFT, moment, { from: this.#from, scale: this.#scale, width, height }, this.beats);
+    const [width, height] = [canvas.width - LEFT, canvas.height - FOOTER_HEIGHT];
+    this.#messages.draw(context, LEFT, moment, { from: this.#from, scale: this.#scale, width, height }, this.beats);
     this.#drawTimes(canvas);
-    context.fillStyle = colours().ink;
-    for (const { time, word } of notes) {
+    context.fillStyle = colors().ink;
+    for (const { time, word } of bookmarks) {
       const x = this.#x(axis.at(time));
-      context.fillRect(x, 0, 1, canvas.height - FOOT);
+      context.fillRect(x, 0, 1, canvas.height - FOOTER_HEIGHT);
       context.fillText(`⚑ ${word}`, x - 2, 9);
     }
-    context.fillStyle = colours().accent;
-    context.fillRect(this.#x(place) - 1, 0, 2, canvas.height - FOOT + 4);
+    context.fillStyle = colors().accent;
+    context.fillRect(this.#x(place) - 1, 0, 2, canvas.height - FOOTER_HEIGHT + 4);
     context.restore();
     context.font = "600 12px system-ui, sans-serif";
     names.forEach((name, lane) => {
-      context.fillStyle = name === moment.chosen ? colours().accent : colours().ink;
+      context.fillStyle = name === moment.chosen ? colors().accent : colors().ink;
       context.fillText(name, 2, this.#y(canvas, lane, names.length) + 4, LEFT - 6);
     });
   }
 
   /**
-   * Whether the drawing differs from the last one by at least one pixel. In slow motion, most frames are the same.
-   * @param {number[] | null} band @param {Bookmark[]} notes
+   * Return whether anything has moved by at least a pixel since the last redraw. In slow motion, most frames are
+   * identical.
+   * @param {number[] | null} band @param {Bookmark[]} bookmarks
    */
-  #isOutdated(band, notes) {
+  #isOutdated(band, bookmarks) {
     const { run, axis, place, state, chosen } = /** @type {Moment} */ (this.#moment);
     const { clientWidth: width, clientHeight: height } = this.canvas;
     this.#scale = (width - LEFT) / this.width;
     const pixels = [this.#from, place].map((at) => Math.round(at * this.#scale * devicePixelRatio));
-    const marks = [String(band), notes.map(({ time, word }) => `${time} ${word}`).join("\n")];
-    const known = [run.first, run.count, axis, this.width, this.beats, chosen, machines(state).length, colours()];
-    const drawn = [...pixels, width, height, devicePixelRatio, ...marks, ...known];
-    if (drawn.every((part, number) => part === this.#drawn[number])) return false;
-    this.#drawn = drawn;
+    const marks = [String(band), bookmarks.map(({ time, word }) => `${time} ${word}`).join("\n")];
+    const settings = [run.first, run.count, axis, this.width, this.beats, chosen, hostNames(state).length, colors()];
+    const inputs = [...pixels, width, height, devicePixelRatio, ...marks, ...settings];
+    if (inputs.every((value, index) => value === this.#drawn[index])) return false;
+    this.#drawn = inputs;
     return true;
   }
 
@@ -160,29 +163,29 @@ export class Timeline {
     return LEFT + (place - this.#from) * this.#scale;
   }
 
-  /** The time at a pixel. @param {number} x */
+  /** Return the time at an x coordinate. @param {number} x */
   #time(x) {
     const { axis } = /** @type {Moment} */ (this.#moment);
     return axis.time(Math.max(axis.begin, Math.min(this.#from + (x - LEFT) / this.#scale, axis.end)));
   }
 
-  /** @param {Canvas} canvas @param {number[]} marked seconds */
-  #drawInterval({ context, height }, marked) {
+  /** @param {Canvas} canvas @param {number[]} selection the selected interval, in seconds */
+  #drawInterval({ context, height }, selection) {
     const { axis } = /** @type {Moment} */ (this.#moment);
-    const [from, to] = marked.map((time) => this.#x(axis.at(time)));
-    context.fillStyle = colours().accent;
+    const [from, to] = selection.map((time) => this.#x(axis.at(time)));
+    context.fillStyle = colors().accent;
     context.globalAlpha = 0.12;
-    context.fillRect(from, 0, to - from, height - FOOT);
+    context.fillRect(from, 0, to - from, height - FOOTER_HEIGHT);
     context.globalAlpha = 1;
   }
 
   /** @param {Canvas} canvas @param {number} lane @param {number} count */
   #y({ height }, lane, count) {
-    return ((height - FOOT) * (lane + 0.5)) / count;
+    return ((height - FOOTER_HEIGHT) * (lane + 0.5)) / count;
   }
 
   /**
-   * Draws the roles of a server as bars, with the term where a new one begins.
+   * Draw a server's roles as bars, labeling the start of each new term.
    * @param {Canvas} canvas @param {string} name @param {number} lane @param {number} count
    */
   #drawLane(canvas, name, lane, count) {
@@ -193,63 +196,64 @@ export class Timeline {
       0,
       spans.findLastIndex((span) => this.#x(axis.of(span.seq)) < LEFT),
     );
-    for (let place = first; place < spans.length; place++) {
-      const { seq, role, term } = spans[place];
+    for (let index = first; index < spans.length; index++) {
+      const { seq, role, term } = spans[index];
       const from = Math.max(LEFT, this.#x(axis.of(seq)));
-      const to = place + 1 < spans.length ? this.#x(axis.of(spans[place + 1].seq)) : this.#x(axis.end);
+      const to = index + 1 < spans.length ? this.#x(axis.of(spans[index + 1].seq)) : this.#x(axis.end);
       if (from > width) break;
       const style = BARS[role] ?? BARS.follower;
-      context.fillStyle = colours()[style.colour];
+      context.fillStyle = colors()[style.color];
       context.globalAlpha = style.alpha;
       context.fillRect(from, y - style.high / 2, Math.max(1, to - from), style.high);
       context.globalAlpha = 1;
-      if (term !== spans[place - 1]?.term && to - from > 14) {
-        context.fillStyle = colours().quiet;
+      if (term !== spans[index - 1]?.term && to - from > 14) {
+        context.fillStyle = colors().quiet;
         context.font = "10px system-ui, sans-serif";
         context.fillText(String(term), from + 3, y - 10);
       }
     }
   }
 
-  /** Draws the times below the lanes. @param {Canvas} canvas */
+  /** Draw the time labels below the lanes. @param {Canvas} canvas */
   #drawTimes({ context, width, height }) {
     const { axis } = /** @type {Moment} */ (this.#moment);
-    context.fillStyle = colours().quiet;
+    context.fillStyle = colors().quiet;
     context.font = "11px system-ui, sans-serif";
     for (let x = LEFT + 50; x < width - 20; x += 110) {
       const place = this.#from + (x - LEFT) / this.#scale;
       if (place < axis.begin || place > axis.end) continue;
-      context.fillRect(x, height - FOOT + 2, 1, 4);
+      context.fillRect(x, height - FOOTER_HEIGHT + 2, 1, 4);
       context.fillText(axis.time(place) ? duration(axis.time(place)) : "0", x + 4, height - 5);
     }
   }
 
   /**
-   * The event nearest to the pointer in its lane, or else the last event before it.
+   * Return the event closest to the pointer in its lane. If none is close enough, return the last event before the
+   * pointer.
    * @param {number} x @param {number} y
    */
   #nearest(x, y) {
     if (!this.#moment) return 0;
     const { run, axis, state } = this.#moment;
-    const names = machines(state);
-    const name = names[Math.floor((y / (this.canvas.clientHeight - FOOT)) * names.length)];
-    const near = NEAR / this.#scale;
+    const names = hostNames(state);
+    const name = names[Math.floor((y / (this.canvas.clientHeight - FOOTER_HEIGHT)) * names.length)];
+    const radius = CLICK_RADIUS / this.#scale;
     const place = this.#from + (x - LEFT) / this.#scale;
-    let [best, distance] = [0, near];
-    for (let seq = axis.seqAt(place - near); seq <= run.count && axis.of(seq) < place + near; seq++) {
-      const far = Math.abs(axis.of(seq) - place);
-      if (seq && run.node(seq) === name && far < distance) [best, distance] = [seq, far];
+    let [best, distance] = [0, radius];
+    for (let seq = axis.seqAt(place - radius); seq <= run.count && axis.of(seq) < place + radius; seq++) {
+      const offset = Math.abs(axis.of(seq) - place);
+      if (seq && run.node(seq) === name && offset < distance) [best, distance] = [seq, offset];
     }
     return best || axis.seqAt(place);
   }
 }
 
-/** @type {Record<string, {colour: string, alpha: number, high: number}>} */
+/** @type {Record<string, {color: string, alpha: number, high: number}>} */
 const BARS = {
-  leader: { colour: "leader", alpha: 0.95, high: 10 },
-  candidate: { colour: "candidate", alpha: 0.95, high: 8 },
-  "pre-candidate": { colour: "candidate", alpha: 0.5, high: 6 },
-  follower: { colour: "follower", alpha: 0.5, high: 3 },
-  frozen: { colour: "fault", alpha: 0.5, high: 6 },
-  down: { colour: "fault", alpha: 0, high: 0 },
+  leader: { color: "leader", alpha: 0.95, high: 10 },
+  candidate: { color: "candidate", alpha: 0.95, high: 8 },
+  "pre-candidate": { color: "candidate", alpha: 0.5, high: 6 },
+  follower: { color: "follower", alpha: 0.5, high: 3 },
+  frozen: { color: "fault", alpha: 0.5, high: 6 },
+  down: { color: "fault", alpha: 0, high: 0 },
 };

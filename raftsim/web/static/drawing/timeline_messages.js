@@ -1,71 +1,86 @@
 /**
- * Draws the messages and requests of the timeline.
+ * Draws the messages and requests on the timeline.
  *
- * There may be thousands. So they are drawn once, for twice the visible width, and playing only moves that picture.
+ * There can be thousands of them, so they're rendered once to an offscreen canvas twice as wide as the visible area.
+ * Playback then just scrolls that image.
  */
 
-import { machines } from "../cluster/cluster_state.js";
+import { hostNames } from "../cluster/cluster_state.js";
 import { HEARTBEAT } from "../trace/messages.js";
-import { colours } from "./canvas.js";
+import { colors } from "./canvas.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 /**
- * The visible part of the axis: `from` a place on, with `scale` pixels per unit.
- * @typedef {{from: number, scale: number, width: number, height: number}} Sight
+ * The visible part of the axis, which starts at `from` and has `scale` pixels per unit.
+ * @typedef {{from: number, scale: number, width: number, height: number}} Viewport
  */
 /** @typedef {{x: number, end: number, node: string, outcome: string}} Bar */
 
-const CROWD = 3000; // visible events; with more of them only messages of elections and snapshots are drawn
-const BEFORE = 4; // units; a message sent this long ago may still be visible
-const MORE = 2; // width of the picture, as a factor of the visible width
-const BELOW = 9; // pixels from a lane to the bars of its requests
-const HIGH = 3; // height of such a bar
-const DOT = 2.5; // radius
+const MAX_EVENTS = 3000; // with more visible events than this, only election and snapshot messages are drawn
+const LOOKBACK = 4; // a message sent this many axis units before the visible range may still extend into it
+const WIDTH_FACTOR = 2; // the offscreen image's width, as a multiple of the visible width
+const BAR_OFFSET = 9; // distance from a lane to its request bars, in pixels
+const BAR_HEIGHT = 3; // height of a request bar
+const DOT_RADIUS = 2.5; // radius of the dot that marks when a request took effect
 
 export class TimelineMessages {
   #picture = document.createElement("canvas");
-  /** The place at which the picture begins. */
+  /** The axis position where the image starts. */
   #from = 0;
-  /** The values on which the picture depends. @type {unknown[]} */
+  /** The inputs to the last render, for detecting changes. @type {unknown[]} */
   #drawn = [];
 
   /**
-   * @param {CanvasRenderingContext2D} context @param {number} left where `sight` begins @param {Moment} moment
-   * @param {Sight} sight @param {boolean} beats show heartbeats
+   * @param {CanvasRenderingContext2D} context @param {number} left the x coordinate where `viewport` starts
+   * @param {Moment} moment @param {Viewport} viewport @param {boolean} showHeartbeats
    */
-  draw(context, left, moment, sight, beats) {
+  draw(context, left, moment, viewport, showHeartbeats) {
     const { run, axis, state } = moment;
-    const { from, scale, width, height } = sight;
-    const sharp = devicePixelRatio;
-    const wide = MORE * width;
-    if (from < this.#from || (from - this.#from) * scale > wide - width) this.#from = from;
-    const isOver = axis.end > this.#from + wide / scale + BEFORE; // new events are not in the picture
-    const names = machines(state);
-    const drawn = [this.#from, scale, width, height, sharp, beats, axis, colours(), String(names), isOver || run.count];
-    if (drawn.some((part, place) => part !== this.#drawn[place])) {
-      this.#drawn = drawn;
-      Object.assign(this.#picture, { width: Math.ceil(wide * sharp), height: Math.ceil(height * sharp) });
-      const brush = /** @type {CanvasRenderingContext2D} */ (this.#picture.getContext("2d"));
-      brush.scale(sharp, sharp);
-      const picture = new Picture(brush, moment, names, { from: this.#from, scale, width: wide, height });
-      picture.calls();
-      picture.signs();
-      picture.messages(beats);
-      picture.effects();
+    const { from, scale, width, height } = viewport;
+    const pixelRatio = devicePixelRatio;
+    const imageWidth = WIDTH_FACTOR * width;
+    if (from < this.#from || (from - this.#from) * scale > imageWidth - width) this.#from = from;
+    const isFilled = axis.end > this.#from + imageWidth / scale + LOOKBACK; // if so, new events fall outside the image
+    const names = hostNames(state);
+    const inputs = [
+      this.#from,
+      scale,
+      width,
+      height,
+      pixelRatio,
+      showHeartbeats,
+      axis,
+      colors(),
+      String(names),
+      isFilled || run.count,
+    ];
+    if (inputs.some((value, index) => value !== this.#drawn[index])) {
+      this.#drawn = inputs;
+      Object.assign(this.#picture, {
+        width: Math.ceil(imageWidth * pixelRatio),
+        height: Math.ceil(height * pixelRatio),
+      });
+      const imageContext = /** @type {CanvasRenderingContext2D} */ (this.#picture.getContext("2d"));
+      imageContext.scale(pixelRatio, pixelRatio);
+      const picture = new Picture(imageContext, moment, names, { from: this.#from, scale, width: imageWidth, height });
+      picture.drawRequests();
+      picture.drawMarkers();
+      picture.drawMessages(showHeartbeats);
+      picture.drawEffects();
     }
-    const x = left - Math.round((from - this.#from) * scale * sharp) / sharp;
-    context.drawImage(this.#picture, x, 0, this.#picture.width / sharp, this.#picture.height / sharp);
+    const x = left - Math.round((from - this.#from) * scale * pixelRatio) / pixelRatio;
+    context.drawImage(this.#picture, x, 0, this.#picture.width / pixelRatio, this.#picture.height / pixelRatio);
   }
 }
 
-/** Draws one picture. */
+/** Renders one offscreen image. */
 class Picture {
   #first;
   #last;
-  /** The vertical centre of each server's lane. @type {Map<string, number>} */
+  /** The vertical center of each server's lane. @type {Map<string, number>} */
   #lanes;
 
-  /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {string[]} names @param {Sight} sight */
+  /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {string[]} names @param {Viewport} sight */
   constructor(context, { run, axis }, names, sight) {
     this.context = context;
     this.run = run;
@@ -77,7 +92,7 @@ class Picture {
   }
 
   get #isCrowded() {
-    return this.#last - this.#first > MORE * CROWD;
+    return this.#last - this.#first > WIDTH_FACTOR * MAX_EVENTS;
   }
 
   /** @param {number} seq */
@@ -85,10 +100,10 @@ class Picture {
     return (this.axis.of(seq) - this.sight.from) * this.sight.scale;
   }
 
-  /** Draws requests as bars. Overlapping requests with the same outcome share a bar. */
-  calls() {
+  /** Draw requests as bars. Overlapping requests with the same outcome are merged into one bar. */
+  drawRequests() {
     const { run } = this;
-    /** By server and outcome. @type {Map<string, Bar>} */
+    /** Keyed by server and outcome. @type {Map<string, Bar>} */
     const bars = new Map();
     for (const { node, from, to, outcome } of run.history.calls) {
       if (from > this.#last) break;
@@ -98,51 +113,52 @@ class Picture {
       const bar = bars.get(key);
       if (bar && x < bar.end) bar.end = Math.max(bar.end, end);
       else {
-        if (bar) this.#bar(bar);
+        if (bar) this.#drawBar(bar);
         bars.set(key, { x, end, node, outcome });
       }
     }
-    for (const bar of bars.values()) this.#bar(bar);
+    for (const bar of bars.values()) this.#drawBar(bar);
   }
 
   /** @param {Bar} bar */
-  #bar({ x, end, node, outcome }) {
+  #drawBar({ x, end, node, outcome }) {
     const { context } = this;
-    context.fillStyle = colours()[outcome === "ok" ? "committed" : outcome === "refused" ? "candidate" : "fault"];
+    context.fillStyle = colors()[outcome === "ok" ? "committed" : outcome === "refused" ? "candidate" : "fault"];
     context.globalAlpha = 0.7;
-    context.fillRect(x, (this.#lanes.get(node) ?? 0) + BELOW, Math.max(2, end - x), HIGH);
+    context.fillRect(x, (this.#lanes.get(node) ?? 0) + BAR_OFFSET, Math.max(2, end - x), BAR_HEIGHT);
   }
 
-  /** Draws a mark where a write became durable, and where the commit index of a server rose. */
-  signs() {
+  /** Draw a marker wherever a write became durable or a server's commit index advanced. */
+  drawMarkers() {
     const { context, run } = this;
     if (this.#isCrowded) return;
     for (let seq = Math.max(run.first, this.#first) + 1; seq <= this.#last; seq++) {
       const kind = run.kind(seq);
       if (kind !== "commit" && kind !== "synced") continue;
       const [x, y] = [this.#x(seq), this.#lanes.get(run.node(seq)) ?? 0];
-      context.fillStyle = colours()[kind === "commit" ? "committed" : "quiet"];
+      context.fillStyle = colors()[kind === "commit" ? "committed" : "quiet"];
       if (kind === "commit") context.fillRect(x - 1, y - 5, 2, 10);
       else context.fill(new Path2D(`M${x - 3} ${y - 8}h6l-3 5z`));
     }
   }
 
-  /** @param {boolean} beats */
-  messages(beats) {
+  /** @param {boolean} showHeartbeats */
+  drawMessages(showHeartbeats) {
     const { context, run, axis, sight } = this;
-    const first = Math.max(run.first + 1, axis.seqAt(sight.from - BEFORE));
-    const isCrowded = this.#last - first > MORE * CROWD;
+    const first = Math.max(run.first + 1, axis.seqAt(sight.from - LOOKBACK));
+    const isCrowded = this.#last - first > WIDTH_FACTOR * MAX_EVENTS;
     context.lineWidth = 1.2;
     for (let seq = first; seq <= this.#last; seq++) {
       const letter = run.letter(seq);
       const arrival = run.arrival(seq);
-      if (!letter || !arrival || (letter === HEARTBEAT && !beats) || (isCrowded && !"VvTS".includes(letter))) continue;
+      if (!letter || !arrival || (letter === HEARTBEAT && !showHeartbeats) || (isCrowded && !"VvTS".includes(letter)))
+        continue;
       const isLost = run.kind(arrival) === "drop";
       const [x, y] = [this.#x(seq), this.#lanes.get(run.node(seq)) ?? 0];
-      const part = isLost ? 0.8 : 1;
-      const toX = x + (this.#x(arrival) - x) * part;
-      const toY = y + ((this.#lanes.get(run.node(arrival)) ?? 0) - y) * part;
-      context.strokeStyle = context.fillStyle = colours()[isLost ? "fault" : (LINES[letter] ?? "quiet")];
+      const fraction = isLost ? 0.8 : 1;
+      const toX = x + (this.#x(arrival) - x) * fraction;
+      const toY = y + ((this.#lanes.get(run.node(arrival)) ?? 0) - y) * fraction;
+      context.strokeStyle = context.fillStyle = colors()[isLost ? "fault" : (LINE_COLORS[letter] ?? "quiet")];
       context.globalAlpha = letter === HEARTBEAT ? 0.35 : 0.8;
       context.beginPath();
       context.moveTo(x, y);
@@ -157,21 +173,27 @@ class Picture {
     }
   }
 
-  /** Draws the moments at which requests took effect, if there is room. */
-  effects() {
+  /** Mark the points where requests took effect, if there's enough space. */
+  drawEffects() {
     const { context, run } = this;
     if (this.#isCrowded) return;
-    context.fillStyle = colours().ink;
+    context.fillStyle = colors().ink;
     context.globalAlpha = 1;
     for (const { node, from, to, effect } of run.history.calls) {
       if (from > this.#last) break;
-      if (!effect || effect < this.#first || this.#x(to) - this.#x(from) < 4 * DOT) continue;
+      if (!effect || effect < this.#first || this.#x(to) - this.#x(from) < 4 * DOT_RADIUS) continue;
       context.beginPath();
-      context.arc(this.#x(effect), (this.#lanes.get(node) ?? 0) + BELOW + HIGH / 2, DOT, 0, 2 * Math.PI);
+      context.arc(
+        this.#x(effect),
+        (this.#lanes.get(node) ?? 0) + BAR_OFFSET + BAR_HEIGHT / 2,
+        DOT_RADIUS,
+        0,
+        2 * Math.PI,
+      );
       context.fill();
     }
   }
 }
 
 /** @type {Record<string, string>} */
-const LINES = { V: "candidate", v: "candidate", A: "leader", S: "committed", T: "accent" };
+const LINE_COLORS = { V: "candidate", v: "candidate", A: "leader", S: "committed", T: "accent" };

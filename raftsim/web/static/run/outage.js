@@ -1,10 +1,11 @@
-/** The result of a rehearsal: how long the cluster was without a leader when it last lost one. */
+/** Reports how long the cluster was without a leader during its most recent outage. */
 
 import { duration } from "../page/number_format.js";
 
 /**
- * Empty if the known past has no such time.
- * @param {import("./run.js").Run} run @param {boolean} [real] the trace has the earliest time at which a server can have died
+ * Describe the most recent outage, or return an empty string if the available history doesn't contain one.
+ * @param {import("./run.js").Run} run
+ * @param {boolean} [real] whether the servers are live, in which case a crash is recorded at its earliest possible time
  */
 export function lastOutage(run, real = false) {
   const { history, markers } = run;
@@ -12,12 +13,13 @@ export function lastOutage(run, real = false) {
   const elected = ongoing ? 0 : (markers.by.election.at(-1) ?? 0);
   const lost = ongoing || (elected && history.leaderless(elected - 1));
   if (lost <= run.first || run.isBefore(lost)) return "";
-  const most = real && run.kind(lost) === "crash" ? "at most " : "";
-  const since = (/** @type {number} */ seq) => most + duration(run.time(seq) - run.time(lost));
-  const loss = `${run.node(lost)} stopped leading at ${run.time(lost).toFixed(1)} s`;
-  if (ongoing) return `${loss}. Since then there is no leader, and writes fail.`;
-  const committed = markers.beside("commit", elected, 1);
-  const least = run.kind(lost) === "role" ? "at least " : ""; // a leader steps down some time after it has lost its majority
-  const writes = committed ? `, no write possible for ${least}${since(committed)}` : "";
+  const atMost = real && run.kind(lost) === "crash" ? "at most " : "";
+  const since = (/** @type {number} */ seq) => atMost + duration(run.time(seq) - run.time(lost));
+  const loss = `${run.node(lost)} lost leadership at ${run.time(lost).toFixed(1)} s`;
+  if (ongoing) return `${loss}. There has been no leader since, so writes are failing.`;
+  const committed = markers.adjacent("commit", elected, 1);
+  // A leader doesn't step down until some time after it loses its majority.
+  const atLeast = run.kind(lost) === "role" ? "at least " : "";
+  const writes = committed ? `, writes unavailable for ${atLeast}${since(committed)}` : "";
   return `${loss}: no leader for ${since(elected)}${writes}.`;
 }

@@ -1,32 +1,35 @@
 /**
- * Computes the moment that playing has reached. Elections are shown in slow motion, since their votes take a few
- * milliseconds, and long quiet stretches are shortened.
+ * Maps elapsed playback time to time in the run. Elections play in slow motion because their votes take only a few
+ * milliseconds, and long idle periods are compressed.
  */
 
-import { flight, shortened } from "./time_scale.js";
+import { compressGap, medianFlightTime } from "./time_scale.js";
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./elections.js").Attempt} Attempt */
-/** `unit_s`: the usual time of a vote on its way, which the page shows for `step_s`. @typedef {{unit_s: number, step_s: number}} Pace */
+/**
+ * `unit_s` is a vote's typical time in flight, and `step_s` is how long that takes to play back.
+ * @typedef {{unit_s: number, step_s: number}} Pace
+ */
 
-const VOTE_S = 1; // for which a vote is shown on its way
-const ELECTION_S = 10; // longest time for which one attempt is shown
-const QUIET_S = 2; // longest time for which no event is shown
-const FASTEST = 10; // with a higher speed the user wants an overview, without slow motion
+const VOTE_S = 1; // how long a vote is shown in flight
+const ELECTION_S = 10; // maximum playback time for one election attempt
+const QUIET_S = 2; // maximum playback time for an idle period
+const FASTEST = 10; // above this speed, the user wants an overview, so there's no slow motion
 
 export class PlayingTime {
-  /** The attempt in slow motion; null at the usual speed. @type {Attempt | null} */
+  /** The attempt being shown in slow motion, or null at normal speed. @type {Attempt | null} */
   election = null;
-  /** The length of the shortened stretch without events, in seconds of the run; 0 outside of one. */
+  /** The length of the idle period being compressed, in seconds of the run, or 0 if there isn't one. */
   quiet_s = 0;
-  /** The attempt of which the user has seen enough. @type {Attempt | null} */
+  /** The attempt that the user chose to skip. @type {Attempt | null} */
   #skipped = null;
   /** @type {{attempt: Attempt | null, last: number, pace: Pace}} */
-  #known = { attempt: null, last: 0, pace: { unit_s: 1, step_s: 1 } };
+  #cached = { attempt: null, last: 0, pace: { unit_s: 1, step_s: 1 } };
 
-  /** The usual time of a vote on its way in the last election; 0 before one. */
+  /** A vote's typical time in flight during the last election, or 0 before the first election. */
   get vote_s() {
-    return this.#known.attempt ? this.#known.pace.unit_s : 0;
+    return this.#cached.attempt ? this.#cached.pace.unit_s : 0;
   }
 
   /** @param {Run} run */
@@ -34,42 +37,43 @@ export class PlayingTime {
     this.run = run;
   }
 
-  /** Ends slow motion until the next election. */
+  /** Turn off slow motion until the next election. */
   skip() {
     this.#skipped = this.election;
     this.election = null;
   }
 
   /**
-   * The time at which the next election begins, if that is before `end`; null without one.
-   * @param {number} seq the last event that was shown @param {number} end @param {number} speed
+   * Return when the next election starts, or null if none starts by `end`.
+   * @param {number} seq the last event shown @param {number} end @param {number} speed
    */
   nextElection(seq, end, speed) {
-    const first = (speed && speed <= FASTEST && this.#after(seq)?.first) || 0;
+    const first = (speed && speed <= FASTEST && this.#nextAttempt(seq)?.first) || 0;
     return first > seq && this.run.time(first) <= end ? this.run.time(first) : null;
   }
 
   /**
-   * The time that is shown after playing for `passed_s` seconds.
-   * @param {number} time @param {number} passed_s @param {number} speed seconds of the run in a second
-   * @param {number} [late_s] a delay to make up for: half of it within a second, but elections stay in slow motion
+   * Return the time to show after `elapsed_s` more seconds of playback.
+   * @param {number} time @param {number} elapsed_s @param {number} speed seconds of the run per second of real time
+   * @param {number} [lag_s] lag to make up. Half of it is recovered within a second, but elections still play in slow
+   *   motion.
    */
-  after(time, passed_s, speed, late_s = 0) {
+  after(time, elapsed_s, speed, lag_s = 0) {
     const { run } = this;
     let seq = run.seqAt(time);
-    let attempt = speed <= FASTEST ? this.#after(seq) : null;
+    let attempt = speed <= FASTEST ? this.#nextAttempt(seq) : null;
     let reached = time;
-    for (let left = passed_s; seq < run.count; seq++) {
-      if (attempt && attempt.last <= seq) attempt = this.#after(seq);
+    for (let remaining_s = elapsed_s; seq < run.count; seq++) {
+      if (attempt && attempt.last <= seq) attempt = this.#nextAttempt(seq);
       this.election = attempt && attempt.first <= seq ? attempt : null;
       const end = run.time(seq + 1);
       const gap = end - run.time(seq);
       if (!gap) continue;
-      const shown_s = this.#shownFor(gap, speed + late_s);
+      const shown_s = this.#shownFor(gap, speed + lag_s);
       const rest_s = (shown_s * (end - reached)) / gap;
-      this.quiet_s = !this.election && gap > QUIET_S * (speed + late_s) ? gap : 0;
-      if (rest_s > left) return reached + (left / shown_s) * gap;
-      left -= rest_s;
+      this.quiet_s = !this.election && gap > QUIET_S * (speed + lag_s) ? gap : 0;
+      if (rest_s > remaining_s) return reached + (remaining_s / shown_s) * gap;
+      remaining_s -= rest_s;
       reached = end;
     }
     this.election = null;
@@ -77,30 +81,30 @@ export class PlayingTime {
     return reached;
   }
 
-  /** The first attempt that is not over, unless the user skips it. @param {number} seq */
-  #after(seq) {
+  /** Return the first unfinished attempt, unless the user skipped it. @param {number} seq */
+  #nextAttempt(seq) {
     const election = this.run.markers.elections.after(seq);
     return election === this.#skipped ? null : election;
   }
 
-  /** The seconds for which a stretch without events is shown. @param {number} gap_s @param {number} speed */
+  /** Return how many seconds a gap between events takes to play. @param {number} gap_s @param {number} speed */
   #shownFor(gap_s, speed) {
-    const usual_s = Math.min(gap_s / speed, QUIET_S);
-    if (!this.election) return usual_s;
+    const normal_s = Math.min(gap_s / speed, QUIET_S);
+    if (!this.election) return normal_s;
     const { unit_s, step_s } = this.#pace(this.election);
-    return Math.max(usual_s, step_s * shortened(gap_s / unit_s));
+    return Math.max(normal_s, step_s * compressGap(gap_s / unit_s));
   }
 
   /** @param {Attempt} attempt @returns {Pace} */
   #pace(attempt) {
     const { first, last } = attempt;
-    if (this.#known.attempt !== attempt || this.#known.last !== last) {
+    if (this.#cached.attempt !== attempt || this.#cached.last !== last) {
       const { run } = this;
-      const unit_s = flight(run, first, last);
+      const unit_s = medianFlightTime(run, first, last);
       let steps = 0;
-      for (let seq = first; seq < last; seq++) steps += shortened((run.time(seq + 1) - run.time(seq)) / unit_s);
-      this.#known = { attempt, last, pace: { unit_s, step_s: Math.min(VOTE_S, ELECTION_S / steps) } };
+      for (let seq = first; seq < last; seq++) steps += compressGap((run.time(seq + 1) - run.time(seq)) / unit_s);
+      this.#cached = { attempt, last, pace: { unit_s, step_s: Math.min(VOTE_S, ELECTION_S / steps) } };
     }
-    return this.#known.pace;
+    return this.#cached.pace;
   }
 }

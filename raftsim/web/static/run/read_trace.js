@@ -1,54 +1,55 @@
-/** Reads a trace line by line from a file or a server, compressed or not. */
+/** Reads a plain or gzipped trace line by line, from a file or a server. */
 
 import { count } from "../page/number_format.js";
 import { BadTrace } from "../trace/trace_format.js";
 import { Run } from "./run.js";
 
-const MAX_LINE = 64 << 20; // characters
+const MAX_LINE = 64 << 20; // in characters
 const MAX_BYTES = 2 ** 30; // after decompression
-const SLICE_MS = 30; // then the browser gets time to draw
-const FIRST_MS = 100; // until the first progress report
-const LATER = 2; // the next report comes after this factor of the time so far: each one draws the whole page
+const SLICE_MS = 30; // how long to read before letting the browser render
+const FIRST_REPORT_MS = 100; // delay before the first progress report
+// Each report redraws the whole page, so the elapsed time must grow by this factor between reports.
+const REPORT_BACKOFF = 2;
 
 /**
- * Reads a whole trace. Throws BadTrace with the number of the line.
- * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes @param {(run: Run) => void} progress called from time to time
+ * Read an entire trace. Throws BadTrace, which includes the line number if a line is invalid.
+ * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes @param {(run: Run) => void} progress called periodically
  * @returns {Promise<Run>}
  */
 export async function readTrace(bytes, progress) {
   /** @type {Run | null} */
   let run = null;
-  let number = 0;
-  const began = performance.now();
-  let paused = began;
-  let due = FIRST_MS;
-  for await (const some of lines(bytes)) {
-    for (const line of some) {
-      number += 1;
+  let lineNumber = 0;
+  const startedAt = performance.now();
+  let yieldedAt = startedAt;
+  let nextReport_ms = FIRST_REPORT_MS;
+  for await (const batch of lines(bytes)) {
+    for (const line of batch) {
+      lineNumber += 1;
       try {
         if (run) run.add(line);
         else run = new Run(line);
       } catch (error) {
-        if (error instanceof BadTrace) throw new BadTrace(`Line ${number}: ${error.message}.`);
+        if (error instanceof BadTrace) throw new BadTrace(`Line ${lineNumber}: ${error.message}.`);
         throw error;
       }
     }
-    if (run && performance.now() - paused > SLICE_MS) {
-      if (paused - began > due) {
+    if (run && performance.now() - yieldedAt > SLICE_MS) {
+      if (yieldedAt - startedAt > nextReport_ms) {
         progress(run);
-        due = (paused - began) * LATER;
+        nextReport_ms = (yieldedAt - startedAt) * REPORT_BACKOFF;
       }
-      await otherTasks();
-      paused = performance.now();
+      await yieldToBrowser();
+      yieldedAt = performance.now();
     }
   }
   if (!run) throw new BadTrace("The file is empty.");
-  if (!run.ending) throw new BadTrace(`The file was cut off: it ends after ${count(run.count, "event")}.`);
+  if (!run.ending) throw new BadTrace(`The trace is incomplete: the file ends after ${count(run.count, "event")}.`);
   return run;
 }
 
-/** Lets the browser draw and handle input. Timers would wait for at least 4 ms each time. */
-function otherTasks() {
+/** Let the browser render and handle input. This avoids timers, which would wait at least 4 ms each time. */
+function yieldToBrowser() {
   const { port1, port2 } = new MessageChannel();
   return new Promise((resume) => {
     port1.onmessage = () => {
@@ -60,31 +61,31 @@ function otherTasks() {
 }
 
 /**
- * Splits the text into lines. Yields all lines of a chunk at once.
+ * Split the stream into lines, yielding one array of lines per chunk.
  * @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes
  */
 async function* lines(bytes) {
   const decoder = new TextDecoder();
   let rest = "";
   let size = 0;
-  for await (const chunk of unpacked(bytes)) {
+  for await (const chunk of decompressed(bytes)) {
     size += chunk.length;
-    if (size > MAX_BYTES) throw new BadTrace(`The trace is larger than this page reads, ${MAX_BYTES >> 20} MiB.`);
+    if (size > MAX_BYTES) throw new BadTrace(`The trace exceeds the web UI's size limit of ${MAX_BYTES >> 20} MiB.`);
     const lines = decoder.decode(chunk, { stream: true }).split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
-    if (rest.length > MAX_LINE) throw new BadTrace(`It has a line that is longer than ${MAX_LINE >> 20} MiB.`);
+    if (rest.length > MAX_LINE) throw new BadTrace(`The trace contains a line longer than ${MAX_LINE >> 20} MiB.`);
     yield lines;
   }
   if (rest) yield [rest];
 }
 
-/** Decompresses a gzip file. Other bytes stay as they are. @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes */
-async function* unpacked(bytes) {
+/** Decompress gzip data, and pass anything else through. @param {ReadableStream<Uint8Array<ArrayBuffer>>} bytes */
+async function* decompressed(bytes) {
   const reader = bytes.getReader();
   const first = await read(reader);
   if (first.value?.[0] !== 0x1f || first.value[1] !== 0x8b) return yield* chunks(reader, first);
-  const packed = new ReadableStream({
+  const compressed = new ReadableStream({
     start: (stream) => stream.enqueue(first.value),
     pull: async (stream) => {
       const { value, done } = await reader.read();
@@ -93,13 +94,16 @@ async function* unpacked(bytes) {
     },
     cancel: () => reader.cancel(),
   });
-  const plain = packed.pipeThrough(new DecompressionStream("gzip")).getReader();
+  const plain = compressed.pipeThrough(new DecompressionStream("gzip")).getReader();
   yield* chunks(plain, await read(plain));
 }
 
 /** @typedef {ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>} Reader */
 
-/** The first chunk, which was read already, and all others. @param {Reader} reader @param {Awaited<ReturnType<Reader["read"]>>} first */
+/**
+ * Yield the first chunk, which has already been read, and then the rest.
+ * @param {Reader} reader @param {Awaited<ReturnType<Reader["read"]>>} first
+ */
 async function* chunks(reader, first) {
   try {
     for (let next = first; !next.done; next = await read(reader)) yield next.value;
@@ -108,11 +112,11 @@ async function* chunks(reader, first) {
   }
 }
 
-/** The next chunk. Any read error becomes a BadTrace. @param {Reader} reader */
+/** Read the next chunk, converting any error to BadTrace. @param {Reader} reader */
 async function read(reader) {
   try {
     return await reader.read();
   } catch {
-    throw new BadTrace("The file cannot be read to its end: it is damaged, or was cut off.");
+    throw new BadTrace("Can't read the whole file. It's corrupt or truncated.");
   }
 }

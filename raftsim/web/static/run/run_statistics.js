@@ -1,28 +1,32 @@
-/** Statistics of an interval of a run, by the same rules as reports (`raftsim run -report`). */
+/** Computes statistics for an interval of a run, the same way that `raftsim run -report` does. */
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./linearization_points.js").Call} Call */
 /**
- * `sent`: messages by letter. `lost`: messages by reason. `took`: durations of successful requests, sorted, for reads
- * and writes. `open`: requests without an answer at the end. `waits`: for each client the longest time without a
- * success that it was waiting for.
+ * The statistics for an interval.
+ *
+ * - `sent` counts messages by letter, and `lost` counts dropped messages by reason.
+ * - `took` holds the sorted latencies of successful reads and writes.
+ * - `open` is the number of requests still pending at the end.
+ * - `waits` holds each client's longest wait for a successful response.
  * @typedef {{elections: number, leaderless_s: number, waits: number[], took: Record<string, number[]>,
- *   ended: Record<string, number>, open: number, sent: Record<string, number>, lost: Record<string, number>}} Statistics
+ *   ended: Record<string, number>, open: number, sent: Record<string, number>, lost: Record<string, number>}}
+ *   Statistics
  */
 
-const AT_ONCE_S = 0.5; // a client that asks again this soon after a failure has been waiting since then
+const RETRY_WINDOW_S = 0.5; // a client that retries this soon after a failure is treated as waiting the whole time
 
-/** Statistics from one time to another, both included. @param {Run} run @param {number} from_s @param {number} to_s */
+/** Return the statistics between two times, inclusive. @param {Run} run @param {number} from_s @param {number} to_s */
 export function statistics(run, from_s, to_s) {
   const last = run.seqAt(to_s);
   let first = run.seqAt(from_s);
   while (first > run.first && run.time(first) >= from_s) first -= 1;
-  const isIn = (/** @type {number} */ seq) => seq > first && seq <= last;
+  const isInRange = (/** @type {number} */ seq) => seq > first && seq <= last;
   /** @type {Statistics} */
   const totals = {
-    elections: run.markers.by.election.filter(isIn).length,
+    elections: run.markers.by.election.filter(isInRange).length,
     leaderless_s: leaderless(run, from_s, to_s),
-    waits: clients(run, last).map((asked) => longest(run, asked, from_s, to_s, last)),
+    waits: clients(run, last).map((calls) => longestWait(run, calls, from_s, to_s, last)),
     took: {},
     ended: { ok: 0, refused: 0, unknown: 0 },
     open: 0,
@@ -37,7 +41,7 @@ export function statistics(run, from_s, to_s) {
       if (outcome === "ok") (totals.took[asks] ??= []).push(run.time(to) - run.time(from));
     }
   }
-  for (const times of Object.values(totals.took)) times.sort((one, other) => one - other);
+  for (const times of Object.values(totals.took)) times.sort((a, b) => a - b);
   for (let seq = first + 1; seq <= last; seq++) {
     if (run.kind(seq) === "send") add(totals.sent, run.letter(seq));
     else if (run.kind(seq) === "drop") add(totals.lost, run.event(seq).fields[1]);
@@ -46,35 +50,38 @@ export function statistics(run, from_s, to_s) {
 }
 
 /**
- * The smallest value that is at least as large as this share of all values (nearest rank).
- * @param {readonly number[]} sorted @param {number} share
+ * Return the nearest-rank percentile, which is the smallest value that's at least as large as this fraction of the
+ * values.
+ * @param {readonly number[]} sorted @param {number} fraction
  */
-export const percentile = (sorted, share) => sorted[Math.ceil(share * sorted.length) - 1];
+export const percentile = (sorted, fraction) => sorted[Math.ceil(fraction * sorted.length) - 1];
 
 /** @param {Record<string, number>} counts @param {string} key */
 function add(counts, key) {
   counts[key] = (counts[key] ?? 0) + 1;
 }
 
-/** For how many seconds no server was leader. @param {Run} run @param {number} from_s @param {number} to_s */
+/** Return how many seconds there was no leader. @param {Run} run @param {number} from_s @param {number} to_s */
 function leaderless(run, from_s, to_s) {
-  const led = [...run.history.spans.values()].flatMap((spans) =>
-    spans.flatMap(({ seq, role }, place) => {
-      const next = spans[place + 1];
+  const leaderSpans = [...run.history.spans.values()].flatMap((spans) =>
+    spans.flatMap(({ seq, role }, index) => {
+      const next = spans[index + 1];
       return role === "leader" ? [[run.time(seq), next ? run.time(next.seq) : to_s]] : [];
     }),
   );
-  let [without, until] = [0, from_s];
-  for (const [begin, end] of led.sort(([one], [other]) => one - other)) {
-    without += Math.max(0, Math.min(begin, to_s) - until);
+  let [leaderless_s, until] = [0, from_s];
+  for (const [start, end] of leaderSpans.sort(([a], [b]) => a - b)) {
+    leaderless_s += Math.max(0, Math.min(start, to_s) - until);
     until = Math.max(until, Math.min(end, to_s));
   }
-  return without + to_s - until;
+  return leaderless_s + to_s - until;
 }
 
 /**
- * The requests up to this event, by client. A trace does not name clients, but each has one open request at a time. So
- * there are as many clients as requests were open at once.
+ * Group the requests up to this event by client.
+ *
+ * Traces don't identify clients, but each client has at most one pending request. The number of clients is therefore
+ * the peak number of concurrent requests.
  * @param {Run} run @param {number} last @returns {Call[][]}
  */
 function clients({ history }, last) {
@@ -82,30 +89,30 @@ function clients({ history }, last) {
   const clients = [];
   for (const call of history.calls) {
     if (!call.asks || call.from > last) continue;
-    const free = clients.find((asked) => {
-      const { to } = asked[asked.length - 1];
+    const idleClient = clients.find((calls) => {
+      const { to } = calls[calls.length - 1];
       return to > 0 && to < call.from;
     });
-    if (free) free.push(call);
+    if (idleClient) idleClient.push(call);
     else clients.push([call]);
   }
   return clients;
 }
 
 /**
- * The longest time in the interval for which a client waited for a success.
- * @param {Run} run @param {readonly Call[]} asked @param {number} from_s @param {number} to_s @param {number} last
+ * Return a client's longest wait for a successful response during the interval.
+ * @param {Run} run @param {readonly Call[]} calls @param {number} from_s @param {number} to_s @param {number} last
  */
-function longest(run, asked, from_s, to_s, last) {
-  let [most, since, until] = [0, -1, 0]; // -1: not waiting
-  const note = () => (most = Math.max(most, until - Math.max(since, from_s)));
-  for (const { from, to, outcome } of asked) {
-    const called = run.time(from);
-    const isOver = to > 0 && to <= last;
-    if (since < 0 || called - until > AT_ONCE_S) since = called;
-    until = isOver ? run.time(to) : to_s;
+function longestWait(run, calls, from_s, to_s, last) {
+  let [longest_s, since, until] = [0, -1, 0]; // `since` is -1 when the client isn't waiting
+  const note = () => (longest_s = Math.max(longest_s, until - Math.max(since, from_s)));
+  for (const { from, to, outcome } of calls) {
+    const sentAt = run.time(from);
+    const isFinished = to > 0 && to <= last;
+    if (since < 0 || sentAt - until > RETRY_WINDOW_S) since = sentAt;
+    until = isFinished ? run.time(to) : to_s;
     note();
-    if (isOver && outcome === "ok") since = -1;
+    if (isFinished && outcome === "ok") since = -1;
   }
-  return most;
+  return longest_s;
 }

@@ -1,4 +1,4 @@
-/** Finds events to jump to: elections, terms, commits, faults and violations of an invariant. */
+/** Indexes the events that the user can jump to: elections, terms, commits, faults, and invariant violations. */
 
 import { INVARIANTS } from "../trace/invariants.js";
 import { CAPTIONS } from "../trace/trace_format.js";
@@ -6,42 +6,44 @@ import { Elections } from "./elections.js";
 
 /** @typedef {import("../trace/trace_format.js").TraceEvent} TraceEvent */
 /**
- * The methods of `Run` that are needed here.
+ * The subset of `Run` that this module needs.
  * @typedef {{seqAt(time: number): number, time(seq: number): number, kind(seq: number): string, node(seq: number):
  *   string}} Events
  */
 /** @typedef {{invariant: string, time: number, sentence: string, seq: number}} Violation */
 
-const DONE = new Set(["fault", "crash", "pause", "resume", "error", "halt", "wipe", "memory"]);
-const ALWAYS = new Set([...DONE, "start", "restore"]);
-const TOLD_S = 1e-6; // precision of a violation's time in the trace
-const BROKEN = /^invariant (.+?), at ([\d.]+) s: (.*)$/s;
+const FAULT_KINDS = new Set(["fault", "crash", "pause", "resume", "error", "halt", "wipe", "memory"]);
+const HIGHLIGHT_KINDS = new Set([...FAULT_KINDS, "start", "restore"]);
+const PRECISION_S = 1e-6; // precision of a violation's time in the trace
+const VIOLATION = /^invariant (.+?), at ([\d.]+) s: (.*)$/s;
 
 export class TimelineMarkers {
   /**
-   * Numbers of events, in order, by kind. `hit`: the results of the present search.
+   * The event numbers for each kind of marker, in order. `hit` holds the current search results.
    * @type {Record<string, number[]>}
    */
   by = { election: [], term: [], commit: [], fault: [], violation: [], interesting: [], caption: [] };
   /** @type {Violation | null} */
   violation = null;
   elections = new Elections();
-  /** Lost messages, by reason. @type {Map<string, number[]>} */
+  /** Dropped messages, keyed by reason. @type {Map<string, number[]>} */
   lost = new Map();
   /**
-   * Fields that the description of an event takes from earlier ones, by event. `refusals`: of a candidate's votes, by
-   * voter, if it became a follower. `unanswered`: the request of a client whose connection ended.
+   * Extra fields for an event's description that come from earlier events, keyed by event number.
+   *
+   * `refusals` holds each voter's reason for rejecting a candidate that then became a follower. `unanswered` is the
+   * request that was pending when a client's connection closed.
    * @type {Map<number, {refusals?: Record<string, string>, unanswered?: string}>}
    */
   details = new Map();
-  /** The requests of clients, by client and connection. @type {Map<string, string>} */
+  /** Pending client requests, keyed by client and connection. @type {Map<string, string>} */
   #requests = new Map();
-  /** The refusals of the present candidates. @type {Map<string, Record<string, string>>} */
+  /** The vote rejections that each current candidate has received. @type {Map<string, Record<string, string>>} */
   #refusals = new Map();
   #term = 0;
-  #cuts = -1; // time of the last event, if that cut a link
+  #lastCutTime = -1; // time of the previous event, if it cut a link
   #isAnyCut = false;
-  #committer = ""; // the server of the last interesting event, if that was a commit
+  #committer = ""; // if the last interesting event was a commit, the server that committed
   /** @type {Map<string, string>} */
   #roles = new Map();
 
@@ -50,7 +52,7 @@ export class TimelineMarkers {
     const { seq, time, node, kind, fields } = event;
     const { by } = this;
     this.elections.note(event);
-    let isHighlight = ALWAYS.has(kind);
+    let isHighlight = HIGHLIGHT_KINDS.has(kind);
     if (kind === "role") {
       isHighlight = fields.role !== (this.#roles.get(node) ?? "follower");
       this.#roles.set(node, fields.role);
@@ -71,28 +73,28 @@ export class TimelineMarkers {
       by.caption.push(seq);
       return;
     }
-    if (verb === "heal" && !this.#isAnyCut) return; // it changed nothing
-    if (verb === "cut" && time === this.#cuts) {
-      by.fault.pop(); // of links that are cut at the same time, only the last one is kept
+    if (verb === "heal" && !this.#isAnyCut) return; // there was nothing to heal
+    if (verb === "cut" && time === this.#lastCutTime) {
+      by.fault.pop(); // when several links are cut simultaneously, keep only the last event
       by.interesting.pop();
     }
-    this.#cuts = verb === "cut" ? time : -1;
+    this.#lastCutTime = verb === "cut" ? time : -1;
     this.#isAnyCut = verb === "cut" || (this.#isAnyCut && verb !== "heal");
-    if (DONE.has(kind)) by.fault.push(seq);
+    if (FAULT_KINDS.has(kind)) by.fault.push(seq);
     if (kind === "drop") {
-      const others = this.lost.get(fields[1]);
-      if (others) others.push(seq);
+      const drops = this.lost.get(fields[1]);
+      if (drops) drops.push(seq);
       else this.lost.set(fields[1], [seq]);
     }
-    const goesOn = kind === "commit" && node === this.#committer;
-    if (isHighlight && goesOn) by.interesting.pop(); // of several commits in a row, only the last one is kept
+    const isRepeatedCommit = kind === "commit" && node === this.#committer;
+    if (isHighlight && isRepeatedCommit) by.interesting.pop(); // keep only the last of several consecutive commits
     if (isHighlight) {
       by.interesting.push(seq);
       this.#committer = kind === "commit" ? node : "";
     }
   }
 
-  /** @param {number} seq @param {string} node @param {string} role the new one */
+  /** @param {number} seq @param {string} node @param {string} role the server's new role */
   #endCandidacy(seq, node, role) {
     const refusals = this.#refusals.get(node) ?? {};
     if (role === "follower" && Object.keys(refusals).length) this.details.set(seq, { refusals });
@@ -100,7 +102,7 @@ export class TimelineMarkers {
     else this.#refusals.delete(node);
   }
 
-  /** Whether a client's connection ends before the answer to its request. @param {TraceEvent} event */
+  /** Return whether a client's connection closed before its request got a response. @param {TraceEvent} event */
   #losesRequest({ seq, kind, node, fields: { connection, kind: packet, text } }) {
     const key = `${node} ${connection}`;
     const request = this.#requests.get(key);
@@ -113,42 +115,45 @@ export class TimelineMarkers {
   }
 
   /**
-   * Finds the event that broke an invariant. The last line of the trace has the time of the violation and its sentence,
-   * but not the event. It is the first event at that time of a kind that this invariant watches, on a server that the
-   * sentence names.
+   * Find the event that violated an invariant.
+   *
+   * The trace's last line gives the violation's time and message but doesn't identify the event. So this looks for the
+   * first event at that time whose kind the invariant watches and whose server the message mentions.
    * @param {import("../trace/trace_format.js").Ending} ending @param {Events} run
    */
   end({ reason }, run) {
-    const [, invariant, time, sentence] = BROKEN.exec(reason) ?? [];
+    const [, invariant, time, sentence] = VIOLATION.exec(reason) ?? [];
     const watched = INVARIANTS.find(({ name }) => name === invariant)?.watches;
     if (!watched) return;
-    let seq = run.seqAt(Number(time) + TOLD_S);
-    for (let place = seq; run.time(place) > Number(time) - TOLD_S && place > 0; place--) {
-      if (watched.includes(run.kind(place)) && sentence.includes(run.node(place))) seq = place;
+    let seq = run.seqAt(Number(time) + PRECISION_S);
+    for (let candidate = seq; run.time(candidate) > Number(time) - PRECISION_S && candidate > 0; candidate--) {
+      if (watched.includes(run.kind(candidate)) && sentence.includes(run.node(candidate))) seq = candidate;
     }
     this.violation = { invariant, time: run.time(seq), sentence, seq };
     this.by.violation.push(seq);
     if (this.by.interesting.at(-1) !== seq) this.by.interesting.push(seq);
   }
 
-  /** Forgets the events up to this one. @param {number} first */
+  /** Discard the markers up to and including this event. @param {number} first */
   forget(first) {
     this.elections.forget(first);
-    for (const [kind, places] of Object.entries(this.by)) this.by[kind] = places.filter((seq) => seq > first);
+    for (const [kind, events] of Object.entries(this.by)) this.by[kind] = events.filter((seq) => seq > first);
     for (const seq of this.details.keys()) if (seq <= first) this.details.delete(seq);
-    for (const [why, places] of this.lost)
+    for (const [reason, events] of this.lost)
       this.lost.set(
-        why,
-        places.filter((seq) => seq > first),
+        reason,
+        events.filter((seq) => seq > first),
       );
   }
 
   /**
-   * The next event of this kind after `seq`, or the previous one if `step` is -1; 0 if there is none.
+   * Return the next event of this kind after `seq`, or the previous one if `step` is -1. Returns 0 if there isn't one.
    * @param {string} kind @param {number} seq @param {1 | -1} step
    */
-  beside(kind, seq, step) {
-    const places = this.by[kind] ?? [];
-    return (step > 0 ? places.find((place) => place > seq) : places.findLast((place) => place < seq)) ?? 0;
+  adjacent(kind, seq, step) {
+    const events = this.by[kind] ?? [];
+    return (
+      (step > 0 ? events.find((candidate) => candidate > seq) : events.findLast((candidate) => candidate < seq)) ?? 0
+    );
   }
 }

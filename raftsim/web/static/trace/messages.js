@@ -1,23 +1,27 @@
-/** The letters that stand for messages between servers in diagrams. */
+/** Defines the letters that represent messages in diagrams. */
 
 /** @typedef {{letter: string, reply: boolean, result: "" | "+" | "−"}} Glyph */
 
 /**
- * The letter of a message. Replies are drawn hollow, with + for yes and − for no.
+ * Return a message's symbol. Replies are drawn hollow, with + for yes and − for no.
  * @param {any} message @returns {Glyph}
  */
 export function glyph(message) {
-  const sign = SIGNS[message.type] ?? "•";
+  const baseLetter = LETTERS[message.type] ?? "•";
   const letter =
-    message.type === "Append" && !message.entries.length ? HEARTBEAT : message.pre ? sign.toLowerCase() : sign;
-  const says = message.granted ?? message.ok ?? message.done;
-  return { letter, reply: message.type.endsWith("Reply"), result: says === undefined ? "" : says ? "+" : "−" };
+    message.type === "Append" && !message.entries.length
+      ? HEARTBEAT
+      : message.pre
+        ? baseLetter.toLowerCase()
+        : baseLetter;
+  const accepted = message.granted ?? message.ok ?? message.done;
+  return { letter, reply: message.type.endsWith("Reply"), result: accepted === undefined ? "" : accepted ? "+" : "−" };
 }
 
 export const HEARTBEAT = "♥";
 
 /** @type {Record<string, string>} */
-const SIGNS = {
+const LETTERS = {
   Vote: "V",
   VoteReply: "V",
   Append: "A",
@@ -35,10 +39,10 @@ export const LEGEND = [
   ["V", "vote"],
   ["v", "pre-vote"],
   ["A", "entries"],
-  [HEARTBEAT, "heartbeat: a small dot, or one pulse a second for all of them"],
+  [HEARTBEAT, "heartbeat: shown as a small dot, or as one pulse per second"],
   ["S", "snapshot"],
-  ["T", "start an election at once"],
-  ["R", "request of a client, forwarded"],
-  ["C", "connection of a client"],
+  ["T", "request to start an election immediately"],
+  ["R", "forwarded client request"],
+  ["C", "client connection"],
   ["•", "other messages"],
 ];

@@ -1,6 +1,6 @@
 /**
- * Describes every event of a trace in one sentence, the same as `raftsim explain`. The templates and their rules are in
- * raftsim/trace/sentences.py.
+ * Describes each trace event in one sentence, exactly as `raftsim explain` does. See raftsim/trace/sentences.py for the
+ * templates and their syntax.
  */
 
 import { command } from "./commands.js";
@@ -9,44 +9,48 @@ import { FIELD, WORDS } from "./event_words.js";
 /** @typedef {import("./names.js").Names} Names */
 /** @typedef {import("./trace_format.js").TraceEvent} TraceEvent */
 
-/** One sentence that begins with the name of the server. @param {TraceEvent} event @param {Names} names */
+/**
+ * Describe an event in a sentence that starts with the server's name.
+ * @param {TraceEvent} event @param {Names} names
+ */
 export function sentence({ node, kind, fields }, names) {
   const isSender = kind === "drop" && names.of(fields[0].src) === node;
   return printable(`${node ? `${node} ` : ""}${phrase("event", isSender ? "drop by sender" : kind, fields, names)}`);
 }
 
 /**
- * Replaces invisible characters. They could also reverse the direction of the text that follows.
- * @param {string} words
+ * Replace invisible characters, some of which could reverse the direction of the text that follows.
+ * @param {string} text
  */
-export const printable = (words) => words.replace(/(?! )[\p{C}\p{Z}]/gu, "\ufffd");
+export const printable = (text) => text.replace(/(?! )[\p{C}\p{Z}]/gu, "\ufffd");
 
-/** Describes a message as the object of a sentence. @param {any} message @param {Names} names */
+/** Describe a message as a noun phrase. @param {any} message @param {Names} names */
 export const messageText = (message, names) => phrase("message", message.type, message, names);
 
-/** The reason why a message was lost. @param {string} reason */
+/** Describe why a message was dropped. @param {string} reason */
 export const lossText = (reason) => WORDS.loss[reason] ?? reason;
 
-/** Describes a disk fault as in "is 50x slower". @param {readonly string[]} words of a `fault` event */
+/** Describe a disk fault, such as "is 50x slower". @param {readonly string[]} words the fields of a `fault` event */
 export const diskText = (words) => phrase("disk", words[2], words);
 
-/** Explains an event without a cause. @param {TraceEvent} event */
+/** Explain an event that has no recorded cause. @param {TraceEvent} event */
 export const root = ({ kind }) => WORDS.root[kind] ?? WORDS.root.other;
 
 /**
- * The template for `key`, filled with parts of `value`; without a template, the key itself.
- * @param {string} table @param {string} key @param {any} value @param {Names} [names]
+ * Fill in the template for `key` using the fields of `value`. If there's no such template, return the key.
+ * @param {string} table @param {string} key @param {any} [value] @param {Names} [names]
  */
 function phrase(table, key, value, names) {
-  return Object.hasOwn(WORDS[table], key) ? filled(WORDS[table][key], value, names) : key;
+  return Object.hasOwn(WORDS[table], key) ? fillTemplate(WORDS[table][key], value, names) : key;
 }
 
 /** @param {string} template @param {any} value @param {Names} [names] @returns {string} */
-function filled(template, value, names) {
-  return template.replace(FIELD, (_, path, wanted, form, yes, no = "") => {
+function fillTemplate(template, value, names) {
+  return template.replace(FIELD, (_, path, expected, form, yes, no = "") => {
     let part = value;
     for (const key of path.split(".").filter(Boolean)) part = part?.[key];
-    if (yes !== undefined) return filled((wanted ? part === wanted : !isEmpty(part)) ? yes : no, value, names);
+    if (yes !== undefined)
+      return fillTemplate((expected ? part === expected : !isEmpty(part)) ? yes : no, value, names);
     return form ? FORMS[form](part, names) : String(part ?? "");
   });
 }
@@ -57,7 +61,7 @@ const isEmpty = (value) => !value || value.length === 0;
 /** @param {unknown} value */
 const word = (value) => (typeof value === "string" ? value : JSON.stringify(value));
 
-/** The index before the first of these entries. @param {any} fields */
+/** Return the index that precedes the first of these entries. @param {any} fields */
 const indexBefore = ({ prev_index, base_index, first_index }) => prev_index ?? base_index ?? first_index - 1;
 
 /** @type {Record<string, (value: any, names: any) => string>} */
@@ -91,10 +95,10 @@ const FORMS = {
       .join(", "),
   request({ type, ...others }, names) {
     if (Object.hasOwn(WORDS.request, type)) return phrase("request", type, others, names);
-    const given = Object.entries(others).filter(
+    const present = Object.entries(others).filter(
       ([, value]) => value !== null && /** @type {any} */ (value).length !== 0,
     );
-    return `${type}${given.length ? ": " : ""}${given.map(([key, value]) => `${key} ${word(value)}`).join(", ")}`;
+    return `${type}${present.length ? ": " : ""}${present.map(([key, value]) => `${key} ${word(value)}`).join(", ")}`;
   },
   role: (change, names) => phrase("role", change.role, change, names),
   server: (id, names) => names.of(id),
@@ -107,21 +111,23 @@ const FORMS = {
 };
 
 /**
- * The servers that these cut links separate, or only the number of the links.
+ * Describe which servers these cut links separate. If they don't form a clean partition, just count the links.
  * @param {string[][]} cuts @param {Names} names
  */
 function cutsText(cuts, names) {
   /** @type {Map<string, Set<string>>} */
-  const away = new Map();
-  for (const [src, dst] of cuts) away.set(src, (away.get(src) ?? new Set()).add(dst));
-  const isSame = (/** @type {Iterable<string>} */ one, /** @type {Iterable<string>} */ other) =>
-    String([...one].sort()) === String([...other].sort());
-  const all = [...away.keys()];
-  const peers = (/** @type {string} */ name) => away.get(name) ?? [];
-  const one = all.filter((name) => isSame(peers(name), peers(all[0])));
-  const other = all.filter((name) => !one.includes(name));
-  const isWhole = one.every((name) => isSame(peers(name), other)) && other.every((name) => isSame(peers(name), one));
-  if (!other.length || !isWhole) return phrase("cuts", "links", cuts.length, names);
-  const [few, many] = one.length <= other.length ? [one, other] : [other, one];
-  return phrase("cuts", "apart", { few, others: all.length === names.ids.size ? null : many }, names);
+  const unreachable = new Map();
+  for (const [src, dst] of cuts) unreachable.set(src, (unreachable.get(src) ?? new Set()).add(dst));
+  const isSame = (/** @type {Iterable<string>} */ a, /** @type {Iterable<string>} */ b) =>
+    String([...a].sort()) === String([...b].sort());
+  const sources = [...unreachable.keys()];
+  const peers = (/** @type {string} */ name) => unreachable.get(name) ?? [];
+  const firstSide = sources.filter((name) => isSame(peers(name), peers(sources[0])));
+  const secondSide = sources.filter((name) => !firstSide.includes(name));
+  const isPartition =
+    firstSide.every((name) => isSame(peers(name), secondSide)) &&
+    secondSide.every((name) => isSame(peers(name), firstSide));
+  if (!secondSide.length || !isPartition) return phrase("cuts", "links", cuts.length, names);
+  const [few, many] = firstSide.length <= secondSide.length ? [firstSide, secondSide] : [secondSide, firstSide];
+  return phrase("cuts", "apart", { few, others: sources.length === names.ids.size ? null : many }, names);
 }

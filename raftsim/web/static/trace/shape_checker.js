@@ -1,16 +1,16 @@
 /**
- * Checks values against the shapes in event_schema.js. Each check is compiled once, because a trace has millions of
- * values.
+ * Validates values against the shapes in event_schema.js. Each check is compiled once because a trace can contain
+ * millions of values.
  */
 
 import { OBJECTS } from "./event_schema.js";
 
-/** @typedef {(value: any) => boolean} Fits */
+/** @typedef {(value: any) => boolean} Validator */
 
 /** @param {any} value */
 const isMap = (value) => value !== null && typeof value === "object" && !Array.isArray(value);
 
-/** @type {Record<string, Fits>} */
+/** @type {Record<string, Validator>} */
 const TYPES = {
   str: (value) => typeof value === "string",
   int: Number.isInteger,
@@ -19,35 +19,38 @@ const TYPES = {
   null: (value) => value === null,
   anything: (value) => value !== undefined,
   map: isMap,
-  typed: (value) => isMap(value) && typeof value.type === "string" && isKnown(value),
+  typed: (value) => isMap(value) && typeof value.type === "string" && matchesType(value),
 };
 
-/** Compiles a shape into a function that checks a value. @param {any} shape @returns {Fits} */
+/** Compile a shape into a function that validates a value. @param {any} shape @returns {Validator} */
 export function checker(shape) {
   if (typeof shape === "string")
-    return TYPES[shape] ?? ((value) => isMap(value) && value.type === shape && isKnown(value));
+    return TYPES[shape] ?? ((value) => isMap(value) && value.type === shape && matchesType(value));
   if ("all" in shape) {
     const fits = checker(shape.all);
     return (value) => Array.isArray(value) && value.every(fits);
   }
   if ("any" in shape) {
-    const some = shape.any.map(checker);
-    return (value) => some.some((/** @type {Fits} */ fits) => fits(value));
+    const alternatives = shape.any.map(checker);
+    return (value) => alternatives.some((/** @type {Validator} */ fits) => fits(value));
   }
-  const each = shape.each.map(checker);
+  const itemChecks = shape.each.map(checker);
   return (value) =>
     Array.isArray(value) &&
-    value.length === each.length &&
-    each.every((/** @type {Fits} */ fits, /** @type {number} */ place) => fits(value[place]));
+    value.length === itemChecks.length &&
+    itemChecks.every((/** @type {Validator} */ fits, /** @type {number} */ index) => fits(value[index]));
 }
 
-/** Compiles the shapes of an object's keys into one check. @param {Record<string, any>} shapes @returns {Fits} */
+/** Compile the shapes for an object's keys into a single check. @param {Record<string, any>} shapes @returns {Validator} */
 export function objectChecker(shapes) {
   const parts = Object.entries(shapes).map(([key, shape]) => ({ key, fits: checker(shape) }));
   return (object) => parts.every(({ key, fits }) => fits(object[key]));
 }
 
-const KNOWN = new Map(Object.entries(OBJECTS).map(([name, shapes]) => [name, objectChecker(shapes)]));
+const OBJECT_CHECKS = new Map(Object.entries(OBJECTS).map(([name, shapes]) => [name, objectChecker(shapes)]));
 
-/** Objects of unknown types pass; the others must have the keys of their type. @param {any} value @returns {boolean} */
-const isKnown = (value) => KNOWN.get(value.type)?.(value) ?? true;
+/**
+ * Return whether an object has the keys that its type requires. Objects of unknown types always pass.
+ * @param {any} value @returns {boolean}
+ */
+const matchesType = (value) => OBJECT_CHECKS.get(value.type)?.(value) ?? true;

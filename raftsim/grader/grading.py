@@ -1,4 +1,4 @@
-"""Judges an implementation: plays seeds until one fails, then looks for the shortest run with the same failure."""
+"""Test an implementation by running seeds until one fails, then searching for the shortest run with that failure."""
 
 from __future__ import annotations
 
@@ -16,17 +16,19 @@ from raftsim.grader.rules import SAYS, Unchecked, unchecked
 from raftsim.grader.run import Run
 from raftsim.grader.shortest_run import Recorded, Search, record
 from raftsim.grader.sweep_subject import UserRaft
-from raftsim.grader.trial_runs import UNREPEATABLE
+from raftsim.grader.trial_runs import NONDETERMINISTIC
 from raftsim.scenario.record_replay import EXEC
 
 SCHEMA: Final = "raftsim.test/1"
 
 
 @dataclass(frozen=True, slots=True)
-class Judgement:
-    """`results`: of all seeds up to the first that fails, or of all. `failure` is the result of that one.
+class GraderResult:
+    """The result of testing an implementation.
 
-    `seed` and `plan` are of the shortest run found that breaks the same rule; without a failure, of the first run.
+    `results` covers every seed up to the first failure, or all seeds if none failed. `failure` is the result for the
+    failing seed. `seed` and `plan` identify the shortest run found that violates the same invariant, or the first run
+    if there was no failure.
     """
 
     subject: UserRaft
@@ -36,8 +38,8 @@ class Judgement:
     plan: Plan
 
     @property
-    def judged(self) -> list[str]:
-        """The rules that had something to check."""
+    def checked(self) -> list[str]:
+        """The names of the invariants that at least one run exercised."""
         return sorted({rule for result in self.results for rule in result.facts})
 
     @property
@@ -46,25 +48,27 @@ class Judgement:
 
     @property
     def unchecked(self) -> list[Unchecked]:
-        return unchecked(self.subject.load().facts, self.judged)
+        return unchecked(self.subject.load().facts, self.checked)
 
     def record(self, trace: str, output: TextIO | None = None) -> Recorded:
-        """Play the run of `plan` again and write its trace. The user's code prints to `output`.
+        """Rerun `plan` and write its trace. Anything that the user's code prints goes to `output`.
 
-        Raises BadImplementation if it does not fail again, and OSError if the trace cannot be written.
+        Raises BadImplementation if the failure doesn't recur, and OSError if the trace can't be written.
         """
         subject = self.subject
         user = self.subject.load()
-        # By this name other commands see that they cannot repeat the run: it needs the program.
+        # The prefix tells other commands that they can't replay this run without the program.
         source = f"{EXEC}{subject.source}" if subject.is_program else Path(user.file).name
         run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
-            why = UNREPEATABLE[user.is_lab]
-            raise BadImplementation(f"{subject.name}, seed {self.seed}: {self.failure.text}\nBut {why}")
+            reason = NONDETERMINISTIC[user.is_lab]
+            raise BadImplementation(
+                f"{subject.name}, seed {self.seed}: {self.failure.text}\nThe failure didn't recur, so {reason}"
+            )
         return run
 
     def document(self, run: Recorded | None, page: str = "") -> dict[str, Any]:
-        """The judgement as JSON values, with the recorded run and the address of the page that shows it."""
+        """Return the result as JSON-compatible data, including the recorded run and the URL of its report."""
         failure: dict[str, Any] | None = None
         if run is not None and (violation := run.ending.violation) is not None:
             failure = {
@@ -92,7 +96,7 @@ class Judgement:
             "undecided": [result.seed for result in self.undecided],
             "seeds": len(self.results),
             "failure": failure,
-            "checked": self.judged,
+            "checked": self.checked,
             "not_checked": [
                 {"rules": [*rules], "needs": [self.subject.enabled_by[fact] for fact in lacks]}
                 for rules, lacks in self.unchecked
@@ -100,68 +104,71 @@ class Judgement:
         }
 
 
-def judge(
+def grade(
     subject: UserRaft,
     seeds: Sequence[int],
     progress: Callable[[str], None],
     workers: int = 1,
     passed: Callable[[int], None] | None = None,
-) -> Judgement:
-    """Judge an implementation in so many processes. `progress` is called with a few words, often.
+) -> GraderResult:
+    """Test an implementation using `workers` processes. `progress` is called frequently with a short status message.
 
-    With `passed`, the seeds go on until Ctrl-C, and their count goes to that function as long as they pass.
-    Raises BadImplementation if the source cannot be used.
+    If `passed` is given, seeds keep running until Ctrl-C, and `passed` is called with the seed count for as long as all
+    of them pass. Raises BadImplementation if the source can't be tested.
     """
 
     def show_count(count: int) -> None:
         progress(f"{count:,} of {len(seeds):,} seeds")
 
-    tell = passed or show_count
-    tell(0)
+    report_count = passed or show_count
+    report_count(0)
     subject.check()
-    results = [subject.run(seeds[0])]  # most bugs show here, and processes take time to start
+    results = [subject.run(seeds[0])]  # most bugs appear in the first seed, and workers are slow to start
     if not results[0].judge and len(seeds) > 1:
         with suppress(KeyboardInterrupt) if passed else nullcontext():
-            _play(subject, seeds, results, tell, workers)
+            _run_remaining_seeds(subject, seeds, results, report_count, workers)
         results.sort(key=lambda result: result.seed)
     failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
     seed = seeds[0] if failure is None else failure.seed
     plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None:
-        found = f"seed {seed} breaks the rule '{failure.judge}'; looking for the shortest run"
-        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{found}: {runs}"))
+        status = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
+        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{status} (attempt {runs})"))
         plan = search.shortest(plan, failure.judge)
-    return Judgement(subject, results, failure, seed, plan)
+    return GraderResult(subject, results, failure, seed, plan)
 
 
-class _Decided(Exception):
-    """A seed has failed, and all before it have passed."""
+class _FirstFailureFound(Exception):
+    """Raised to stop the sweep once a seed has failed and all earlier seeds have passed."""
 
 
-def _play(
+def _run_remaining_seeds(
     subject: UserRaft, seeds: Sequence[int], results: list[Result], passed: Callable[[int], None], workers: int
 ) -> None:
-    """Add the results of the seeds after the first, until one fails. All seeds before that one are played, too."""
-    failed: list[int] = []  # seeds
+    """Run the seeds after the first until one fails, and append their results to `results`.
+
+    Every seed before the failing one is guaranteed to finish.
+    """
+    failed_seeds: list[int] = []
 
     def until_failure() -> Iterator[int]:
         for seed in seeds[1:]:
-            if failed:
+            if failed_seeds:
                 return
             yield seed
 
-    def take(result: Result) -> None:
+    def collect(result: Result) -> None:
         results.append(result)
         if result.judge:
-            failed.append(result.seed)
-        if not failed:
+            failed_seeds.append(result.seed)
+        if not failed_seeds:
             passed(len(results))
             return
-        first_failed = min(failed)
-        done_before = sum(done.seed < first_failed for done in results)
-        if done_before == first_failed - seeds[0]:
-            raise _Decided
+        first_failed = min(failed_seeds)
+        finished_before = sum(finished.seed < first_failed for finished in results)
+        if finished_before == first_failed - seeds[0]:
+            raise _FirstFailureFound
 
     workers = min(workers, len(seeds) - 1)
-    with Inline() if workers == 1 else processes(workers) as pool, suppress(_Decided):
-        spread(subject, until_failure(), pool, workers, take)
+    with Inline() if workers == 1 else processes(workers) as pool, suppress(_FirstFailureFound):
+        spread(subject, until_failure(), pool, workers, collect)
