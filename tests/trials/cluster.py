@@ -156,7 +156,7 @@ class Cluster(ABC):
         data.mkdir(0o700, exist_ok=True)
         os.chown(data, uid, uid)
         network.set_source_address(uid, server.ip)
-        # Less frequent garbage collection halves the CPU time that a server needs to start.
+        # Less frequent garbage collection saves CPU time when many trials run concurrently.
         environment = _base_environment(home=data) | {"GOMAXPROCS": "2", "GOGC": "400"}
         with self.log_path(server).open("ab") as log:
             server.process = subprocess.Popen(

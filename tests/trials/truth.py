@@ -40,19 +40,25 @@ class Truth:
 
 
 def measure(cluster: Cluster) -> Truth:
-    """Try a write through every server, then check which members received it. Standalone servers are ignored."""
+    """Try a write through every server, then check which members received it.
+
+    A write through a standalone server doesn't count, because that server's cluster lacks the data.
+    """
     key = f"k{time.monotonic_ns()}"
-    candidates = [server for server in cluster.servers if server.running and not server.standalone]
+    running = [server for server in cluster.servers if server.running]
+    candidates = [server for server in running if not server.standalone]
     acknowledged = in_parallel(lambda server: cluster.write(server, key), candidates)
     writable = any(acknowledged)
     if not writable:
         acknowledged = in_parallel(cluster.commits_without_writing, candidates)
     witnesses = [server for server, succeeded in zip(candidates, acknowledged, strict=True) if succeeded]
 
-    members = next(filter(None, map(cluster.members, witnesses)), [])
-    leader = next((member.server for member in members if member.leader), None)
-    if leader is None:
+    configurations = [members for members in in_parallel(cluster.members, witnesses) if members]
+    leaders = {member.server for members in configurations for member in members if member.leader}
+    if len(leaders) != 1 or None in leaders:
         return Truth(writable)
+    [leader] = leaders
+    members = next(members for members in configurations if any(member.leader for member in members))
 
     def is_replicating(server: Server) -> bool:
         return bool(poll(lambda: cluster.has_replicated(server, key, cluster.servers[leader]), _REPLICATION_SECONDS))
@@ -60,7 +66,7 @@ def measure(cluster: Cluster) -> Truth:
     for member in members:
         if member.server is not None:
             cluster.servers[member.server].remember_id(member.id)
-    listed = [server for server in candidates if any(member.server == server.index for member in members)]
+    listed = [server for server in running if any(member.server == server.index for member in members)]
     results = in_parallel(is_replicating, listed)
     replicating = [server.index for server, replicated in zip(listed, results, strict=True) if replicated]
     return Truth(writable, leader, members, replicating)

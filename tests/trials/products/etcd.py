@@ -143,6 +143,8 @@ class EtcdCluster(Cluster):
 
     def has_replicated(self, server: Server, key: str, leader: Server) -> bool:  # noqa: ARG002
         """Compare log indexes, which also works when the database is full."""
+        if server.standalone:
+            return False
         committed = self._status(leader).get("raftIndex")
         applied = self._status(server).get("raftAppliedIndex")
         return committed is not None and applied is not None and int(applied) >= int(committed)

@@ -103,6 +103,8 @@ class VaultCluster(Cluster):
 
     def has_replicated(self, server: Server, key: str, leader: Server) -> bool:  # noqa: ARG002
         """Compare log indexes, because a standby doesn't serve reads."""
+        if server.standalone:
+            return False
         committed = self._read(leader, "/v1/sys/leader").get("raft_committed_index")
         applied = self._read(server, "/v1/sys/leader").get("raft_applied_index")
         return committed is not None and applied is not None and applied >= committed
