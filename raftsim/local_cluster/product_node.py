@@ -96,6 +96,7 @@ class ProductNode(ClusterNode, ABC):
         self.spec = spec
         self.relay: Relay | None = None
         self.has_moved = False  # if so, its configuration doesn't list the other servers
+        self.auto_unseal = True  # if False, a server that starts sealed stays sealed until `unseal` is called
         self._nodes = nodes
         self._follower_term = 0  # the term before it started campaigning; a pre-vote doesn't increase it
         self._first_seen: dict[str, tuple[object, int]] = {}
@@ -137,6 +138,9 @@ class ProductNode(ClusterNode, ABC):
     def prepare(self) -> None:
         """Get a newly started server ready. This is retried until it doesn't raise."""
         self.raft_state(STATUS_TIMEOUT_S)
+
+    def unseal(self) -> None:
+        """Unseal the server, if the product has seals. This is retried until it doesn't raise."""
 
     @abstractmethod
     def client_environment(self) -> dict[str, str]:

@@ -10,12 +10,14 @@ import json
 import re
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from threading import Lock
 from types import MappingProxyType
 from typing import Any, Final
 
+from raftsim.agent.process import ProcessId
 from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.credentials import read_secret, write_secret
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
@@ -40,6 +42,7 @@ class Vault(RegisteredNode):
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
     _logged = 0, FOLLOWER, 0  # bytes of the log read so far, the latest role, and the latest term won
     _term = 0
+    _key_sent_to: ProcessId | None = None  # the last process that received the unseal key
     _last_leader_status: Mapping[str, Any] = MappingProxyType({})  # the last response from the leader endpoint
 
     def configuration(self) -> dict[str, Any]:
@@ -70,8 +73,25 @@ class Vault(RegisteredNode):
         if not self._keys():
             keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
             write_secret(self._keys_path, json.dumps(keys))
-        if self.ask("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})["sealed"]:
-            raise LookupError("it's still sealed")  # It stays sealed until it has joined.
+        if self.auto_unseal:
+            self.unseal()
+        else:
+            self.ask("GET", endpoints.SEAL_STATUS)
+
+    def unseal(self) -> None:
+        """Send the key once per process, and raise LookupError until the server is unsealed.
+
+        A joining server reports that it's sealed while it unseals in the background. A second key would start a second
+        standby loop, which can keep the server active after it loses Raft leadership.
+        """
+        status = self.ask("GET", endpoints.SEAL_STATUS)
+        if not status["sealed"]:
+            return
+        if status["initialized"] and self._key_sent_to != self.process():
+            with suppress(TimeoutError):  # The server has the key, even though it's slow to respond.
+                self.ask("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})
+            self._key_sent_to = self.process()
+        raise LookupError("it's still sealed")
 
     def await_formed(self) -> None:
         engine = {"type": "kv", "options": {"version": "2"}}

@@ -1,0 +1,75 @@
+"""How the Vault adapter unseals a server."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import pytest
+
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
+from raftsim.products.vault import endpoints
+from raftsim.products.vault.node import Vault
+
+
+class JoiningVault(Vault):
+    """A server that reports being sealed until the test lets it finish joining."""
+
+    def __init__(self, directory):
+        super().__init__(NodePlan("n2", "n2", 0, 0, ""), directory / "n2", ClusterSpec(), list)
+        self.seal_status = {"initialized": True, "sealed": True}
+        self.keys_received = 0
+        self.incarnation = 1
+        self.unseal_error = None
+
+    def process(self):
+        return self.incarnation
+
+    def _keys(self):
+        return {"keys_base64": ["key"]}
+
+    def ask(self, _method, path, *_):
+        if path == endpoints.UNSEAL:
+            self.keys_received += 1
+            if self.unseal_error:
+                raise self.unseal_error
+        return self.seal_status
+
+    def retry_prepare(self):
+        for _ in range(3):
+            with suppress(LookupError, OSError):
+                self.prepare()
+
+
+@pytest.fixture
+def server(tmp_path):
+    return JoiningVault(tmp_path)
+
+
+@pytest.mark.parametrize("error", [None, TimeoutError()])
+def test_a_joining_server_gets_the_key_once(server, error):
+    server.unseal_error = error
+    server.retry_prepare()
+    with pytest.raises(LookupError, match="still sealed"):
+        server.prepare()
+    server.seal_status["sealed"] = False
+    server.prepare()
+    assert server.keys_received == 1
+
+
+def test_a_restarted_server_gets_the_key_again(server):
+    server.retry_prepare()
+    server.incarnation += 1
+    server.retry_prepare()
+    assert server.keys_received == 2
+
+
+def test_the_key_is_held_back_until_the_server_has_found_its_cluster(server):
+    server.seal_status["initialized"] = False
+    server.retry_prepare()
+    assert server.keys_received == 0
+
+
+def test_a_server_stays_sealed_without_auto_unseal(server):
+    server.auto_unseal = False
+    server.prepare()
+    assert server.keys_received == 0
