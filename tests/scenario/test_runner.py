@@ -125,6 +125,29 @@ def test_an_acknowledged_write_that_is_lost_is_a_violation() -> None:
     assert report.judge == DURABILITY
 
 
+class CachingTarget(SimTarget):
+    """A cluster that reuses its statuses until it's told to discard them or time passes, as live clusters do."""
+
+    cached: Mapping[str, ServerStatus | None] | None = None
+    cached_at = 0.0
+
+    def statuses(self) -> Mapping[str, ServerStatus | None]:
+        if self.cached is None or self.cached_at != self.now():
+            self.cached, self.cached_at = dict(super().statuses()), self.now()
+        return self.cached
+
+    def discard_statuses(self) -> None:
+        self.cached = None
+
+
+@pytest.mark.parametrize("ending", ["  - check: {leader: none}\n", "expect: [{leader: none}]\n"])
+def test_conditions_never_use_statuses_from_before_the_last_step(ending: str) -> None:
+    scenario = parse(HEAD + "  - crash: leader\n" + ending, "x.yaml")
+    report = runner.run(scenario, CachingTarget(scenario, 1), 1, lambda _: None)
+    assert report.expectations >= 1
+    assert report.verdict != VIOLATED, report.reason
+
+
 class Broken(SimTarget):
     """A cluster whose checkers report a violation as soon as there is a leader."""
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from dataclasses import replace
+from math import inf
 from pathlib import Path
 from subprocess import DEVNULL, PIPE, Popen
 from tempfile import TemporaryDirectory
@@ -119,6 +120,9 @@ class LiveTarget:
         cuts = {link for desired in self.faults.fault_state.desired.values() for link in desired.cuts}
         return _with_followers(statuses, cuts)
 
+    def discard_statuses(self) -> None:
+        self._polled = -inf
+
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
         return poll_until(predicate, limit_s, POLL_S)
 
@@ -134,7 +138,7 @@ class LiveTarget:
     def crash(self, name: str) -> None:
         self.faults.fault_state.before_stop(name)
         self._cluster.kill(name)
-        self._polled = 0.0
+        self.discard_statuses()
 
     def restart(self, name: str) -> None:
         self.faults.fault_state.before_restart(name)

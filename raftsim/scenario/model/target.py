@@ -55,6 +55,9 @@ class Target(Protocol):
         while that is true of every server.
         """
 
+    def discard_statuses(self) -> None:
+        """Make sure that the next call to `statuses` reflects everything that has happened so far."""
+
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
         """Advance time until the predicate holds. Return True if it does, or False after `limit_s` seconds."""
 

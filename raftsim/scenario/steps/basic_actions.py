@@ -98,6 +98,7 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], keyword
             raise context.violated(f"{keyword} {condition.text} does not hold{condition.measured(context.view())}")
         for final_check in condition.final_checks:
             await final_check.take(context)
+            context.target.discard_statuses()  # The check may have sent a request that changed the cluster.
         context.report.expectations += 1
         context.say(f"{keyword} {condition.text}  ok", verb=keyword)
 

@@ -44,6 +44,7 @@ async def take(context: RunContext, step: Step) -> None:
     context.report.line = step.line
     context.report.taken.append((step.line, now))
     context.server_groups.history.marks[step.verb] = now
+    context.target.discard_statuses()
     await step.action.take(context)
 
 
@@ -66,6 +67,7 @@ class Repeat:
 async def finish(context: RunContext, scenario: Scenario) -> None:
     """Check the final conditions, and check that every fault took effect. Raises Ended."""
     context.report.line = 0
+    context.target.discard_statuses()
     await expect(context, final_conditions(scenario), "expect")
     context.report.line = 0
     for fault in context.fault_table.rows:
