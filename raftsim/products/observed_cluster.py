@@ -26,6 +26,9 @@ class Server:
     - `alarm` is any problem that the server reports about itself.
     - `runs` is whether its Raft port responds to probes from this machine. It's False only if the port is the sole
       evidence that the server is down.
+    - `has_real_id` is false if `id` is only a stand-in, such as a name or an address, which commands must not use.
+    - `sealed` means that the process is up but doesn't take part in Raft. The model treats the server as down.
+    - `endpoints` has the host:port of each of the server's API addresses.
     """
 
     id: str
@@ -40,6 +43,9 @@ class Server:
     assumption: str = ""
     alarm: str = ""
     runs: bool | None = None
+    has_real_id: bool = True
+    sealed: bool | None = None
+    endpoints: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +69,7 @@ class Observed:
     - `asked_all` is true if every member was queried, so any missing member failed to respond.
     - `delay_s` is the median and 99th percentile message latency.
     - `may_be_late` is true if reports, which may be out of date, are the only evidence of which servers are up.
+    - `alarms` lists the active alarms that make the cluster reject writes, such as NOSPACE.
     """
 
     product: str  # the product's title
@@ -72,6 +79,8 @@ class Observed:
     views: tuple[ReportedLeader, ...] = ()
     delay_s: tuple[float, float] | None = None
     may_be_late: bool = False
+    alarms: tuple[str, ...] = ()
+    cluster_id: str = ""
     # The source document, if it's a raftsim status.
     status: Mapping[str, Any] | None = field(default=None, compare=False)
 
@@ -114,6 +123,7 @@ def merge(outputs: Sequence[Observed]) -> Observed:
             delay_s=merged.delay_s or output.delay_s,
             views=merged.views + output.views,
             asked_all=merged.asked_all or output.asked_all,
+            alarms=tuple(dict.fromkeys(merged.alarms + output.alarms)),
         )
     leaders = {server.leader for server in merged.servers}
     leaderless = False in leaders and True not in leaders

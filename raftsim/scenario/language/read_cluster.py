@@ -28,16 +28,19 @@ SETTINGS_BY_KEY: Final = {  # key -> settings that it controls
     "lease_reads": ("lease_reads",),
     "snapshot": SNAPSHOT,
 }
-UNKNOWN: Final = "unknown"  # value of `up`: assume that the server is up, and mention the assumption in plans
+KNOWN: Final = "known"
+UNKNOWN: Final = "unknown"  # a value of `membership`, `up`, and `voter`
 NEVER_S: Final = 1e9
 MAX_NODES: Final = 9
 VERSION: Final = re.compile(r"v?[0-9]{1,4}\.[0-9]{1,4}\.[0-9][a-zA-Z0-9.+-]{0,32}")  # YAML reads 1.10 as 1.1
 ZONE: Final = re.compile(r"[a-z0-9]{1,16}")
+ALARM: Final = re.compile(r"[A-Z][A-Z0-9_]{0,31}")
+MAX_PRODUCT_TEXT: Final = 512  # characters in `product_id` and `product_name`
 NODE_KEYS: Final = {
     "id": schemas.NAME,
-    **dict.fromkeys(("zone", "address", "raft_id"), schemas.TEXT),
-    "voter": schemas.BOOLEAN,
-    "up": one_of(schemas.BOOLEAN, {"const": UNKNOWN}),
+    **dict.fromkeys(("zone", "address", "raft_id", "product_id", "product_name"), schemas.TEXT),
+    **dict.fromkeys(("voter", "up"), one_of(schemas.BOOLEAN, {"const": UNKNOWN})),
+    "sealed": schemas.BOOLEAN,
 }
 _SNAPSHOT_KEYS: Final = {"threshold": schemas.AMOUNT, "trailing": schemas.AMOUNT}
 KEYS: Final[dict[str, Schema]] = {
@@ -57,6 +60,8 @@ KEYS: Final[dict[str, Schema]] = {
     "product": enum_of(PRODUCTS),
     "version": {"type": ["string", "number"]},
     "retry_join": schemas.BOOLEAN,
+    "membership": enum_of((KNOWN, UNKNOWN)),
+    "alarms": schemas.list_of({"type": "string", "pattern": f"^{ALARM.pattern}$"}),
 }
 
 
@@ -65,8 +70,19 @@ class _Node:
     name: str
     zone: str | None = None
     identity: Identity = field(default_factory=Identity)
-    voter: bool = True
-    up: bool = True
+    voter: bool | None = True  # None means unknown
+    up: bool | None = True
+    sealed: bool = False
+    product_id: str = ""
+    product_name: str = ""
+
+    @property
+    def is_voter(self) -> bool:
+        return self.voter is not False
+
+    @property
+    def is_up(self) -> bool:
+        return self.up is not False and not self.sealed
 
 
 def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioCluster:
@@ -93,7 +109,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
     except ValueError:
         raise field.problem("the heartbeat interval must be shorter than the minimum election timeout") from None
     node_settings = block.get("snapshot", _snapshot, NodeSettings())
-    if product.has_autopilot and all(node.voter for node in nodes):  # some non-voters must not be promoted
+    if product.has_autopilot and all(node.is_voter for node in nodes):  # some non-voters must not be promoted
         # Real products contact followers more often than their heartbeat interval, but a simulated leader only has
         # heartbeats.
         autopilot_config = replace(node_settings.first_autopilot, last_contact_threshold_ns=round(election[0] * 1e9))
@@ -114,11 +130,18 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         peer_protocol=block.get("peer_protocol", peer_protocol, PEER_PROTOCOL),
         pings=block.get("pings", Field.boolean, default=False),
         identities={node.name: node.identity for node in nodes if node.identity != Identity()},
-        non_voters=tuple(node.name for node in nodes if not node.voter),
-        down=tuple(node.name for node in nodes if not node.up),
+        non_voters=tuple(node.name for node in nodes if not node.is_voter),
+        down=tuple(node.name for node in nodes if not node.is_up),
         leader=block.get("leader", lambda value: _leader(value, nodes), ""),
         product=product,
         retry_join=block.get("retry_join", Field.boolean, default=True),
+        membership_known=block.get("membership", lambda value: value.choice((KNOWN, UNKNOWN)), KNOWN) == KNOWN,
+        alarms=block.get("alarms", _alarms, ()),
+        product_ids={node.name: node.product_id for node in nodes if node.product_id},
+        product_names={node.name: node.product_name for node in nodes if node.product_name},
+        sealed=tuple(node.name for node in nodes if node.sealed),
+        assumed_up=tuple(node.name for node in nodes if node.up is None and not node.sealed),
+        assumed_voters=tuple(node.name for node in nodes if node.voter is None),
     )
 
 
@@ -167,26 +190,35 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
             name=block.require("id", _server, ""),
             zone=block.get("zone", _zone, None),
             identity=Identity(block.get("raft_id", _raft_id, ""), block.get("address", _address, "")),
-            voter=block.get("voter", Field.boolean, default=True),
-            up=block.get("up", _is_up, default=True),
+            voter=block.get("voter", _boolean_or_unknown, default=True),
+            up=block.get("up", _boolean_or_unknown, default=True),
+            sealed=block.get("sealed", Field.boolean, default=False),
+            product_id=block.get("product_id", _product_text, ""),
+            product_name=block.get("product_name", _product_text, ""),
         )
         if node.identity.id and raft_protocol == 2:
             block.entries["raft_id"][1].note(
                 "'raft_id' requires 'raft_protocol: 3', because protocol 2 uses the address as the ID"
             )
-        for key, value in {"id": node.name, "raft_id": node.identity.id, "address": node.identity.address}.items():
+        unique_values = {
+            "id": node.name,
+            "raft_id": node.identity.id,
+            "address": node.identity.address,
+            "product_id": node.product_id,
+        }
+        for key, value in unique_values.items():
             if value and (key, value) in seen:
                 block.entries[key][1].note(f"{value!r} is used by more than one server")
             seen.add((key, value))
         nodes.append(node)
-    if not any(node.voter for node in nodes):
+    if not any(node.is_voter for node in nodes):
         field.note("at least one server must be a voter")  # Don't raise, so the steps can still be parsed.
     return tuple(nodes)
 
 
 def _leader(field: Field, nodes: Collection[_Node]) -> str:
     name = field.text()
-    if not any(node.name == name and node.voter and node.up for node in nodes):
+    if not any(node.name == name and node.is_voter and node.is_up for node in nodes):
         raise field.problem(f"the leader must be a voter and must be up, got {field.show()}")
     return name
 
@@ -197,8 +229,26 @@ def _version(field: Field) -> str:
     return field.word
 
 
-def _is_up(field: Field) -> bool:
-    return field.node.value == UNKNOWN or field.boolean()
+def _boolean_or_unknown(field: Field) -> bool | None:
+    return None if field.node.value == UNKNOWN else field.boolean()
+
+
+def _product_text(field: Field) -> str:
+    """Parse an ID or a name. Numbers are rejected, because YAML would turn an ID such as 12e4 into another value."""
+    if field.is_integer:
+        raise field.problem(f"expected a string, got {field.show()}. Put it in quotes")
+    text = field.text()
+    if not 1 <= len(text) <= MAX_PRODUCT_TEXT:
+        raise field.problem(f"expected 1 to {MAX_PRODUCT_TEXT} characters, got {len(text)}")
+    return text
+
+
+def _alarms(field: Field) -> tuple[str, ...]:
+    items = list(field.items("'alarms'"))
+    for item in items:
+        if not ALARM.fullmatch(item.text()):
+            raise item.problem(f"expected an alarm such as NOSPACE, got {item.show()}")
+    return tuple(dict.fromkeys(item.text() for item in items))
 
 
 def _raft_id(field: Field) -> str:

@@ -67,6 +67,9 @@ class ScenarioCluster:
     All servers start as voters. Before the first step, the servers in `non_voters` are demoted, leadership is
     transferred to `leader`, and the servers in `down` are killed. `settings_given` lists the settings that the file
     specifies explicitly.
+
+    The fields from `membership_known` on describe the real cluster that the scenario models. They don't change how
+    the simulated servers behave.
     """
 
     names: tuple[str, ...] = ("n1", "n2", "n3")
@@ -84,10 +87,21 @@ class ScenarioCluster:
     leader: str = ""  # "" means any server
     product: Product = PRODUCTS[RAFTSIM]  # servers handle operator steps the way this product does
     retry_join: bool = True  # whether a server that moves is given the other servers' current addresses
+    membership_known: bool = True  # if false, the real cluster may have other members than `names`
+    alarms: tuple[str, ...] = ()  # active alarms, such as NOSPACE, which make the real cluster reject writes
+    product_ids: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file
+    product_names: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file
+    sealed: tuple[str, ...] = ()  # also in `down`, because a sealed server doesn't take part in Raft
+    assumed_up: tuple[str, ...] = ()  # servers with `up: unknown`
+    assumed_voters: tuple[str, ...] = ()  # servers with `voter: unknown`
 
     @property
     def nodes(self) -> int:
         return len(self.names)
+
+    def real_id(self, name: str) -> str:
+        """Return the ID that the real product knows a server by, or "" if the file doesn't specify it."""
+        return self.product_ids.get(name) or self.identities.get(name, Identity()).id
 
     @staticmethod
     def numbered(count: int) -> tuple[str, ...]:

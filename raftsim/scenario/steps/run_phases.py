@@ -11,6 +11,7 @@ from raftsim.scenario.steps.background_faults import BackgroundFaults, drift_clo
 from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.final_checks import Linearizable
 from raftsim.scenario.steps.initial_roles import assign_initial_roles
+from raftsim.scenario.steps.model_notes import model_notes
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import VACUOUS
 
@@ -20,6 +21,8 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
     context.say(f"{len(context.target.names)} servers started")
     for name, value in scenario.varies.items():
         context.say(f"vary {name} = {value}")
+    for note in model_notes(scenario.cluster):
+        context.say(note)
     await assign_initial_roles(context, scenario.cluster)
     context.product = scenario.cluster.product
     context.start_clients(scenario.clients)
