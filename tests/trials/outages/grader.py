@@ -159,7 +159,7 @@ class _Comparison:
 
     @property
     def _is_healthy(self) -> bool:
-        """A cluster with a learner is left out, because an unpromoted learner may deserve a finding."""
+        """Return whether nothing is wrong. Clusters with a learner are excluded, because it may deserve a finding."""
         is_intact = not self.record.victims and not self.record.cluster.non_voters
         return is_intact and self.truth.writable and self.truth.leader is not None and not self._affected
 
