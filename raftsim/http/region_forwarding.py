@@ -27,6 +27,7 @@ _FORWARDED_PREFIXES: Final = (  # all other paths refer to the agent that receiv
     "/v1/nodes",
     "/v1/operator/",
     "/v1/raftsim/members",
+    "/v1/raftsim/status",
     "/v1/status/",
     "/v1/system/",
     "/v1/var",

@@ -7,6 +7,7 @@ release. tests/acceptance/products checks the facts against real servers.
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, Protocol
@@ -122,8 +123,8 @@ class Product:
     def remove(self, id: str, address: str = "") -> str:
         """Return the command that removes a server. With Raft protocol 2, a server's ID is its address."""
         if id == address and self.remove_by_address:
-            return self.remove_by_address.format(id=id)
-        return self.remove_by_id.format(id=id)
+            return self.remove_by_address.format(id=shlex.quote(id))
+        return self.remove_by_id.format(id=shlex.quote(id))
 
     def refuses(self, changes: Iterable[Change], members: Membership, *, stops: bool = False) -> str:
         """Return why the product would reject one of these sequential changes, or "" if it accepts them all.

@@ -6,20 +6,23 @@ the server is first probed without a token.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, partial
 from typing import Final
 
 from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
 from raftsim.base.errors import Failure
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.finder import Finder, variable
+from raftsim.products.parallel_tasks import ParallelTasks
 from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
 from raftsim.products.servers import Servers
 
-_PROBE_TIMEOUT_S: Final = 5.0  # servers respond to probes even without a leader
+_PROBE_TIMEOUT_S: Final = 3.5  # servers respond to probes even without a leader
+_BETTER_MATCH_S: Final = 0.3
 _GENERAL_ADDRESS: Final = PRODUCTS[RAFTSIM].address_variable  # read by the general options
 
 
@@ -62,16 +65,31 @@ def identified(servers: Servers, options: GivenOptions) -> Servers:
 
     If no server is reachable, all tokens are removed.
     """
+    matches: list[Servers] = []
+
+    def probe(owner: str, client: Client, clients: Sequence[Client]) -> None:
+        try:
+            product = _probe(client.without_nomad({}).within(_PROBE_TIMEOUT_S))
+        except ApiError:
+            return
+        if owner in ("", product):
+            others = [other for other in clients if other is not client]
+            matches.append(replace(servers, product=product, clients=[client, *others]))
+
+    def has_certain_match() -> bool:
+        return any(match.product != FALLBACK.key for match in matches)
+
+    _finders()  # import the modules before the threads need them
+    tasks = ParallelTasks()
     for owner, clients in _with_certificates(servers.clients, options):
         for client in clients:
-            try:
-                product = _probe(client.without_nomad({}).within(_PROBE_TIMEOUT_S))
-            except ApiError:
-                continue
-            if owner in ("", product):
-                others = [other for other in clients if other is not client]
-                return _with_token(replace(servers, product=product, clients=[client, *others]), options)
-    return replace(servers, clients=[client.without_nomad({}) for client in servers.clients])
+            tasks.start(client, partial(probe, owner, client, clients))
+    tasks.wait(time.monotonic() + _PROBE_TIMEOUT_S, lambda: bool(matches))
+    # Any web server passes for the fallback product, so give the other addresses a moment to show a better match.
+    tasks.wait(time.monotonic() + (_BETTER_MATCH_S if matches else 0), has_certain_match)
+    if not matches:
+        return replace(servers, clients=[client.without_nomad({}) for client in servers.clients])
+    return _with_token(min(matches, key=lambda match: match.product == FALLBACK.key), options)
 
 
 @cache

@@ -8,11 +8,11 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from raftsim.ops.why.collect_status import look
+from raftsim.ops.why.status_verdict import Verdict
 
 from raftsim.api_client.client import Client
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.ops.why.collect_status import look
-from raftsim.ops.why.status_verdict import Verdict
 from tests.acceptance.load import until_acked, writers
 from tests.agent.processes import raftsim, wait_until
 

@@ -6,13 +6,13 @@ from functools import partial
 from random import Random
 
 import pytest
+from raftsim.ops.why.status_facts import Facts
+from raftsim.ops.why.status_verdict import verdict
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.ops.why import status_reasons
-from raftsim.ops.why.status_facts import Facts
-from raftsim.ops.why.status_verdict import verdict
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored

@@ -1,26 +1,38 @@
-"""`raftsim why`: prints a one-line diagnosis of a cluster with a suggested fix, then explains the cluster's state."""
+"""`raftsim why`: prints a verdict on a running cluster, followed by its problems and how to fix them."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from typing import Final
 
 import click
 
-from raftsim.api_client.client import Client
+from raftsim.api_client.client import Client, reported
+from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
-from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.log_files import reject_log
 from raftsim.cli.arguments.output_options import document_options
-from raftsim.cli.printing.output_format import OutputFormat
+from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import is_terminal, show_hint
-from raftsim.ops.why.diagnose import diagnose
+from raftsim.cli.printing.why_output import format_diagnosis, format_lines
+from raftsim.ops.why.diagnosis import Diagnosis, Health
+from raftsim.ops.why.report import diagnosis_json
+from raftsim.ops.why.subjects import LEADER, describe_server, explain_status, unreachable_error
+from raftsim.ops.why.watch import watch
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.find_cluster import identified
+
+_PROBLEM: Final = "Error reading the status"
+_CHECK_CODES: Final = {Health.HEALTHY: 0, Health.DEGRADED: 1, Health.OUTAGE: 2, Health.UNKNOWN: 3}
 
 
 @command(
     "why",
     ("Check the cluster for problems", "raftsim why"),
+    ("Use it as a health check", "raftsim why -check"),
     ("Find out why there's no leader", "raftsim why leader"),
     ("Find out why recent entries aren't committed", "raftsim why commit"),
     ("Find out why a server can't be elected", "raftsim why n2"),
@@ -28,33 +40,64 @@ from raftsim.ops.why.diagnose import diagnose
     ("Diagnose a Consul cluster", "raftsim why -address=http://10.0.0.1:8500"),
 )
 @click.argument("subject", metavar="[leader|commit|change|autopilot|NODE]", default="")
-@document_options("Output the server, subject, and messages as JSON.")
-@with_client("Error reading the status", several=True)
-def why(clients: Sequence[Client], *, subject: str, form: OutputFormat | None) -> None:
+@option("check", help="Exit with 0 if the cluster is healthy, 1 if degraded, 2 in an outage, and 3 if that's unknown.")
+@document_options("Output the verdict, servers, and findings as JSON.")
+@with_client(_PROBLEM, several=True)
+def why(clients: Sequence[Client], *, subject: str, check: bool, form: OutputFormat | None) -> int:
     """Diagnose a cluster and suggest a fix.
 
-    The first line says what's wrong and which command to run. The details follow.
+    The first line is the verdict. "Healthy" means there's evidence that writes commit and that every member is in
+    contact with the leader. Otherwise, each finding follows with its evidence and repair steps. If the evidence isn't
+    enough, the verdict is "Unknown".
+
+    raftsim queries every address in -address, which can be a comma-separated list, and every other server that it can
+    discover. All requests are read-only. It watches for up to 15 seconds, to let an election finish or a lagging server
+    catch up. For a local cluster, it also checks the processes.
 
     To focus on one subject, pass "leader", "commit" (uncommitted entries), "change" (a pending membership change),
-    "autopilot" (its next actions and what's blocking them), or a server's name, ID, or address. raftsim also queries
-    the leader for details such as missing acknowledgments.
-
-    Without a subject, raftsim watches for up to five seconds to let an election finish or a lagging server catch up. It
-    also queries the other servers. For a local cluster, that includes checking their processes. Otherwise, it queries
-    the members whose RPC ports are reachable from this host, unless they use TLS.
+    "autopilot" (its next actions and what's blocking them), or a server's name, ID, or address.
 
     This command also works with Nomad, Consul, Vault, and etcd clusters, which it finds the same way as 'raftsim twin'.
-    For those products, the subject can be a server. If you pass a comma-separated list of addresses, raftsim compares
-    the leaders they report.
+    For those products, the subject can be a server.
+
+    Without -check, the exit code is 0 whatever the verdict is, or 1 if no server responds.
 
     See 'raftsim guide something-is-wrong' for how to fix each problem.
     """
     reject_log(subject)
-    servers = chosen_cluster(clients)
-    explanation = diagnose(servers, subject, given_options())
-    if form:
-        form.show(explanation)
-    else:
-        print("\n".join(filter(None, [explanation.get("Verdict"), *explanation["Reasons"]])))
-        if not subject and explanation["Reasons"] and is_terminal(sys.stdout):
-            show_hint("'raftsim guide something-is-wrong' has the repairs")
+    if not check:
+        diagnosis = _explain(clients, subject, form)
+        return 1 if diagnosis and not diagnosis.seen_from else 0
+    try:
+        if subject:
+            raise Failure("-check applies to the whole cluster, so it can't be used with a subject")
+        with reported(_PROBLEM):
+            diagnosis = _explain(clients, subject, form)
+    except Failure as failure:  # exit code 1 would mean that the cluster is degraded
+        raise Failure(failure.message, failure.hint, _CHECK_CODES[Health.UNKNOWN]) from failure
+    return _CHECK_CODES[diagnosis.health if diagnosis else Health.UNKNOWN]
+
+
+def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None) -> Diagnosis | None:
+    """Print the explanation, and return the diagnosis if it needed one. Raises ApiError and Failure."""
+    servers, options = chosen_cluster(clients), given_options()
+    if not servers.product and not options.address_flag:
+        servers = identified(servers, options)
+    if subject and servers.product in ("", RAFTSIM):
+        document = explain_status(servers, subject)
+        show_response(document, form, format_lines(document["Reasons"]))
+        return None
+
+    diagnosis = watch(servers)
+    is_local = any(server.process for server in diagnosis.case.cluster.servers)
+    if not diagnosis.seen_from and not form and not is_local:
+        raise unreachable_error(diagnosis.observations)
+    document = diagnosis_json(diagnosis, servers.address, subject)
+    if subject not in ("", LEADER):
+        document["Reasons"] = describe_server(diagnosis, subject)
+        show_response(document, form, format_lines(document["Reasons"]))
+        return diagnosis
+    show_response(document, form, format_diagnosis(diagnosis))
+    if diagnosis.findings and not form and is_terminal(sys.stdout):
+        show_hint("Run 'raftsim guide something-is-wrong' for more about each repair.")
+    return diagnosis

@@ -23,7 +23,7 @@ from raftsim.ops.logs.incidents import (
     leader_of,
 )
 from raftsim.ops.logs.message_table import CAUSE_TABLE, TABLE
-from raftsim.ops.why.headline import Voters, headline, listed
+from raftsim.ops.logs.shared_wording import Voters, listed, quorum_loss
 
 FAULT: Final = "fault"
 UNEXPLAINED: Final = "unexplained"
@@ -299,7 +299,7 @@ class Proofs(Incident):
             }
             if len(unavailable) > (voters.all - voters.needed if voters else len(failures)):
                 how = f" The log of {down_signs[0].server} shows that it was down." if down_signs else ""
-                summary = f"{headline(None, voters)}, by the last logged configuration. " if voters else ""
+                summary = f"{quorum_loss(voters)}, by the last logged configuration. " if voters else ""
                 yield (
                     [*failures[:2], *proof, *down_signs],
                     {"headline": summary, "how": how, **_describe_peers(failures)},

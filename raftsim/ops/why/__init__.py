@@ -1,6 +1,12 @@
-"""`raftsim why`: diagnoses a running cluster. Its first line is a `headline.py`, followed by a verdict.
+"""`raftsim why`: diagnoses a running cluster of any product, in one pipeline.
 
-For raftsim's own servers, `collect_status.py` and `reach_members.py` fetch the statuses, `status_facts.py` derives the
-facts, `status_verdict.py` chooses the verdict, and `status_reasons.py` adds the details. For other products,
-`product_verdict.py` chooses the verdict.
+1. Collect. `watch.py` repeats the observations of `products/survey.py` until the diagnosis is stable, and adds the
+   processes from `local_processes.py`. All later stages are pure functions of the resulting `Survey`.
+2. Group. `grouping.py` separates the clusters, and `roster.py` matches observations to members.
+3. Prove. `leadership.py`, `server_state.py`, and `cluster_state.py` derive only what the evidence shows.
+4. Run every rule in `cluster_rules.py`, `server_rules.py`, and `status_rules.py`. Rules return the data in
+   `findings.py`, with text from `evidence.py` and `repair_steps.py`. `diagnosis.py` combines the results.
+5. Render. `report.py` builds the headline and the JSON document.
+
+`subjects.py` and `status_reasons.py` handle `raftsim why SUBJECT`.
 """

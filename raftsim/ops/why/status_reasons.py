@@ -1,180 +1,195 @@
-"""Explains one server's status in detail: the lines below the verdict, and the output of `raftsim why SUBJECT`.
+"""Explains one raftsim server's status in detail, below the findings and for `raftsim why SUBJECT`.
 
-The functions take a status and return sentences, without I/O. If only the leader has the information, the sentence says
-which server to query.
-
+The functions take a status and return sentences. If only the leader has the information, the sentence says which server
+to query.
 """
 
 from __future__ import annotations
 
-from raftsim.raft.vote_refusals import LOST_DISK
+from typing import Final
+
+from raftsim.raft import vote_refusals
 from raftsim.server.status_types import MemberStatus, PlannedChangeStatus, ServerStatus
+
+_REJECTIONS: Final = {
+    vote_refusals.HEARS_LEADER: "is in contact with a leader",
+    vote_refusals.BOUND_BY_LEASE: "is waiting for a leader's lease to expire",
+    vote_refusals.KNOWS_LATER_TERM: "has a higher term",
+    vote_refusals.HAS_VOTED: "already voted for another server",
+    vote_refusals.LOST_DISK: "lost its data and can't vote",
+}
+_NEEDS_RECOVERY: Final = "no leader can be elected until you recover the cluster with peers.json"
 
 
 def troubles(status: ServerStatus) -> list[str]:
-    """All problems that this server knows of."""
+    """Describe all problems that this server knows of."""
     if status["leader"] is None:
         return leader(status)
     if status["role"] != "leader":
-        return _rejected(status) + _memory(status)
-    sentences = _rejected(status)
-    sentences += [] if status["why"]["uncommitted"] is None else commit(status)
+        return _rejected_connections(status) + _empty_disk(status)
+    sentences = _rejected_connections(status)
+    if status["why"]["uncommitted"] is not None:
+        sentences += commit(status)
     if status["why"]["change_waits"] is not None:
         sentences += change(status)
-    wanted = {server["id"] for server in _servers(status) if server["voter"] or server["returning"]}
-    return sentences + [
-        sentence for id in sorted(wanted & status["why"]["cannot_lead"].keys()) for sentence in _of(status, id)
-    ]
+    should_vote = {server["id"] for server in _servers(status) if server["voter"] or server["returning"]}
+    for id in sorted(should_vote & status["why"]["cannot_lead"].keys()):
+        sentences += _electability(status, id)
+    return sentences
 
 
 def leader(status: ServerStatus) -> list[str]:
-    """The leader; or that there is none, and the result of this server's last election."""
-    me, term = label(status, status["id"]), status["term"]
+    """Report the leader, or else the result of this server's last election."""
+    own_name, term = label(status, status["id"]), status["term"]
     if status["role"] == "leader":
-        return [f"{me} leads in term {term}."]
+        return [f"{own_name} is the leader in term {term}."]
     if status["leader"] is not None:
-        contact = status["last_contact_s"]
-        heard = "" if contact is None else f", and {me} heard from it {contact:.1f} s ago"
-        return [f"{label(status, status['leader'])} leads in term {term}{heard}."]
+        contact_s = status["last_contact_s"]
+        contact = "" if contact_s is None else f" {own_name} last heard from it {contact_s:.1f} s ago."
+        return [f"{label(status, status['leader'])} is the leader in term {term}.{contact}"]
     if not _servers(status):
-        waits_for = status["why"].get("waits_for") or "it waits until it is joined ('raftsim server join')"
-        return [f"{me} belongs to no cluster yet: {waits_for}."]
-    return [f"{me} knows of no leader in term {term}.", *_rejected(status), *(_memory(status) or _standing(status))]
+        reason = status["why"].get("waits_for") or "it's waiting for 'raftsim server join'"
+        return [f"{own_name} doesn't belong to a cluster yet: {reason}."]
+    details = _empty_disk(status) or _last_election(status)
+    return [f"{own_name} has no leader in term {term}.", *_rejected_connections(status), *details]
 
 
 def commit(status: ServerStatus) -> list[str]:
-    """The uncommitted entries, and the voters without durable copies."""
+    """Report the uncommitted entries, and the voters that lack a durable copy."""
     if status["role"] != "leader":
-        return [_ask_the_leader(status, "which acknowledgements are missing")]
-    waits = status["why"]["uncommitted"]
-    if waits is None:
-        return [f"Nothing waits: every entry up to {status['commit_index']} is committed."]
-    first, last = waits["first"], waits["last"]
-    entries = f"Entry {first} is" if first == last else f"Entries {first} to {last} are"
-    if not waits["missing"]:
-        return [f"{entries} not committed yet, and every voter has a copy of entry {first}."]
-    return [
-        f"{entries} not committed yet: no durable copy of entry {first} is known on {_all(status, waits['missing'])}."
-    ]
+        return [_refer_to_leader(status, "which acknowledgments are missing")]
+    uncommitted = status["why"]["uncommitted"]
+    if uncommitted is None:
+        return [f"All entries up to {status['commit_index']} are committed."]
+    first, last = uncommitted["first"], uncommitted["last"]
+    entries = f"Entry {first} isn't" if first == last else f"Entries {first} to {last} aren't"
+    if not uncommitted["missing"]:
+        return [f"{entries} committed yet, but every voter has a copy of entry {first}."]
+    missing = _labels(status, uncommitted["missing"])
+    return [f"{entries} committed yet. Entry {first} hasn't been acknowledged by {missing}."]
 
 
 def change(status: ServerStatus) -> list[str]:
-    """Why a membership change waits."""
+    """Report what's blocking membership changes."""
     if status["role"] != "leader":
-        return [_ask_the_leader(status, "why a membership change waits")]
+        return [_refer_to_leader(status, "what's blocking membership changes")]
     reason = status["why"]["change_waits"]
     if reason is None:
-        return ["No membership change has to wait."]
-    return [f"A membership change has to wait: {reason}."]
+        return ["Nothing is blocking membership changes."]
+    return [f"Membership changes are blocked: {reason}."]
 
 
 def autopilot(status: ServerStatus) -> list[str]:
-    """The health of the servers, the changes that the autopilot intends, and the reasons why they wait."""
-    seen = status["autopilot"]
-    if seen is None:
-        return [_ask_the_leader(status, "what the autopilot would do")]
-    if not seen["servers"]:
-        return [f"{label(status, status['id'])} has just begun to lead: its autopilot has not looked yet."]
-    sick = [server for server in seen["servers"] if not server["healthy"]]
-    lines = [f"{label(status, server['id'])} is not healthy: {server['trouble']}." for server in sick]
-    if not sick:
-        lines = [f"All {len(seen['servers'])} servers are healthy; the cluster can lose {seen['failure_tolerance']}."]
-    lines += [_wish(status, wish) for wish in seen["wishes"]]
-    if seen["wishes"] and not seen["acts"]:
-        lines.append("It does nothing by itself: this server was started without it.")
-    return lines
+    """Report the servers' health, autopilot's planned changes, and what's delaying them."""
+    report = status["autopilot"]
+    if report is None:
+        return [_refer_to_leader(status, "what autopilot plans to do")]
+    if not report["servers"]:
+        return [f"{label(status, status['id'])} was just elected, so autopilot hasn't checked the servers yet."]
+    unhealthy = [server for server in report["servers"] if not server["healthy"]]
+    sentences = [f"{label(status, server['id'])} is unhealthy: {server['trouble']}." for server in unhealthy]
+    if not unhealthy:
+        sentences = [
+            f"All {len(report['servers'])} servers are healthy. Failure tolerance: {report['failure_tolerance']}."
+        ]
+    sentences += [_planned_change(status, planned) for planned in report["wishes"]]
+    if report["wishes"] and not report["acts"]:
+        sentences.append("Autopilot is disabled on this server, so it won't make these changes.")
+    return sentences
 
 
 def node(status: ServerStatus, name: str) -> list[str] | None:
-    """Whether the server with this name, id or address could be elected, and why not; None if it is no member.
+    """Report whether the server with this name, ID, or address can be elected. Return None if there's no such member.
 
-    The name may lack its region if it is still unique.
+    The region can be omitted if the name is unique without it.
     """
     exact = [server["id"] for server in _servers(status) if name in (server["id"], server["address"], server["name"])]
     short = [server["id"] for server in _servers(status) if (server["name"] or "").rpartition(".")[0] == name]
     ids = exact or short
-    return _rejected(status, *ids) + _of(status, ids[0]) if len(ids) == 1 else None
+    return _rejected_connections(status, *ids) + _electability(status, ids[0]) if len(ids) == 1 else None
 
 
 def label(status: ServerStatus, id: str) -> str:
-    """The name of this server or of a member; else its address; else its id."""
-    return next((one["name"] or one["address"] for one in (status, *_servers(status)) if one["id"] == id), id)
+    """Return a server's name, falling back on its address and then its ID."""
+    servers = (status, *_servers(status))
+    return next((server["name"] or server["address"] for server in servers if server["id"] == id), id)
 
 
-def _rejected(status: ServerStatus, *ids: str) -> list[str]:
-    """Why this server has no connection with these members, by default with any."""
-    rejected = status["why"].get("rejected", {})  # earlier releases do not tell it
-    me = label(status, status["id"])
+def _rejected_connections(status: ServerStatus, *ids: str) -> list[str]:
+    """Report why this server rejects connections with these members, or with any member if `ids` is empty."""
+    rejected = status["why"].get("rejected", {})  # earlier releases don't report this
+    own_name = label(status, status["id"])
     return [
-        f"{me} reports about {label(status, id)}: {rejected[id]}." for id in sorted({*(ids or rejected)} & {*rejected})
+        f"{own_name} rejects connections with {label(status, id)}: {reason}."
+        for id, reason in sorted(rejected.items())
+        if not ids or id in ids
     ]
 
 
-def _of(status: ServerStatus, id: str) -> list[str]:
+def _electability(status: ServerStatus, id: str) -> list[str]:
     if id == status["leader"]:
         return leader(status)
     if status["role"] != "leader":
         if id == status["id"] and status["leader"] is None:
             return leader(status)
         if id == status["id"] and status["why"]["memory"] is not None:
-            return _memory(status)
-        return [_ask_the_leader(status, f"whether {label(status, id)} could be elected")]
+            return _empty_disk(status)
+        return [_refer_to_leader(status, f"whether {label(status, id)} can be elected")]
     reason = status["why"]["cannot_lead"].get(id)
     if reason is None:
-        return [f"{label(status, id)} could be elected."]
-    return [f"{label(status, id)} could not be elected: {reason}."]
+        return [f"{label(status, id)} can be elected."]
+    return [f"{label(status, id)} can't be elected: {reason}."]
 
 
-def _wish(status: ServerStatus, wish: PlannedChangeStatus) -> str:
-    does = "give a vote to" if wish["does"] == "promote" else "remove"
-    held = f", but not now: {wish['held_back']}" if wish["held_back"] else ""
-    return f"The autopilot would {does} {label(status, wish['id'])}{held}."
+def _planned_change(status: ServerStatus, planned: PlannedChangeStatus) -> str:
+    delay = f", but not yet: {planned['held_back']}" if planned["held_back"] else ""
+    return f"Autopilot plans to {planned['does']} {label(status, planned['id'])}{delay}."
 
 
-def _memory(status: ServerStatus) -> list[str]:
-    """Why this server has no vote, although the first configuration has it as a voter."""
+def _empty_disk(status: ServerStatus) -> list[str]:
+    """Report why this server can't vote, even though it's a voter in the initial configuration."""
     memory = status["why"]["memory"]
     if memory is None:
         return []
-    me = label(status, status["id"])
-    known = memory["lost_since_met_by"]
-    if known:
-        lost = f"{me} has lost its data: {_all(status, known)} had begun before it, so it may have voted and"
-        back = "It gets its vote back when a leader has brought it up to date."
-        stuck = "If a majority has lost its data, no leader can be elected, and an operator must decide (peers.json)."
-        return [f"{lost} acknowledged what it does not know any more.", f"{back} {stuck}"]
-    others = _all(status, memory["not_met"])
-    return [f"{me} has an empty disk and waits to meet {others}: the first servers of a cluster begin together."]
+    own_name = label(status, status["id"])
+    if memory["lost_since_met_by"]:
+        witnesses = _labels(status, memory["lost_since_met_by"])
+        return [
+            f"{own_name} has lost its data since it first contacted {witnesses}, including its votes and log.",
+            "It can vote again once a leader brings it up to date.",
+            f"If a majority of the voters lost their data, {_NEEDS_RECOVERY}.",
+        ]
+    missing = _labels(status, memory["not_met"])
+    return [f"{own_name} has an empty disk and is waiting for {missing}, because all initial servers start together."]
 
 
-def _standing(status: ServerStatus) -> list[str]:
-    """The result of the last election in which this server was a candidate."""
+def _last_election(status: ServerStatus) -> list[str]:
     election = status["why"]["last_election"]
     if election is None:
-        return ["It has not stood for election since it started."]
-    kind = "pre-vote" if election["pre_vote"] else "election"
-    sentences = [f"The last {kind} it stood for was for term {election['term']}."]
+        return ["It hasn't campaigned since it started."]
+    sentences = [f"Its last {'pre-vote' if election['pre_vote'] else 'election'} was for term {election['term']}."]
     if election["granted"]:
-        sentences.append(f"It has the votes of {_all(status, election['granted'])}.")
-    sentences += [f"{label(status, id)} refused: it {reason}." for id, reason in sorted(election["refused"].items())]
+        sentences.append(f"Granted by {_labels(status, election['granted'])}.")
+    for id, reason in sorted(election["refused"].items()):
+        sentences.append(f"Rejected by {label(status, id)}, which {_REJECTIONS.get(reason, reason)}.")
     if election["silent"]:
-        sentences.append(f"No answer came from {_all(status, election['silent'])}.")
+        sentences.append(f"No response from {_labels(status, election['silent'])}.")
     voters = [server for server in _servers(status) if server["voter"]]
-    lost = [id for id, reason in election["refused"].items() if reason == LOST_DISK]
-    if lost and 2 * (len(voters) - len(lost)) <= len(voters):
-        sentences.append("Too few voters have their data to elect a leader, so an operator must decide (peers.json).")
+    wiped = [id for id, reason in election["refused"].items() if reason == vote_refusals.LOST_DISK]
+    if wiped and 2 * (len(voters) - len(wiped)) <= len(voters):
+        sentences.append(f"Too few voters have their data, so {_NEEDS_RECOVERY}.")
     return sentences
 
 
-def _ask_the_leader(status: ServerStatus, what: str) -> str:
+def _refer_to_leader(status: ServerStatus, question: str) -> str:
     if status["leader"] is None:
-        return f"Only a leader knows {what}, and {label(status, status['id'])} knows of none."
-    return f"Only the leader knows {what}: ask {label(status, status['leader'])}."
+        return f"Only the leader knows {question}, and {label(status, status['id'])} has no leader."
+    return f"Only the leader knows {question}. Query {label(status, status['leader'])}."
 
 
 def _servers(status: ServerStatus) -> list[MemberStatus]:
     return status["configuration"]["servers"]
 
 
-def _all(status: ServerStatus, ids: list[str]) -> str:
+def _labels(status: ServerStatus, ids: list[str]) -> str:
     return ", ".join(label(status, id) for id in ids)

@@ -5,6 +5,8 @@ from typing import Final
 TOKEN_HEADER: Final = "X-Vault-Token"
 
 AUTOPILOT_STATE: Final = "/v1/sys/storage/raft/autopilot/state"
+HA_STATUS: Final = "/v1/sys/ha-status"
+HEALTH: Final = "/v1/sys/health"
 INIT: Final = "/v1/sys/init"
 LEADER: Final = "/v1/sys/leader"  # doesn't require a token
 RAFT_CONFIGURATION: Final = "/v1/sys/storage/raft/configuration"

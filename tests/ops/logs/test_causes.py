@@ -5,7 +5,7 @@ import pytest
 
 from raftsim.ops.logs.causes import CAUSES, HARMLESS, UNEXPLAINED, Proofs
 from raftsim.ops.logs.events import read_logs
-from raftsim.ops.why.headline import Voters, headline
+from raftsim.ops.logs.shared_wording import Voters, quorum_loss
 from raftsim.trace.sentences import phrase
 from raftsim.trace.server_names import Names
 from tests.ops.logs.logs import (
@@ -159,7 +159,7 @@ def test_a_shutdown_right_after_the_repair_is_another_incident(name, tmp_path):
 def test_the_same_event_has_the_sentence_of_why_and_of_simulated_runs(tmp_path):
     [cut], [killed] = (explained(tmp_path, recorded(f"vault-{name}")) for name in ("leader-cut-off", "two-killed"))
     assert phrase("cuts", "apart", {"few": ["n1"], "others": ["the majority"]}, Names({})) in cut.says
-    assert killed.says.startswith(headline(None, Voters(1, 3, stopped=False, noun=True)))
+    assert killed.says.startswith(quorum_loss(Voters(1, 3, stopped=False, noun=True)))
 
 
 def test_every_cause_has_one_way_to_be_proven():

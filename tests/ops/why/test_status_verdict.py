@@ -8,12 +8,12 @@ from itertools import permutations
 from typing import Any
 
 import pytest
+from raftsim.ops.why.status_facts import DEAD, MUTE, PAUSED, Facts, LocalProcesses, facts_of_all
+from raftsim.ops.why.status_verdict import Verdict, verdict
 
 from raftsim.agent import process
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.ops.why.status_facts import DEAD, MUTE, PAUSED, Facts, LocalProcesses, facts_of_all
-from raftsim.ops.why.status_verdict import Verdict, verdict
 from raftsim.raft.change_ops import LEARNER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, ContactServers, RemovePeer

@@ -1,13 +1,16 @@
-"""Chooses the headline of `raftsim why`: the state of the cluster in one short sentence.
-
-The web UI has its own version in `web/static/cluster/headline.js`.
-
-"""
+"""Phrases that several diagnoses of `raftsim explain` share."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+SENTENCES: Final = {
+    "no_cluster": "{server} belongs to no cluster",
+    "removed": "{server} is no member of the cluster: it was removed",
+    "deaf": "{peer} does not hear the leader, but {server} {hears} it",
+    "lacks": "{server} {has} entries that {peer} lacks",
+}
 
 
 class Voters(NamedTuple):
@@ -36,18 +39,8 @@ class Voters(NamedTuple):
         return f"{self.answering} of {self.all}{noun} {verb}"
 
 
-def headline(leader: str | None, voters: Voters, deposed: tuple[str, int] | None = None) -> str:
-    """`leader`: the name of the newest leader, if it answers.
-
-    `deposed`: name and term of an earlier leader that is cut off and still believes that it leads.
-    """
-    if voters.answering < voters.needed:
-        lead = f"{leader} leads without a majority" if leader else "No leader"
-        return f"{lead}: {voters}, {voters.needed} needed"
-    if deposed is not None:
-        name, term = deposed
-        return f"Two leaders: {name} (term {term}) is cut off and does not know it"
-    return f"{leader} leads, {voters}" if leader else f"No leader yet, {voters}"
+def quorum_loss(voters: Voters) -> str:
+    return f"No leader: {voters}, {voters.needed} needed"
 
 
 def listed(names: Sequence[str], last: str = "and") -> str:

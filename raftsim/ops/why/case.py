@@ -1,0 +1,39 @@
+"""Defines `Case`, the input of every rule: one cluster's proven state, with its product's commands."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from raftsim.ops.why.cluster_state import ClusterState
+from raftsim.ops.why.names import listed
+from raftsim.ops.why.roster import Server
+from raftsim.products.facts import Product
+from raftsim.products.observer import Repairs
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Case:
+    cluster: ClusterState
+    product: Product
+    repairs: Repairs
+    display_names: dict[str, str]  # by server key
+
+    def name(self, server: Server) -> str:
+        return self.display_names[server.key]
+
+    def names(self, servers: Sequence[Server], conjunction: str = "and") -> str:
+        return listed(sorted(map(self.name, servers)), conjunction)
+
+    def find(self, key: str) -> Server | None:
+        """Return the server with this ID or Raft address."""
+        return next((server for server in self.cluster.servers if server.is_called(key)), None)
+
+    def name_of(self, key: str) -> str:
+        """Return the name of the server with this ID or Raft address, or else `key` itself."""
+        server = self.find(key)
+        return self.name(server) if server else key
+
+
+def keys_of(servers: Sequence[Server]) -> tuple[str, ...]:
+    return tuple(server.key for server in servers)

@@ -1,0 +1,137 @@
+"""The rules about a cluster as a whole, and about this machine's access to it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from shlex import quote
+
+from raftsim.ops.why import repair_steps
+from raftsim.ops.why.case import Case, keys_of
+from raftsim.ops.why.evidence import own_view
+from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
+from raftsim.ops.why.server_state import CANNOT_VOTE, State
+from raftsim.products.observation import Reach, Source
+
+
+def cluster_findings(case: Case) -> Iterator[Finding]:
+    for rule in (_no_quorum, _no_leader, _unreachable_leader, _alarms, _missing_permission, _tls_failures):
+        yield from rule(case)
+
+
+def _no_quorum(case: Case) -> Iterator[Finding]:
+    cluster = case.cluster
+    if not cluster.lost_quorum:
+        return
+    unavailable = cluster.in_state(CANNOT_VOTE, cluster.voters)
+    available = len(cluster.voters) - len(unavailable)
+    missing = cluster.quorum - available
+    if missing == 1:
+        needed = case.names(unavailable, "or")
+    else:
+        needed = case.names(unavailable) if missing == len(unavailable) else f"{missing} of {case.names(unavailable)}"
+    steps = [Step(f"To restore quorum, bring back {needed}")]
+    intact = cluster.in_state([State.PAUSED, State.SEALED], unavailable)
+    if len(intact) < missing:
+        steps.append(repair_steps.recover_quorum(case))
+    yield Finding(
+        cause=Cause.NO_QUORUM,
+        servers=keys_of(unavailable),
+        summary=f"Writes are failing without {case.names(unavailable)}.",
+        evidence=(f"At most {available} of the {len(cluster.voters)} voters can vote, and {cluster.quorum} must.",),
+        confidence=Confidence.PROVEN,
+        steps=tuple(steps),
+    )
+
+
+def _no_leader(case: Case) -> Iterator[Finding]:
+    """Report running servers that have no leader. They aren't listed as affected, because they may be healthy."""
+    cluster = case.cluster
+    views = {
+        case.name(server): server.response
+        for server in cluster.in_state([State.LEADERLESS])
+        if server.response and server.response.leader is not None
+    }
+    if not views or cluster.lost_quorum or (cluster.claim and cluster.has_quorum is None):
+        return
+    is_proven = cluster.has_quorum is False
+    summary = "No leader has been elected." if is_proven else "No leader was found, but one may exist out of reach."
+    retry = Step("An election may be in progress, so check again with the addresses of all servers")
+    yield Finding(
+        cause=Cause.NO_LEADER,
+        summary=summary,
+        evidence=tuple(f"{name} reports {own_view(own, case)}." for name, own in sorted(views.items())),
+        confidence=Confidence.PROVEN if is_proven else Confidence.SYMPTOM,
+        steps=(retry, repair_steps.check_network("the servers", case), repair_steps.inspect(case)),
+    )
+
+
+def _unreachable_leader(case: Case) -> Iterator[Finding]:
+    leader = case.cluster.leader
+    if leader and case.cluster.leader_unreachable:
+        name = case.name(leader)
+        yield Finding(
+            cause=Cause.NETWORK,
+            servers=(leader.key,),
+            summary=f"{name} has a quorum, but the other servers can't forward requests to it.",
+            evidence=("The other servers have its latest entries, but their heartbeats to it are failing.",),
+            confidence=Confidence.LIKELY,
+            steps=(Step(f"Check that {leader.member.address} accepts connections from the other servers"),),
+        )
+
+
+def _alarms(case: Case) -> Iterator[Finding]:
+    repairs = case.repairs
+    for name in sorted({alarm.name for alarm in case.cluster.alarms}):
+        alarms = [alarm for alarm in case.cluster.alarms if alarm.name == name]
+        is_quota = alarms[0].out_of_space
+        steps = [Step("List the alarms", repairs.list_alarms)]
+        if is_quota:
+            condition = "no client needs old revisions"
+            steps = [Step("Compact the history", repairs.compact, destructive=True, condition=condition)]
+            steps += (Step(text, repair_steps.with_addresses(command, case)) for text, command in repairs.free_space)
+        reason = "The database has exceeded its quota" if is_quota else "An alarm is active"
+        yield Finding(
+            cause=Cause.QUOTA if is_quota else Cause.ALARM,
+            servers=tuple(sorted({alarm.raised_by for alarm in alarms})),
+            summary=f"{reason} ({name}), so the cluster rejects writes.",
+            evidence=tuple(f"{case.name_of(alarm.raised_by)} raised the alarm {name}." for alarm in alarms),
+            confidence=Confidence.PROVEN,
+            steps=tuple(steps),
+        )
+
+
+def _missing_permission(case: Case) -> Iterator[Finding]:
+    """Report rejected requests if they're the reason that the voters or the leader are unknown."""
+    cluster = case.cluster
+    denied = [observation for observation in cluster.observations if observation.denied]
+    if denied and not (cluster.voters and any(seen.leader is not None for seen in cluster.observations)):
+        yield Finding(
+            cause=Cause.PERMISSION,
+            summary="The state of the members can't be read with these credentials.",
+            evidence=tuple(f"{observation.address} responded with {observation.denied}." for observation in denied),
+            confidence=Confidence.PROVEN,
+            steps=(Step(f"{case.repairs.permissions}, or pass -token"),),
+        )
+
+
+def _tls_failures(case: Case) -> Iterator[Finding]:
+    for observation in case.cluster.observations:
+        if observation.reach is Reach.TLS and observation.source is Source.GIVEN:
+            yield Finding(
+                cause=Cause.TLS,
+                summary=f"The TLS connection to {observation.address} failed.",
+                evidence=tuple(filter(None, (observation.error, observation.hint))),
+                confidence=Confidence.PROVEN,
+                steps=(Step("Check the address's scheme, the CA certificate, and the client certificate"),),
+            )
+
+
+def membership_advice(case: Case) -> Iterator[Step]:
+    """Suggest improvements to a membership that works as it is."""
+    cluster = case.cluster
+    for server in cluster.in_state([State.FOLLOWER]):
+        if server.member.voter is False and case.product.promote_by_id:
+            command = case.product.promote_by_id.format(id=quote(server.member.id))
+            yield Step(f"{case.name(server)} is a non-voter. To promote it, run", command)
+    if len(cluster.voters) == len(cluster.members) == 2 and cluster.is_fully_verified:
+        yield Step("To tolerate a failure, add a third voter, or restart the one that autopilot removed")

@@ -1,0 +1,171 @@
+"""Proves what it can about one cluster: its leader, whether writes commit, and how many failures it tolerates."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from raftsim.ops.why.leadership import Claim, best_configuration, find_claim
+from raftsim.ops.why.roster import Server, build_roster
+from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, Context, State, follower_report, state_of
+from raftsim.products.observation import Alarm, Observation, Reach, Survey
+
+_REPLICATING: Final = (*WORKING, State.LAGGING)
+_NEEDS_LEADER: Final = (State.LEADER, State.FOLLOWER, State.LAGGING, State.STALLED, State.DISCONNECTED)
+_SEEN_FROM_OUTSIDE: Final = (State.DOWN, State.PAUSED, State.UNREACHABLE, State.DISCONNECTED)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterState:
+    observations: Sequence[Observation]
+    servers: Sequence[Server]
+    states: dict[str, State]  # by server key
+    claim: Claim | None
+    has_quorum: bool | None  # whether a leader has a quorum, or None if neither is proven
+    leader_unreachable: bool = False  # the leader has a quorum, but its followers can't connect to it
+
+    def state(self, server: Server) -> State:
+        return self.states[server.key]
+
+    def in_state(self, states: Collection[State], servers: Sequence[Server] | None = None) -> list[Server]:
+        return [server for server in (self.servers if servers is None else servers) if self.state(server) in states]
+
+    @property
+    def members(self) -> list[Server]:
+        return [server for server in self.servers if server.listed]
+
+    @property
+    def voters(self) -> list[Server]:
+        """The voters, or [] if they aren't known."""
+        return _voters(self.servers)
+
+    @property
+    def quorum(self) -> int:
+        return len(self.voters) // 2 + 1
+
+    @property
+    def lost_quorum(self) -> bool:
+        """Whether too few voters are able to vote, as opposed to failing to elect a leader."""
+        available = len(self.voters) - len(self.in_state(CANNOT_VOTE, self.voters))
+        return self.has_quorum is False and bool(self.voters) and available < self.quorum
+
+    @property
+    def leader(self) -> Server | None:
+        return next(iter(self.in_state([State.LEADER])), None)
+
+    @property
+    def alarms(self) -> list[Alarm]:
+        return list(dict.fromkeys(alarm for observation in self.observations for alarm in observation.alarms))
+
+    @property
+    def writable(self) -> bool | None:
+        return False if self.alarms else self.has_quorum
+
+    @property
+    def tolerance(self) -> int | None:
+        """How many more voters can fail, or None unless writes commit and the state of every voter is known."""
+        if not self.writable or not self.voters or self.in_state([State.UNKNOWN], self.voters):
+            return None
+        return max(0, len(self.in_state(WORKING, self.voters)) - self.quorum)
+
+    @property
+    def is_fully_verified(self) -> bool:
+        """Whether there's positive evidence that writes commit and that every member works."""
+        return bool(self.writable and self.voters) and self.in_state(WORKING, self.members) == self.members
+
+
+def prove(
+    survey: Survey, observations: Sequence[Observation], others: Sequence[Observation], silence_s: float
+) -> ClusterState:
+    """Derive the state of the cluster that `observations` belong to. `others` belong to other clusters."""
+    claim = find_claim(survey, observations)
+    configuration = best_configuration(claim, observations)
+    servers = build_roster(survey, observations, others, configuration)
+    context = _context(servers, claim, silence_s)
+    states = {server.key: state_of(server, context) for server in servers}
+    voters = _voters(servers)
+    has_quorum = _has_quorum(servers, states, claim)
+
+    leader_unreachable = False
+    if claim and has_quorum:
+        # More voters look broken than a quorum allows, so the evidence against them is about the path to them.
+        doubtful = [server for server in voters if _is_doubtful(server, states[server.key], claim)]
+        possible = [server for server in voters if states[server.key] in (*_REPLICATING, State.UNKNOWN)]
+        if voters and 2 * len(possible) <= len(voters):
+            running = [server for server in doubtful if server.response]
+            leader_unreachable = bool(running)
+            states |= {server.key: State.UNKNOWN for server in running or doubtful}
+        if len(claim.history) == 1 < len(survey.rounds):  # just elected, so followers may not have noticed yet
+            states |= {key: State.UNKNOWN for key, state in states.items() if state is State.DISCONNECTED}
+    else:  # without a proven leader, a lack of contact with it isn't a server's fault
+        for server in servers:
+            if states[server.key] in _NEEDS_LEADER:
+                is_running = server.response or server.port is Reach.OK or states[server.key] is State.LEADER
+                states[server.key] = State.LEADERLESS if is_running else State.UNKNOWN
+    return ClusterState(
+        observations=observations,
+        servers=servers,
+        states=states,
+        claim=claim,
+        has_quorum=has_quorum,
+        leader_unreachable=leader_unreachable,
+    )
+
+
+def _voters(servers: Sequence[Server]) -> list[Server]:
+    members = [server for server in servers if server.listed]
+    if any(server.member.voter is None for server in members):
+        return []
+    return [server for server in members if server.member.voter]
+
+
+def _context(servers: Sequence[Server], claim: Claim | None, silence_s: float) -> Context:
+    leader_keys = claim.keys if claim else frozenset()
+    leader_port = next((server.port for server in servers if server.member.address in leader_keys), None)
+    trusts_ports = leader_port is not Reach.REFUSED and any(server.port is Reach.OK for server in servers)
+    return Context(
+        claim=claim,
+        silence_s=silence_s,
+        knows_members=any(server.listed and server.member.id for server in servers),
+        trusts_ports=trusts_ports,
+        trusts_timeouts=leader_port is Reach.OK,
+    )
+
+
+def _has_quorum(servers: Sequence[Server], states: dict[str, State], claim: Claim | None) -> bool | None:
+    voters = _voters(servers)
+    if claim:
+        replicating = [server for server in voters if states[server.key] in _REPLICATING]
+        if claim.read_confirmed or 2 * len(replicating) > len(voters) or claim.outlasted_lease:
+            return True
+    # If it's unknown which members vote, then every member must be ruled out.
+    candidates = voters or [server for server in servers if server.listed]
+    possible = [server for server in candidates if _may_have_leader(server, servers, states)]
+    if voters:
+        return False if 2 * len(possible) <= len(voters) else None
+    return False if candidates and not possible else None
+
+
+def _may_have_leader(server: Server, servers: Sequence[Server], states: dict[str, State]) -> bool:
+    """Return False if this server can't currently be part of any leader's quorum."""
+    if states[server.key] in CANNOT_VOTE:
+        return False
+    own = server.response
+    if own is None or own.leader is None or own.is_leader:
+        return True
+    named = next((other for other in servers if other.is_called(own.leader)), None)
+    if named is None:
+        return own.leader != ""
+    has_stepped_down = named.response is not None and not named.response.is_leader
+    return not has_stepped_down and states[named.key] not in CANNOT_VOTE
+
+
+def _is_doubtful(server: Server, state: State, claim: Claim) -> bool:
+    """Return whether the evidence against a server could be caused by a path that Raft doesn't use."""
+    if state not in _SEEN_FROM_OUTSIDE or server.process:
+        return False
+    own = server.response
+    if own is None:
+        return follower_report(server, claim) is None
+    return own.heartbeat_s is not None and (own.commit_index or 0) >= claim.expected_index

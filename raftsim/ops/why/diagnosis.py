@@ -1,0 +1,154 @@
+"""Turns a survey into a diagnosis by running every rule on every cluster. No rule can suppress another one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Final
+
+from raftsim.ops.why.case import Case
+from raftsim.ops.why.cluster_rules import cluster_findings, membership_advice
+from raftsim.ops.why.cluster_state import prove
+from raftsim.ops.why.findings import Cause, Confidence, Finding, Step, gravest_first
+from raftsim.ops.why.grouping import Group, group_by_cluster
+from raftsim.ops.why.names import display_names, listed
+from raftsim.ops.why.roster import Server
+from raftsim.ops.why.server_rules import server_findings
+from raftsim.ops.why.server_state import WORKING, State
+from raftsim.ops.why.status_rules import commit_is_stuck, promotion_advice, status_findings
+from raftsim.products.facts import release
+from raftsim.products.observation import Observation, Source, Survey
+from raftsim.products.observer import observer_of
+from raftsim.products.registry import PRODUCTS
+
+ACCESS_PROBLEMS: Final = (Cause.PERMISSION, Cause.TLS)  # these are about this machine, not about the cluster
+
+
+class Health(StrEnum):
+    HEALTHY = "healthy"
+    DEGRADED = "degraded"
+    OUTAGE = "outage"
+    UNKNOWN = "unknown"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Diagnosis:
+    """`case` is the main cluster, which `writable` and `tolerance` describe."""
+
+    case: Case
+    other_cases: tuple[Case, ...]
+    observations: tuple[Observation, ...]
+    writable: bool | None
+    findings: tuple[Finding, ...]
+    advice: tuple[Step, ...]  # optional improvements, which don't affect the health
+
+    @property
+    def health(self) -> Health:
+        if self.writable is False:
+            return Health.OUTAGE
+        if self.writable and any(finding.cause not in ACCESS_PROBLEMS for finding in self.findings):
+            return Health.DEGRADED
+        if self.writable and not self.findings and self.case.cluster.is_fully_verified:
+            return Health.HEALTHY
+        return Health.UNKNOWN
+
+    @property
+    def tolerance(self) -> int | None:
+        return self.case.cluster.tolerance if self.writable else None
+
+    @property
+    def seen_from(self) -> list[str]:
+        return [observation.address for observation in self.observations if observation.responded]
+
+
+def diagnose(survey: Survey) -> Diagnosis:
+    """Diagnose the state in the survey's last round. Raises KeyError or TypeError for a malformed raftsim status."""
+    observations = survey.rounds[-1].observations
+    main_group, *other_groups = group_by_cluster(observations)
+    case = _case(survey, main_group)
+    replacements = [server.foreign for server in case.cluster.in_state([State.FOREIGN])]
+    other_cases = tuple(
+        _case(survey, group)
+        for group in other_groups
+        if any(observation.source is Source.GIVEN or observation in replacements for observation in group)
+    )
+    findings = [*_several_clusters(case, other_cases), *_findings(case)]
+    for other in other_cases:
+        findings += (finding for finding in _findings(other) if _still_applies(finding, other, case))
+    return Diagnosis(
+        case=case,
+        other_cases=other_cases,
+        observations=observations,
+        writable=_writable(case, other_cases),
+        findings=gravest_first(findings),
+        advice=(*promotion_advice(case), *membership_advice(case)),
+    )
+
+
+def _case(survey: Survey, group: Group) -> Case:
+    observer = observer_of(survey.product)
+    everything = survey.rounds[-1].observations
+    own = [observation for observation in everything if observation in group]
+    others = [observation for observation in everything if observation not in group]
+    cluster = prove(survey, own, others, observer.silence_s)
+    oldest_version = min((seen.version for seen in own if seen.version), key=release, default="")
+    return Case(
+        cluster=cluster,
+        product=PRODUCTS[survey.product].at(oldest_version),
+        repairs=observer.repairs,
+        display_names=display_names(cluster.servers),
+    )
+
+
+def _findings(case: Case) -> list[Finding]:
+    return [*status_findings(case), *cluster_findings(case), *server_findings(case)]
+
+
+def _still_applies(finding: Finding, other: Case, main: Case) -> bool:
+    """Return False if a finding in another cluster only says that it lacks the main cluster's servers or token."""
+    working = main.cluster.in_state(WORKING)
+    addresses = {server.member.address for server in working}
+    affected = [server for server in other.cluster.servers if server.key in finding.servers]
+    return finding.cause is not Cause.PERMISSION and not any(server.member.address in addresses for server in affected)
+
+
+def _writable(case: Case, other_cases: Sequence[Case]) -> bool | None:
+    cluster = case.cluster
+    if cluster.writable and commit_is_stuck(case):
+        return False
+    # If most given addresses aren't in this cluster, it may not be the one that the user means.
+    given = [seen for other in other_cases for seen in other.cluster.observations if seen.source is Source.GIVEN]
+    strangers = len(given) + sum(not server.listed and not server.response for server in cluster.servers)
+    size = len(cluster.members) or sum(server.response is not None for server in cluster.servers)
+    return None if cluster.writable and strangers > size else cluster.writable
+
+
+def _several_clusters(main: Case, other_cases: Sequence[Case]) -> Iterator[Finding]:
+    if not other_cases:
+        return
+    seats = {server.foreign.address: server for server in main.cluster.servers if server.foreign}
+    outsiders: list[Server] = []
+    evidence = []
+    for case in (main, *other_cases):
+        responding = [server for server in case.cluster.servers if server.response]
+        leader = f" led by {case.name(case.cluster.leader)}" if case.cluster.leader else ""
+        addresses = [observation.address for observation in case.cluster.observations if observation.responded]
+        evidence.append(f"{'One' if case is main else 'Another'} cluster{leader} responds at {listed(addresses)}.")
+        if case is not main:
+            outsiders += (seats.get(server.api_address, server) for server in responding)
+    yield Finding(
+        cause=Cause.SEVERAL_CLUSTERS,
+        servers=tuple(server.key for server in outsiders),
+        summary=f"These servers form {len(other_cases) + 1} different clusters, whose data can diverge.",
+        evidence=tuple(evidence),
+        confidence=Confidence.PROVEN,
+        steps=(
+            Step("Check that all addresses are meant to be in one cluster, and send clients to only one of them"),
+            Step(
+                "Stop the other clusters' servers, move their data aside, and join them as new members",
+                destructive=True,
+                condition="you've decided which cluster to keep and saved any data that you need from the others",
+            ),
+        ),
+    )

@@ -1,0 +1,72 @@
+"""Describes what was observed about a server, one fact per sentence."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from raftsim.ops.why.case import Case
+from raftsim.ops.why.roster import Server
+from raftsim.ops.why.server_state import follower_report
+from raftsim.products.observation import Observation, Reach, Source
+
+_FAILURES: Final = {
+    Reach.REFUSED: "refuses connections",
+    Reach.SILENT: "accepts connections but doesn't respond",
+    Reach.UNREACHABLE: "isn't reachable from this machine",
+    Reach.TLS: "fails the TLS handshake",
+    Reach.INVALID: "sends invalid responses",
+}
+
+
+def evidence_about(server: Server, case: Case) -> tuple[str, ...]:
+    return tuple(_sentences(server, case))
+
+
+def own_view(own: Observation, case: Case) -> str:
+    """Describe which leader a server reports, such as `no leader in term 3`."""
+    term = f" in term {own.term}" if own.term else ""
+    if own.is_leader:
+        return f"itself as the leader{term}"
+    return f"{case.name_of(own.leader)} as the leader{term}" if own.leader else f"no leader{term}"
+
+
+def _sentences(server: Server, case: Case) -> Iterator[str]:
+    api, claim = server.observation, case.cluster.claim
+    if server.process and (server.process.paused or not server.process.running):
+        yield f"Its process {'is paused' if server.process.paused else 'has exited'}."
+        return
+    if server.foreign:
+        yield f"The server at {server.foreign.address} reports a different cluster."
+    elif api and api.responded:
+        yield from _own_account(api, case)
+    elif api and (api.source is not Source.GUESSED or api.reach is server.port):
+        yield f"{api.error}." if api.reach is Reach.INVALID else f"Its API at {api.address} {_FAILURES[api.reach]}."
+    if server.port in _FAILURES and not (api and api.sealed):
+        yield f"Its Raft port at {server.member.address} {_FAILURES[server.port]}."
+    elif server.port is Reach.OK and not server.response:
+        yield f"Its Raft port at {server.member.address} responds to this machine."
+    report = follower_report(server, claim)
+    if report and report.contact_s is None:
+        yield "The leader has no response from it."
+    elif report and report.contact_s is not None and report.contact_s >= 1:
+        yield f"The leader reports its last contact as {report.contact_s:.1f} s ago."
+
+
+def _own_account(own: Observation, case: Case) -> Iterator[str]:
+    if own.removed:
+        yield f"{own.address} reports that it was removed from the cluster."
+    elif not own.initialized:
+        yield f"{own.address} reports that it has no cluster."
+    elif own.sealed:
+        yield f"{own.address} reports that it's sealed."
+    elif own.leader is not None:
+        yield f"{own.address} reports {own_view(own, case)}."
+    contact_s = own.leader_contact_s or own.heartbeat_s
+    if contact_s and contact_s >= 1:
+        yield f"Its last contact with a leader was {contact_s:.1f} s ago."
+    if own.read_confirmed is False:
+        yield "A linearizable read through it failed."
+    claim = case.cluster.claim
+    if claim and claim.earlier and own.commit_index is not None and own.commit_index < claim.expected_index:
+        yield f"Its commit index is {own.commit_index}, but the leader had already reached {claim.expected_index}."

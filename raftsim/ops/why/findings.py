@@ -1,0 +1,92 @@
+"""Findings: problems with a cluster as data, with their evidence and repair steps. This module imports no rules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Any
+
+
+class Cause(StrEnum):
+    """The class of a finding, gravest first. The values are public."""
+
+    SEVERAL_CLUSTERS = "several-clusters"
+    NO_QUORUM = "no-quorum"
+    QUOTA = "quota"
+    ALARM = "alarm"
+    FOREIGN = "foreign"
+    DATA = "data"
+    DISK = "disk"
+    SEALED = "sealed"
+    UNINITIALIZED = "uninitialized"
+    DOWN = "down"
+    PAUSED = "paused"
+    ADDRESS = "address"
+    NETWORK = "network"
+    UNREACHABLE = "unreachable"
+    NO_LEADER = "no-leader"
+    NOT_A_MEMBER = "not-a-member"
+    LAGGING = "lagging"
+    PERMISSION = "permission"
+    TLS = "tls"
+
+
+class Confidence(StrEnum):
+    PROVEN = "proven"
+    LIKELY = "likely"
+    SYMPTOM = "symptom"  # the effect is certain, but its cause isn't
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One repair step. `description` is an imperative without a period, and `command` is a shell line or "".
+
+    A destructive step removes a server or discards data. It must have a `condition`, which completes "Only if ...".
+    """
+
+    description: str
+    command: str = ""
+    destructive: bool = False
+    condition: str = ""
+
+    def __post_init__(self) -> None:
+        if self.destructive and not self.condition:
+            raise ValueError(f"a destructive step needs a condition: {self.description}")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Finding:
+    """`servers` has the real IDs of the affected servers, or their addresses where no ID is known."""
+
+    cause: Cause
+    servers: tuple[str, ...] = ()
+    summary: str
+    evidence: tuple[str, ...] = ()
+    confidence: Confidence
+    steps: tuple[Step, ...] = ()
+
+
+def gravest_first(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Sort findings by their cause, and drop duplicates."""
+    order = list(Cause)
+    return tuple(sorted(dict.fromkeys(findings), key=lambda finding: order.index(finding.cause)))
+
+
+def finding_json(finding: Finding) -> dict[str, Any]:
+    return {
+        "Class": finding.cause.value,
+        "Servers": list(finding.servers),
+        "Summary": finding.summary,
+        "Evidence": list(finding.evidence),
+        "Confidence": finding.confidence.value,
+        "Steps": [
+            {
+                "Description": step.description,
+                "Command": step.command,
+                "Destructive": step.destructive,
+                "Condition": step.condition,
+            }
+            for step in finding.steps
+        ],
+    }

@@ -1,0 +1,123 @@
+"""Finds the server that claims to lead a cluster, and what it reported over the rounds of a survey."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from raftsim.products.observation import LeaderReport, Member, Observation, Survey
+
+LEASE_S: Final = 5.0  # a leader that loses its quorum steps down within this time, even with the slowest settings
+LAG_S: Final = 1.0  # it's normal for replication to take less time than this
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Claim:
+    """Firsthand evidence that a server acted as the leader. It may still have lost its quorum without noticing."""
+
+    keys: frozenset[str]  # the leader's ID and Raft address, as far as they're known
+    history: tuple[tuple[Observation, ...], ...]  # the evidence in each round since it has led, oldest first
+
+    @property
+    def current(self) -> tuple[Observation, ...]:
+        return self.history[-1]
+
+    @property
+    def term(self) -> int | None:
+        return max(filter(None, map(_term, self.current)), default=None)
+
+    @property
+    def read_confirmed(self) -> bool:
+        return any(observation.read_confirmed for observation in self.current)
+
+    @property
+    def outlasted_lease(self) -> bool:
+        """Whether it has led for so long that it must have had a quorum during the survey."""
+        return _time(self.current) - _time(self.history[0]) >= LEASE_S
+
+    @property
+    def reports(self) -> list[tuple[float, LeaderReport]]:
+        """The time and the most detailed report of each round that has one."""
+        reports = []
+        for observations in self.history:
+            candidates = [(seen.at_s, seen.report) for seen in observations if seen.report]
+            if candidates:
+                reports.append(max(candidates, key=lambda candidate: (len(candidate[1].followers), candidate[0])))
+        return reports
+
+    @property
+    def report(self) -> LeaderReport | None:
+        """The report from the last round."""
+        return self.reports[-1][1] if any(observation.report for observation in self.current) else None
+
+    @property
+    def earlier(self) -> tuple[Observation, ...]:
+        """The evidence from the latest round that's at least LAG_S old, or () if there's no such round."""
+        old_rounds = [seen for seen in self.history if _time(self.current) - _time(seen) >= LAG_S]
+        return old_rounds[-1] if old_rounds else ()
+
+    @property
+    def expected_index(self) -> int:
+        """The log index that a follower must have to be considered caught up."""
+        return max(map(_commit_index, self.earlier or self.history[0]))
+
+
+def find_claim(survey: Survey, observations: Sequence[Observation]) -> Claim | None:
+    """Return the newest claim among `observations`, which are from the last round."""
+    claimants = [observation for observation in observations if _leader_keys(observation)]
+    if not claimants:
+        return None
+    newest = max(claimants, key=lambda seen: (_term(seen) or 0, bool(seen.report), _commit_index(seen)))
+    keys = _leader_keys(newest)
+    addresses = {observation.address for observation in observations}
+    term = _term(newest)
+    history: list[tuple[Observation, ...]] = []
+    for past_round in reversed(survey.rounds):
+        evidence = tuple(
+            seen
+            for seen in past_round.observations
+            if seen.address in addresses and _leader_keys(seen) & keys and _term(seen) in (term, None)
+        )
+        if not evidence:
+            break
+        history.insert(0, evidence)
+    return Claim(keys=frozenset(keys), history=tuple(history))
+
+
+def best_configuration(claim: Claim | None, observations: Sequence[Observation]) -> tuple[Member, ...]:
+    """Return the leader's configuration, or else that of the server with the most recent log."""
+    from_leader = claim.current if claim else ()
+
+    def rank(observation: Observation) -> tuple[bool, bool, bool, int]:
+        has_votes = all(member.voter is not None for member in observation.known_members)
+        is_from_leader = observation in from_leader
+        return has_votes, is_from_leader, is_from_leader and observation.is_leader, observation.commit_index or 0
+
+    candidates = [observation for observation in observations if observation.known_members]
+    return max(candidates, key=rank).known_members if candidates else ()
+
+
+def _leader_keys(observation: Observation) -> set[str]:
+    """Return the identifiers of the leader that this observation has firsthand evidence of."""
+    keys = set()
+    if observation.report:
+        leader = observation.report.leader
+        keys = {leader, *(member.address for member in observation.report.members if member.id == leader)}
+    elif observation.is_leader:
+        keys = {observation.id, observation.raft_address, observation.leader or ""}
+    elif observation.read_confirmed:
+        keys = {observation.leader or ""}
+    return keys - {""}
+
+
+def _term(observation: Observation) -> int | None:
+    return (observation.report and observation.report.term) or observation.term
+
+
+def _commit_index(observation: Observation) -> int:
+    return (observation.report and observation.report.commit_index) or observation.commit_index or 0
+
+
+def _time(observations: Sequence[Observation]) -> float:
+    return min(observation.at_s for observation in observations)

@@ -1,0 +1,89 @@
+"""Builds repair steps. Commands identify servers by their real IDs, and every value is quoted for the shell."""
+
+from __future__ import annotations
+
+from shlex import quote
+
+from raftsim.ops.why.case import Case
+from raftsim.ops.why.findings import Step
+from raftsim.ops.why.roster import Server
+from raftsim.products.observation import LocalProcess
+
+
+def start(server: Server, case: Case) -> Step:
+    if server.process:
+        return Step(f"Start {case.name(server)}", _node_command("restart", server.process))
+    return Step(f"Check {case.name(server)}'s log for why it exited, then start it with its existing data")
+
+
+def resume(server: Server, case: Case) -> Step:
+    if server.process:
+        return Step(f"Resume {case.name(server)}", _node_command("resume", server.process))
+    return Step(f"Resume or restart {case.name(server)}'s process")
+
+
+def check_network(between: str, case: Case) -> Step:
+    """Return the step that restores the links between servers. `between` lists their names."""
+    process = next((server.process for server in case.cluster.servers if server.process), None)
+    if process:
+        return Step(f"Heal the network between {between}", f"raftsim cluster heal{_cluster_flag(process)}")
+    return Step(f"Check the network and firewalls between {between}, in both directions")
+
+
+def inspect(case: Case) -> Step:
+    """Return a step that shows the servers' states, and works without a quorum."""
+    command = with_addresses(case.repairs.inspect, case) or case.product.status_command
+    return Step("Check the state of the servers", command)
+
+
+def with_addresses(template: str, case: Case) -> str:
+    """Fill in the API addresses of the servers that responded."""
+    addresses = [server.api_address for server in case.cluster.servers if server.response]
+    return template.format(addresses=quote(",".join(addresses)))
+
+
+def remove_if_lost(server: Server, case: Case) -> tuple[Step, ...]:
+    """Return the step that removes a member, or no step if that's impossible now."""
+    member = server.member
+    if not (server.listed and member.id and case.cluster.has_quorum):
+        return ()
+    name = case.name(server)
+    command = case.product.remove(member.id, member.address)
+    return (Step(f"Remove {name}", command, destructive=True, condition=f"{name} is permanently lost"),)
+
+
+def join(server: Server, case: Case) -> Step:
+    leader = case.cluster.leader
+    leader_address = quote(leader.api_address) if leader and leader.api_address else "LEADER_ADDRESS"
+    command = case.repairs.join.format(address=quote(server.api_address), leader=leader_address)
+    return Step(f"Join {case.name(server)} to the cluster", command)
+
+
+def rejoin_empty(server: Server, case: Case) -> tuple[Step, ...]:
+    """Return the steps that make a server start over as a new member."""
+    name = case.name(server)
+    reset = Step(
+        f"Stop {name}, move its data directory aside, and start it without bootstrapping a cluster",
+        destructive=True,
+        condition=f"{name} should be in this cluster and you don't need its current data",
+    )
+    return reset, join(server, case)
+
+
+def unseal(server: Server, case: Case) -> Step:
+    return Step(f"Unseal {case.name(server)}", case.repairs.unseal.format(address=quote(server.api_address)))
+
+
+def recover_quorum(case: Case) -> Step:
+    condition = "their disks are lost"
+    if not case.repairs.recovery_guide:
+        return Step(f"Rebuild the cluster: {case.product.restore}", destructive=True, condition=condition)
+    return Step("Follow the recovery guide", case.repairs.recovery_guide, destructive=True, condition=condition)
+
+
+def _node_command(verb: str, process: LocalProcess) -> str:
+    return f"raftsim cluster node {verb} {quote(process.name)}{_cluster_flag(process)}"
+
+
+def _cluster_flag(process: LocalProcess) -> str:
+    return f" -name={quote(process.cluster)}" if process.cluster else ""

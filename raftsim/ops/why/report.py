@@ -1,0 +1,118 @@
+"""Renders a diagnosis as a headline and as the document that `raftsim why -json` prints."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from raftsim.ops.why import status_reasons
+from raftsim.ops.why.case import Case
+from raftsim.ops.why.diagnosis import Diagnosis, Health
+from raftsim.ops.why.findings import Step, finding_json
+from raftsim.ops.why.names import listed
+from raftsim.ops.why.roster import Server
+from raftsim.ops.why.server_state import WORKING, State
+from raftsim.ops.why.status_rules import commit_is_stuck, statuses
+from raftsim.products.observation import Reach
+from raftsim.server.status_types import ServerStatus
+
+_WRITABLE: Final = {True: "yes", False: "no", None: "unknown"}
+_RUNNING: Final = (*WORKING, State.LEADERLESS, State.LAGGING, State.STALLED)
+
+
+def headline(diagnosis: Diagnosis) -> str:
+    """Return the status line: the state, the numbers, and then the consequence."""
+    case, health = diagnosis.case, diagnosis.health
+    cluster = case.cluster
+    leader = f"leader {case.name(cluster.leader)}" if cluster.leader else ""
+    if health is Health.UNKNOWN:
+        vantage = f"as seen from {listed(diagnosis.seen_from)}" if diagnosis.seen_from else "no server responded"
+        details = [leader, "writes commit"] if diagnosis.writable else []
+        return f"Unknown, {vantage}" + (f": {', '.join(filter(None, details))}" if details else "")
+    if health is Health.OUTAGE and cluster.lost_quorum:
+        return f"No leader: quorum lost ({_count(case)}, {cluster.quorum} required)"
+    if health is Health.OUTAGE and not cluster.has_quorum:
+        return f"No leader: {_count(case) or 'no member has one'}, but writes are failing"
+    consequence = "writes are failing" if health is Health.OUTAGE else _consequence(diagnosis.tolerance)
+    return f"{health.capitalize()}: {', '.join(filter(None, (leader, _count(case), consequence)))}"
+
+
+def reporting_status(diagnosis: Diagnosis) -> ServerStatus | None:
+    """Return the raftsim status that `reasons` describes: the leader's, or else that of the first given server."""
+    return next(iter(statuses(diagnosis.case)), None)
+
+
+def reasons(diagnosis: Diagnosis) -> list[str]:
+    """Return the details that a raftsim server reports about the cluster's problems."""
+    status = reporting_status(diagnosis)
+    if status is None or diagnosis.health is Health.HEALTHY:
+        return []
+    if not commit_is_stuck(diagnosis.case):  # a busy leader always has entries in flight
+        status = {**status, "why": {**status["why"], "uncommitted": None}}
+    return status_reasons.troubles(status)
+
+
+def remarks(diagnosis: Diagnosis) -> list[Step]:
+    """Return what couldn't be verified, followed by optional advice."""
+    case = diagnosis.case
+    unverified = case.cluster.in_state([State.UNKNOWN], case.cluster.members)
+    if not unverified:
+        return list(diagnosis.advice)
+    gap = Step(f"The state of {case.names(unverified)} couldn't be verified. Pass every server's address to -address")
+    return [gap, *diagnosis.advice]
+
+
+def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str, Any]:
+    """Return the JSON document. `address` is what the user specified."""
+    status, leader = reporting_status(diagnosis), diagnosis.case.cluster.leader
+    summaries = [finding.summary for finding in diagnosis.findings]
+    remark_lines = [f"{step.description}{f': {step.command}' if step.command else '.'}" for step in remarks(diagnosis)]
+    servers = [_server_json(server, diagnosis.case.cluster.state(server)) for server in diagnosis.case.cluster.servers]
+    known_addresses = {server["APIAddress"] for server in servers}
+    for other in diagnosis.other_cases:
+        outsiders = [server for server in other.cluster.servers if server.api_address not in known_addresses]
+        servers += (_server_json(server, State.FOREIGN) | {"Voter": None} for server in outsiders if server.response)
+    return {
+        "Server": status_reasons.label(status, status["id"]) if status else address,
+        "Subject": subject,
+        "Verdict": " ".join([f"{headline(diagnosis)}.", *summaries]),
+        "Reasons": reasons(diagnosis) + remark_lines,
+        "Health": diagnosis.health.value,
+        "Writable": _WRITABLE[diagnosis.writable],
+        "Leader": (leader.member.id or None) if leader and diagnosis.writable is not None else None,
+        "Tolerance": diagnosis.tolerance,
+        "SeenFrom": diagnosis.seen_from,
+        "Servers": servers,
+        "Findings": [finding_json(finding) for finding in diagnosis.findings],
+    }
+
+
+def _server_json(server: Server, state: State) -> dict[str, Any]:
+    member = server.member
+    return {
+        "ID": member.id or None,
+        "Name": member.name or None,
+        "Address": member.address or None,
+        "APIAddress": server.api_address or None,
+        "Voter": member.voter,
+        "State": state.value,
+    }
+
+
+def _count(case: Case) -> str:
+    """Return a phrase such as `2/3 servers up`. It only says "up" if the others are known to be down."""
+    cluster = case.cluster
+    if not cluster.voters:
+        return ""
+    unverified = cluster.in_state([State.UNKNOWN], cluster.voters)
+    running = len(cluster.in_state(_RUNNING, cluster.voters)) + sum(server.port is Reach.OK for server in unverified)
+    down = len(cluster.in_state([State.DOWN], cluster.voters))
+    noun = "servers" if len(cluster.voters) == len(cluster.members) else "voters"
+    return f"{running}/{len(cluster.voters)} {noun} {'up' if running + down == len(cluster.voters) else 'reachable'}"
+
+
+def _consequence(tolerance: int | None) -> str:
+    if tolerance is None:
+        return "fault tolerance unknown"
+    if tolerance == 0:
+        return "no fault tolerance"
+    return f"tolerates {tolerance} failure{'s' if tolerance > 1 else ''}"

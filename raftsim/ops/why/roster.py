@@ -1,0 +1,150 @@
+"""Matches the observations of one cluster to its members, so that each server has all of its evidence in one place."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from raftsim.products.observation import LocalProcess, Member, Observation, Reach, Source, Survey, host_in
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Server:
+    """A member of the cluster, or another server that was observed."""
+
+    member: Member
+    listed: bool  # it's in the configuration
+    observation: Observation | None = None  # from its API address, whether or not it responded
+    foreign: Observation | None = None  # from a server of another cluster that has this server's address
+    port: Reach | None = None  # the state of its Raft port
+    process: LocalProcess | None = None
+
+    @property
+    def key(self) -> str:
+        """Its real ID, or else the address at which it was observed."""
+        return self.member.id or self.api_address or self.member.address
+
+    @property
+    def response(self) -> Observation | None:
+        return self.observation if self.observation and self.observation.responded else None
+
+    @property
+    def api_address(self) -> str:
+        observation = self.observation or self.foreign
+        if observation and (observation.responded or observation.source is not Source.GUESSED):
+            return observation.address
+        return self.member.api_address
+
+    def is_called(self, key: str | None) -> bool:
+        """Return whether `key` is this server's ID or Raft address."""
+        return bool(key) and key in (self.member.id, self.member.address)
+
+
+def build_roster(
+    survey: Survey, own: Sequence[Observation], others: Sequence[Observation], configuration: Sequence[Member]
+) -> list[Server]:
+    """Return the members, followed by the other servers in `own`. `others` are the observations of other clusters."""
+    members = [_with_details(member, own) for member in configuration]
+    observed: dict[Member, Observation] = {}
+    outsiders: dict[str, Observation] = {}
+    for observation in sorted(own, key=_preference):
+        if observation.responded and not observation.is_server:
+            continue
+        observation = _with_raft_address(observation, own)
+        member = _match(observation, members)
+        if member and member not in observed:
+            observed[member] = observation
+        elif observation.responded:
+            if not member:
+                outsiders.setdefault(observation.id or observation.raft_address or observation.address, observation)
+        elif observation.source is Source.GIVEN or (not members and observation.source is Source.LISTED):
+            outsiders.setdefault(observation.raft_address or observation.address, observation)
+    foreign = {_match(observation, members): observation for observation in others}
+    servers = [
+        Server(member=member, listed=True, observation=observed.get(member), foreign=foreign.get(member))
+        for member in members
+    ]
+    servers += [Server(member=_identity(seen, own), listed=False, observation=seen) for seen in outsiders.values()]
+    ports = survey.rounds[-1].ports
+    return [
+        replace(server, port=ports.get(server.member.address), process=_process_of(server, survey.processes))
+        for server in servers
+    ]
+
+
+def _preference(observation: Observation) -> tuple[bool, bool, bool]:
+    """Sort the best observation of a server first."""
+    return not observation.responded, not observation.id, observation.source is not Source.GIVEN
+
+
+def _match(observation: Observation, members: Sequence[Member]) -> Member | None:
+    """Find the member that was observed, by the most reliable identifier that matches exactly one."""
+    address = observation.address.rstrip("/")
+    tests: list[Callable[[Member], bool]] = [
+        lambda member: member.id == observation.id != "",
+        lambda member: member.address == observation.raft_address != "",
+    ]
+    if not observation.raft_address:
+        tests.append(lambda member: member.api_address.rstrip("/") == address)
+        tests.append(lambda member: host_in(member.address) == host_in(address) and _may_be(member, observation))
+    for test in tests:
+        matches = [member for member in members if test(member)]
+        if len(matches) == 1:
+            return matches[0]
+    return None
+
+
+def _may_be(member: Member, observation: Observation) -> bool:
+    """Return False if the IDs or the listed API address show that this is another server on the member's host."""
+    if member.id and observation.id:
+        return False
+    return host_in(member.api_address) != host_in(observation.address)
+
+
+def _descriptions(observations: Sequence[Observation]) -> list[Member]:
+    """Return every description of a server in these observations."""
+    members = []
+    for observation in observations:
+        members.append(Member(id=observation.id, address=observation.raft_address, name=observation.name))
+        members += observation.known_members
+        members += (neighbor.member for neighbor in observation.neighbors)
+    return members
+
+
+def _with_details(member: Member, observations: Sequence[Observation]) -> Member:
+    """Fill in a missing name or API address from what the other servers reported."""
+    same = [
+        other
+        for other in _descriptions(observations)
+        if (other.id == member.id if other.id and member.id else other.address == member.address != "")
+    ]
+    return replace(
+        member,
+        name=member.name or next((other.name for other in same if other.name), ""),
+        api_address=member.api_address or next((other.api_address for other in same if other.api_address), ""),
+    )
+
+
+def _with_raft_address(observation: Observation, observations: Sequence[Observation]) -> Observation:
+    """Identify an anonymous observation, if another server reports which Raft address goes with its API address."""
+    if observation.raft_address or observation.id:
+        return observation
+    addresses = {
+        member.address
+        for member in _descriptions(observations)
+        if member.api_address.rstrip("/") == observation.address.rstrip("/")
+    }
+    return replace(observation, raft_address=addresses.pop()) if len(addresses) == 1 else observation
+
+
+def _identity(observation: Observation, observations: Sequence[Observation]) -> Member:
+    raft_address = observation.raft_address or (observation.is_leader and observation.leader) or ""
+    member = Member(id=observation.id, address=raft_address, name=observation.name, api_address=observation.address)
+    return _with_details(member, observations)
+
+
+def _process_of(server: Server, processes: Sequence[LocalProcess]) -> LocalProcess | None:
+    for process in processes:
+        if process.id == server.member.id or (not server.member.id and process.api_address == server.api_address):
+            return process
+    return None

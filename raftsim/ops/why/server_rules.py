@@ -1,0 +1,175 @@
+"""The rules about individual servers. Every state that shows a problem has exactly one rule."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from shlex import quote
+from typing import Final, NamedTuple
+
+from raftsim.ops.why import repair_steps, status_rules
+from raftsim.ops.why.case import Case
+from raftsim.ops.why.evidence import evidence_about
+from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
+from raftsim.ops.why.roster import Server
+from raftsim.ops.why.server_state import State
+from raftsim.products.observation import Reach, Source
+
+
+class _Problem(NamedTuple):
+    cause: Cause
+    confidence: Confidence
+    predicate: str  # follows the server's name in the summary
+    steps: tuple[Step, ...]
+
+
+def server_findings(case: Case) -> Iterator[Finding]:
+    for server in case.cluster.servers:
+        rule = _RULES.get(case.cluster.state(server), _other_problem)
+        problem = rule(server, case)
+        if problem:
+            yield Finding(
+                cause=problem.cause,
+                servers=(server.key,),
+                summary=f"{case.name(server)} {problem.predicate}.",
+                evidence=evidence_about(server, case),
+                confidence=problem.confidence,
+                steps=problem.steps,
+            )
+
+
+def _down(server: Server, case: Case) -> _Problem:
+    process = server.process
+    predicate = f"stopped: {process.stop_reason}" if process and process.stop_reason else "is down"
+    steps = (repair_steps.start(server, case), *repair_steps.remove_if_lost(server, case))
+    confidence = Confidence.PROVEN if process else Confidence.LIKELY
+    return _Problem(Cause.DOWN, confidence, predicate + _membership_remark(server, case), steps)
+
+
+def _paused(server: Server, case: Case) -> _Problem:
+    steps = (repair_steps.resume(server, case),)
+    if server.process:
+        return _Problem(Cause.PAUSED, Confidence.PROVEN, "is paused", steps)
+    return _Problem(Cause.PAUSED, Confidence.LIKELY, f"is paused or hung{_membership_remark(server, case)}", steps)
+
+
+def _unreachable(server: Server, case: Case) -> _Problem:
+    check = Step(f"Check that {case.name(server)} is running and that its network works")
+    steps = (check, *repair_steps.remove_if_lost(server, case))
+    predicate = f"isn't responding{_membership_remark(server, case)}"
+    return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, predicate, steps)
+
+
+def _membership_remark(server: Server, case: Case) -> str:
+    if not server.listed:
+        return ", and its address doesn't match any member" if case.cluster.members else ""
+    if case.product.unnamed_until_started and not server.member.name:
+        return ". It was added but never started"
+    return ". It's a non-voter" if server.member.voter is False else ""
+
+
+def _disconnected(server: Server, case: Case) -> _Problem:
+    leader = case.cluster.leader
+    between = f"{case.name(server)} and {case.name(leader) if leader else 'the leader'}"
+    predicate = "is running but isn't in contact with the leader"
+    if not server.listed and case.cluster.members:
+        predicate += ", and is no longer a member"
+    confidence = Confidence.LIKELY if server.response else Confidence.SYMPTOM
+    return _Problem(Cause.NETWORK, confidence, predicate, (repair_steps.check_network(between, case),))
+
+
+def _stalled(server: Server, case: Case) -> _Problem:
+    predicate = "is running but hasn't responded to the leader for more than a second. Its disk or network may be stuck"
+    return _Problem(Cause.DISK, Confidence.SYMPTOM, predicate, (_show_details(server, case),))
+
+
+def _lagging(server: Server, case: Case) -> _Problem:
+    predicate = "is more than a second behind the leader"
+    return _Problem(Cause.LAGGING, Confidence.SYMPTOM, predicate, (_show_details(server, case),))
+
+
+def _show_details(server: Server, case: Case) -> Step:
+    description = f"Check {case.name(server)}'s disk and network"
+    has_details = any(observation.status for observation in case.cluster.observations)
+    return Step(description, f"raftsim why {quote(server.key)}" if has_details else "")
+
+
+def _moved(server: Server, case: Case) -> _Problem:
+    name, own = case.name(server), server.response
+    if server.listed:
+        predicate = f"is running, but not at its configured Raft address {server.member.address}"
+    else:
+        predicate = f"uses the Raft address {server.member.address}, which isn't in the configuration"
+    steps = [Step(f"Move {name} back to its old address, or update its address in the cluster")]
+    contact = next((other for other in case.cluster.servers if other.response and other is not server), None)
+    if own and own.status and contact and contact.response:
+        command = f"raftsim server join -address={quote(own.address)} {quote(contact.response.raft_address)}"
+        steps = [Step(f"Tell {name} where to find {case.name(contact)}", command)]
+    confidence = Confidence.PROVEN if own and own.raft_address else Confidence.LIKELY
+    return _Problem(Cause.ADDRESS, confidence, predicate, tuple(steps))
+
+
+def _not_a_member(server: Server, case: Case) -> _Problem:
+    own = server.response
+    if own and own.status:
+        steps: tuple[Step, ...] = (status_rules.add_peer_step(server, own.status, case),)
+    elif case.product.readds_running_servers:
+        steps = (Step(f"Wait a minute for the leader to add {case.name(server)} again, or stop it if it should leave"),)
+    else:
+        steps = repair_steps.rejoin_empty(server, case)
+    return _Problem(Cause.NOT_A_MEMBER, Confidence.PROVEN, "is running but isn't a member of the cluster", steps)
+
+
+def _wiped(server: Server, case: Case) -> _Problem:
+    wait = Step(f"Wait a minute for the leader to add {case.name(server)} under its new ID")
+    steps = (wait, *repair_steps.remove_if_lost(server, case))
+    return _Problem(Cause.DATA, Confidence.LIKELY, "has a new ID, so it has probably lost its data", steps)
+
+
+def _uninitialized(server: Server, case: Case) -> _Problem:
+    own = server.response
+    predicate, step = "doesn't belong to a cluster yet", repair_steps.join(server, case)
+    if own and own.status:
+        reason, step = status_rules.reason_for_waiting(own.status)
+        predicate += f": {reason}" if reason else ""
+    elif server.listed:
+        predicate = "is a member, but is running without its data"
+    return _Problem(Cause.UNINITIALIZED, Confidence.PROVEN, predicate, (step,))
+
+
+def _sealed(server: Server, case: Case) -> _Problem:
+    return _Problem(Cause.SEALED, Confidence.PROVEN, "is sealed", (repair_steps.unseal(server, case),))
+
+
+def _foreign(server: Server, case: Case) -> _Problem:
+    steps = (*repair_steps.remove_if_lost(server, case), *repair_steps.rejoin_empty(server, case))
+    predicate = "is listed as a member, but the server at its address belongs to a different cluster"
+    return _Problem(Cause.FOREIGN, Confidence.PROVEN, predicate, steps)
+
+
+def _other_problem(server: Server, case: Case) -> _Problem | None:
+    """Report what's wrong with a server whose state alone doesn't show a problem."""
+    api, cluster = server.observation, case.cluster
+    if api and api.source is Source.GIVEN and not api.responded and api.reach is not Reach.TLS:
+        step = Step(f"Check the address and {case.name(server)}'s API listener")
+        return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"isn't responding at {api.address}", (step,))
+    other_ports_respond = any(other.port is Reach.OK for other in cluster.servers)
+    if server.response and server.port is Reach.UNREACHABLE and other_ports_respond and not cluster.has_quorum:
+        step = repair_steps.check_network(f"{case.name(server)} and the other servers", case)
+        return _Problem(Cause.NETWORK, Confidence.SYMPTOM, "is running, but its Raft port isn't reachable", (step,))
+    return None
+
+
+_RULES: Final[dict[State, Callable[[Server, Case], _Problem | None]]] = {
+    State.DOWN: _down,
+    State.PAUSED: _paused,
+    State.UNREACHABLE: _unreachable,
+    State.DISCONNECTED: _disconnected,
+    State.STALLED: _stalled,
+    State.LAGGING: _lagging,
+    State.MOVED: _moved,
+    State.NOT_A_MEMBER: _not_a_member,
+    State.WIPED: _wiped,
+    State.UNINITIALIZED: _uninitialized,
+    State.SEALED: _sealed,
+    State.FOREIGN: _foreign,
+}

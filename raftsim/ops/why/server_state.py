@@ -1,0 +1,203 @@
+"""Determines the state of each server from its evidence.
+
+A follower counts only if it has been in contact with the leader since the survey started. An open port or an old report
+isn't enough. A server's own account takes precedence over autopilot's, which can lag in both directions.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Final
+
+from raftsim.ops.why.leadership import Claim
+from raftsim.ops.why.roster import Server
+from raftsim.products.observation import FollowerReport, Observation, Reach, Source
+
+
+class State(StrEnum):
+    """The values are public."""
+
+    LEADER = "leader"
+    FOLLOWER = "follower"  # in contact with the leader, and caught up
+    UNKNOWN = "unknown"
+    LEADERLESS = "leaderless"  # running, in a cluster without a proven leader
+    LAGGING = "lagging"
+    STALLED = "stalled"  # connected to the leader, but not acknowledging entries
+    DISCONNECTED = "disconnected"  # running, but not in contact with the leader
+    MOVED = "moved"
+    NOT_A_MEMBER = "not-a-member"
+    WIPED = "wiped"
+    UNINITIALIZED = "uninitialized"
+    SEALED = "sealed"
+    FOREIGN = "foreign"
+    PAUSED = "paused"
+    DOWN = "down"
+    UNREACHABLE = "unreachable"
+
+
+WORKING: Final = (State.LEADER, State.FOLLOWER)
+CANNOT_VOTE: Final = (State.DOWN, State.PAUSED, State.SEALED, State.UNINITIALIZED, State.FOREIGN, State.NOT_A_MEMBER)
+_STATE_BY_REACH: Final = {Reach.REFUSED: State.DOWN, Reach.SILENT: State.PAUSED}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Context:
+    """What's known about the cluster as a whole."""
+
+    claim: Claim | None
+    silence_s: float  # a working follower is never out of contact for this long
+    knows_members: bool
+    trusts_ports: bool  # this machine reaches Raft ports, so a refusal doesn't come from a firewall
+    trusts_timeouts: bool  # it also reaches the leader's port, so a timeout is specific to one server
+
+
+def state_of(server: Server, context: Context) -> State:
+    if server.response:
+        return _state_of_responding(server, server.response, context)
+    if server.listed:
+        return _state_of_silent_member(server, context)
+    reach = server.observation.reach if server.observation else Reach.UNREACHABLE
+    return State.UNKNOWN if reach is Reach.TLS else _STATE_BY_REACH.get(reach, State.UNREACHABLE)
+
+
+def follower_report(server: Server, claim: Claim | None) -> FollowerReport | None:
+    """Return the leader's current report on this server."""
+    followers = claim.report.followers if claim and claim.report else ()
+    return next((follower for follower in followers if follower.id == server.member.id), None)
+
+
+def _state_of_responding(server: Server, own: Observation, context: Context) -> State:
+    member, claim = server.member, context.claim
+    if own.removed:
+        return State.NOT_A_MEMBER
+    if own.id and member.id and own.id != member.id:
+        return State.WIPED
+    if not own.initialized:
+        return State.UNINITIALIZED
+    if own.sealed:
+        return State.SEALED
+    if claim and claim.keys & {member.id, member.address}:
+        return State.LEADER
+    if not server.listed and context.knows_members and (own.id or own.raft_address):
+        return _state_of_outsider(own, claim)
+    state = _replication_state(server, own, claim, context) if claim else State.LEADERLESS
+    advertises_other_address = own.raft_address not in ("", member.address) and server.port is not Reach.OK
+    left_its_address = context.trusts_ports and server.port is Reach.REFUSED
+    if state is not State.FOLLOWER and server.listed and (advertises_other_address or left_its_address):
+        return State.MOVED
+    return state
+
+
+def _state_of_outsider(own: Observation, claim: Claim | None) -> State:
+    """Return the state of a running server that the configuration doesn't list."""
+    if not own.id:
+        return State.MOVED  # the leader accepts its heartbeats, so it's a member under another address
+    if claim is None:
+        lists_itself = any(member.id == own.id for member in own.members)
+        return State.LEADERLESS if lists_itself else State.NOT_A_MEMBER
+    lost_the_leader = any(not peer.alive and peer.member.address in claim.keys for peer in own.neighbors)
+    return State.DISCONNECTED if lost_the_leader else State.NOT_A_MEMBER
+
+
+def _replication_state(server: Server, own: Observation, claim: Claim, context: Context) -> State:
+    """Return the state of a running server in a cluster that has a leader."""
+    report = follower_report(server, claim)
+    follows_another = own.leader is not None and own.leader not in claim.keys
+    in_other_term = None not in (own.term, claim.term) and own.term != claim.term
+    if follows_another or in_other_term or own.read_confirmed is False:
+        is_stalled = report is not None and report.connected and not _reported_contact(server, claim, context)
+        return State.STALLED if is_stalled and not follows_another else State.DISCONNECTED
+
+    in_contact = _is_recent(own.leader_contact_s, own.at_s, context)
+    has_raft_evidence = own.leader_contact_s is not None or (report is not None and report.index is not None)
+    if own.leader_contact_s is None:
+        in_contact = _is_recent(own.heartbeat_s, own.at_s, context)
+    if own.leader_contact_s is None and own.heartbeat_s is None:
+        in_contact = _reported_contact(server, claim, context)
+    if in_contact is False:
+        return State.STALLED if report and report.connected else State.DISCONNECTED
+    if not has_raft_evidence and context.trusts_timeouts and server.port is Reach.UNREACHABLE:
+        return State.DISCONNECTED
+
+    index = report.index if report and report.index is not None else own.commit_index
+    if index is not None and index < claim.expected_index:
+        if not claim.earlier:
+            return State.UNKNOWN
+        return State.LAGGING if has_raft_evidence else State.DISCONNECTED
+    # An etcd learner can't prove contact. It has no vote, so being caught up is enough.
+    is_quiet_learner = server.member.voter is False and index is not None and own.heartbeat_s is None and not report
+    return State.FOLLOWER if in_contact or is_quiet_learner else State.UNKNOWN
+
+
+def _state_of_silent_member(server: Server, context: Context) -> State:
+    """Return the state of a member whose API didn't respond, or whose API address is unknown."""
+    claim, process = context.claim, server.process
+    if claim and claim.keys & {server.member.id, server.member.address}:
+        return State.LEADER
+    if process and not process.running:
+        return State.DOWN
+    if process and process.paused:
+        return State.PAUSED
+
+    report = follower_report(server, claim)
+    in_contact = _reported_contact(server, claim, context) if claim else None
+    is_firsthand = report is not None and report.index is not None
+    if server.foreign and not (in_contact and is_firsthand):
+        return State.FOREIGN
+    if context.trusts_ports and server.port in _STATE_BY_REACH and not (in_contact and is_firsthand):
+        return _STATE_BY_REACH[server.port]
+    if claim and in_contact:
+        if report and report.index is not None and report.index < claim.expected_index:
+            return State.LAGGING if claim.earlier else State.UNKNOWN
+        return State.FOLLOWER
+
+    api = server.observation if server.observation and server.observation.source is not Source.GUESSED else None
+    if api and api.reach in _STATE_BY_REACH and server.port is not Reach.OK:
+        return _STATE_BY_REACH[api.reach]
+    if in_contact is False:
+        if report and report.connected:
+            return State.STALLED
+        return State.DISCONNECTED if server.port is Reach.OK or process else State.UNREACHABLE
+    if server.port is Reach.OK:
+        return State.UNKNOWN
+    is_cut_off = context.trusts_timeouts and server.port is Reach.UNREACHABLE
+    is_unlisted = not server.member.name and not server.member.api_address and report is None and claim is not None
+    api_failed = api is not None and api.reach is not Reach.TLS
+    return State.UNREACHABLE if is_cut_off or api_failed or (is_unlisted and server.member.id) else State.UNKNOWN
+
+
+def _is_recent(contact_s: float | None, at_s: float, context: Context) -> bool | None:
+    """Return True for contact since the survey started, False after a long silence, and None if it's too early."""
+    if contact_s is None:
+        return None
+    if contact_s > context.silence_s:
+        return False
+    return True if contact_s <= at_s else None
+
+
+def _reported_contact(server: Server, claim: Claim, context: Context) -> bool | None:
+    """Return whether the leader's reports show contact with this server, or None if they don't show either way."""
+    current = follower_report(server, claim)
+    if current is None:
+        return None
+    at_s, report = claim.reports[-1]
+    if current.contact_s is None or current.connected is False:
+        return False
+    if not report.age_s:
+        return _is_recent(current.contact_s, at_s, context)
+    if current.contact_s > context.silence_s:
+        return False
+
+    # Nomad's autopilot repeats a silent server's last response, so only a value that changes shows contact.
+    def contacts(earlier_report: tuple[FollowerReport, ...]) -> dict[str, float | None]:
+        return {follower.id: follower.contact_s for follower in earlier_report}
+
+    now = contacts(report.followers)
+    earlier = [(then_s, contacts(old.followers)) for then_s, old in claim.reports[:-1]]
+    earlier = [(then_s, old) for then_s, old in earlier if current.id in old]
+    recent = [old for then_s, old in earlier if at_s - then_s <= 2 * report.age_s] or [old for _, old in earlier[-1:]]
+    if any(old[current.id] != current.contact_s for old in recent):
+        return True if current.contact_s + report.age_s <= at_s else None
+    others_changed = any(old != now for old in recent)
+    return False if others_changed else None

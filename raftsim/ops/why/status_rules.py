@@ -1,0 +1,210 @@
+"""The rules for the details that only a raftsim status has, such as the reasons why votes were rejected."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from shlex import quote
+from typing import Any, Final, cast
+
+from raftsim.ops.why import repair_steps
+from raftsim.ops.why.case import Case, keys_of
+from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
+from raftsim.ops.why.roster import Server
+from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, State
+from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HEARS_LEADER, LOST_DISK
+from raftsim.server.status_types import ServerStatus
+
+# Servers that don't report `waits_for_join` start `waits_for` with this text. It's frozen, because they're released.
+_OLD_WAITS_FOR_JOIN: Final = "waiting for 'raftsim server join'"
+_CHECK_AGAIN: Final = Step("Fix that, then check again", "raftsim why")
+
+
+def status_findings(case: Case) -> Iterator[Finding]:
+    for rule in (_rejected_connections, _lost_data, _missing_initial_servers, _failed_elections, _stuck_commit):
+        yield from rule(case)
+
+
+def leader_status(case: Case) -> ServerStatus | None:
+    claim = case.cluster.claim
+    return cast("ServerStatus | None", claim.report.status if claim and claim.report else None)
+
+
+def statuses(case: Case) -> list[ServerStatus]:
+    """Return one status for each server, starting with the leader's, and then those from the given addresses."""
+    observed = (cast("ServerStatus | None", observation.status) for observation in case.cluster.observations)
+    by_id: dict[str, ServerStatus] = {}
+    for status in (leader_status(case), *observed):
+        if status:
+            by_id.setdefault(status["id"], status)
+    return list(by_id.values())
+
+
+def commit_is_stuck(case: Case) -> bool:
+    """Return whether an entry that the leader had a second ago is still uncommitted."""
+    claim, status = case.cluster.claim, leader_status(case)
+    if not claim or not status:
+        return False
+    earlier = [seen.report.status for seen in claim.earlier if seen.report and seen.report.status]
+    return any(status["commit_index"] <= old["commit_index"] < old["last_log_index"] for old in earlier)
+
+
+def reason_for_waiting(status: dict[str, Any]) -> tuple[str, Step]:
+    """Return why a server has no cluster, or "" if it only needs to be joined, and the next step."""
+    reason = status["why"].get("waits_for")
+    if reason and not status["why"].get("waits_for_join", reason.startswith(_OLD_WAITS_FOR_JOIN)):
+        return reason, _CHECK_AGAIN
+    return "", Step("Join it by running this against a member", f"raftsim server join {quote(status['address'])}")
+
+
+def add_peer_step(server: Server, status: dict[str, Any], case: Case) -> Step:
+    id_flag = f"-peer-id={quote(status['id'])} " if status["raft_protocol"] == 3 else ""
+    command = f"raftsim operator raft add-peer {id_flag}-peer-address={quote(status['address'])}"
+    return Step(f"Add {case.name(server)} by running this against a member", command)
+
+
+def promotion_advice(case: Case) -> Iterator[Step]:
+    """Describe how each non-voter can become a voter."""
+    status = leader_status(case)
+    autopilot = status["autopilot"] if status else None
+    if not status or not autopilot:
+        return
+    delays = {change["id"]: change["held_back"] for change in autopilot["wishes"] if change["does"] == "promote"}
+    for server in case.cluster.in_state([State.FOLLOWER]):
+        member, name = server.member, case.name(server)
+        if member.voter or server.key in _returning(status):
+            continue
+        if not autopilot["acts"]:
+            flag = "-peer-id" if status["raft_protocol"] == 3 else "-peer-address"
+            command = f"raftsim operator raft promote-peer {flag}={quote(member.id)}"
+            yield Step(f"{name} is a non-voter. To promote it, run", command)
+        elif member.id in delays:
+            delay = f" later: {delays[member.id]}" if delays[member.id] else ""
+            yield Step(f"{name} is a non-voter. Autopilot will promote it{delay}")
+
+
+def _rejected_connections(case: Case) -> Iterator[Finding]:
+    reporters: dict[tuple[str, str], str] = {}
+    for status in statuses(case):
+        for id, reason in status["why"].get("rejected", {}).items():  # earlier releases don't report this
+            reporters.setdefault((id, reason), status["id"])
+    for (id, reason), reporter in sorted(reporters.items()):
+        ends = _servers(case, [id, reporter])
+        yield Finding(
+            cause=Cause.FOREIGN,
+            servers=keys_of([server for server in ends if case.cluster.state(server) not in WORKING][:1]),
+            summary=f"{case.name_of(reporter)} rejects connections with {case.name_of(id)}: {reason}.",
+            confidence=Confidence.PROVEN,
+            steps=(_CHECK_AGAIN,),
+        )
+
+
+def _lost_data(case: Case) -> Iterator[Finding]:
+    cluster = case.cluster
+    ids = set()
+    for status in statuses(case):
+        memory = status["why"]["memory"]
+        if memory and memory["lost_since_met_by"]:
+            ids.add(status["id"])
+        if status["role"] == "leader":
+            ids.update(_returning(status))
+        elif not cluster.has_quorum:
+            ids.update(_rejecting(status, LOST_DISK))
+    servers = _servers(case, sorted(ids))
+    if not servers:
+        return
+    steps = [Step("Wait for a leader to bring them up to date" if servers[1:] else "Wait for it to catch up")]
+    if not cluster.has_quorum:
+        intact = [server for server in cluster.voters if server not in servers]
+        stopped = cluster.in_state(CANNOT_VOTE, intact)
+        if stopped:
+            steps = [Step(f"Bring back {case.names(stopped)}")]
+        guide = case.repairs.recovery_guide
+        condition = "a majority of the voters have lost their data"
+        steps.append(Step("Recover with peers.json", guide, destructive=True, condition=condition))
+    yield Finding(
+        cause=Cause.DATA,
+        servers=keys_of(servers),
+        summary=f"{case.names(servers)} came back without data and can't vote until caught up.",
+        confidence=Confidence.PROVEN,
+        steps=tuple(steps),
+    )
+
+
+def _missing_initial_servers(case: Case) -> Iterator[Finding]:
+    for status in statuses(case):
+        memory, reason = status["why"]["memory"], status["why"].get("waits_for")
+        if memory and reason and not status["leader"] and not case.cluster.has_quorum:
+            missing = [server for server in _servers(case, memory["not_met"]) if not server.response]
+            yield Finding(
+                cause=Cause.NO_LEADER,
+                servers=keys_of(missing),
+                summary=f"The cluster is waiting for its initial servers: {reason}.",
+                confidence=Confidence.PROVEN,
+                steps=(Step(f"Start {case.names(missing) or 'all initial servers'}"),),
+            )
+            return
+
+
+def _failed_elections(case: Case) -> Iterator[Finding]:
+    """Explain why a server without a leader can't win an election, if the other servers' responses show it."""
+    for status in statuses(case):
+        election = status["why"]["last_election"]
+        if status["leader"] or not election or case.cluster.has_quorum:
+            continue
+        name = case.name_of(status["id"])
+        in_contact = _servers(case, _rejecting(status, HEARS_LEADER))
+        ahead = _servers(case, _rejecting(status, HAS_NEWER_LOG))
+        alive = {server["id"] for server in status["configuration"]["servers"] if server.get("alive")}
+        stuck = _servers(case, [id for id in election["silent"] if id in alive])
+        if in_contact and case.cluster.has_quorum is None:
+            yield Finding(
+                cause=Cause.NETWORK,
+                servers=(status["id"],),
+                summary=f"{name} isn't in contact with the leader, unlike {case.names(in_contact)}.",
+                confidence=Confidence.SYMPTOM,
+                steps=(repair_steps.check_network(f"{name} and the leader", case),),
+            )
+        elif ahead and len(ahead) == len(election["refused"]) and len(alive) >= case.cluster.quorum:
+            yield Finding(
+                cause=Cause.NO_LEADER,
+                summary=f"{name} can't win an election, because it's missing entries from {case.names(ahead)}.",
+                confidence=Confidence.SYMPTOM,
+                steps=(repair_steps.check_network(f"{case.names(ahead)} and the other servers", case),),
+            )
+        elif stuck and not case.cluster.in_state(CANNOT_VOTE, stuck):
+            yield Finding(
+                cause=Cause.DISK,
+                servers=keys_of(stuck),
+                summary=f"{name}'s vote requests to {case.names(stuck)} got no response. A disk may be stuck.",
+                confidence=Confidence.SYMPTOM,
+                steps=(Step("Show the last election", "raftsim why leader"),),
+            )
+
+
+def _stuck_commit(case: Case) -> Iterator[Finding]:
+    status = leader_status(case)
+    if not status or not commit_is_stuck(case):
+        return
+    uncommitted = status["why"]["uncommitted"]
+    servers = _servers(case, (uncommitted and uncommitted["missing"]) or [status["id"]])
+    yield Finding(
+        cause=Cause.DISK,
+        servers=keys_of(servers),
+        summary=f"Writes are waiting for the disk or network of {case.names(servers)}.",
+        confidence=Confidence.SYMPTOM,
+        steps=(Step("Show the uncommitted entries", "raftsim why commit"),),
+    )
+
+
+def _returning(status: ServerStatus) -> list[str]:
+    return [server["id"] for server in status["configuration"]["servers"] if server["returning"]]
+
+
+def _rejecting(status: ServerStatus, reason: str) -> list[str]:
+    """Return the IDs of the servers that rejected this server's last vote request for `reason`."""
+    election = status["why"]["last_election"]
+    return [id for id, given in election["refused"].items() if given == reason] if election else []
+
+
+def _servers(case: Case, ids: Sequence[str]) -> list[Server]:
+    return [server for server in map(case.find, ids) if server]

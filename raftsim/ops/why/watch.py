@@ -1,0 +1,100 @@
+"""Observes a cluster until its diagnosis is stable or the time is up. This is the only stage that does I/O."""
+
+from __future__ import annotations
+
+import os
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from raftsim.api_client.client import ApiError
+from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
+from raftsim.ops.why.findings import Cause
+from raftsim.ops.why.leadership import LAG_S, LEASE_S
+from raftsim.ops.why.server_state import State
+from raftsim.ops.why.status_rules import leader_status
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.observation import LocalProcess, Source, Survey
+from raftsim.products.servers import Servers
+from raftsim.products.survey import MALFORMED, Surveyor
+
+TIME_LIMIT_S: Final = 10.5  # identifying the product can add another 4 s
+PATIENCE_S: Final = LEASE_S + 1  # how long to wait for an election, or for missing evidence
+RECORD_VARIABLE: Final = "RAFTSIM_WHY_RECORD"  # the file to save the survey in, so that a test can replay it
+_INTERVAL_S: Final = 0.5
+_FIRST_INTERVAL_S: Final = 0.15  # usually long enough for a heartbeat
+_MAY_PASS: Final = (Cause.NO_LEADER, Cause.NETWORK, Cause.UNREACHABLE, Cause.LAGGING, Cause.DISK, Cause.ADDRESS)
+
+
+def watch(servers: Servers) -> Diagnosis:
+    """Collect rounds of observations and return the last diagnosis. Raises ApiError for a malformed status."""
+    survey = Survey(product=servers.product or RAFTSIM, rounds=())
+    surveyor = Surveyor(servers, survey.product)
+    patience_s = max(PATIENCE_S, surveyor.observer.silence_s * PATIENCE_S / LEASE_S)
+    discover = not surveyor.observer.leader_knows_all
+    previous: Diagnosis | None = None
+    while True:
+        started_s = surveyor.elapsed_s
+        processes = add_local_servers(surveyor, servers) if discover and survey.product == RAFTSIM else ()
+        latest, is_complete = surveyor.collect(TIME_LIMIT_S, discover=discover)
+        if previous and not is_complete:  # requests that were cut short would look like failures
+            diagnosis = previous
+            break
+        survey = replace(survey, rounds=(*survey.rounds, latest), processes=processes)
+        diagnosis = _diagnose(survey)
+        if _is_settled(diagnosis, previous if discover else None, started_s):
+            break
+        if previous and started_s >= patience_s:
+            break
+        discover = discover or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
+        time.sleep(_INTERVAL_S if previous else _FIRST_INTERVAL_S)
+        previous = diagnosis
+    _record(survey)
+    return diagnosis
+
+
+def add_local_servers(surveyor: Surveyor, servers: Servers) -> tuple[LocalProcess, ...]:
+    """If the servers belong to a local cluster, observe all of its servers from now on, and return their processes."""
+    from raftsim.ops.why.local_processes import local_processes
+
+    processes = local_processes([client.address for client in servers.clients])
+    for process in processes:
+        surveyor.add(process.api_address, Source.LISTED)
+    return processes
+
+
+def _diagnose(survey: Survey) -> Diagnosis:
+    try:
+        return diagnose(survey)
+    except MALFORMED as error:
+        if survey.product != RAFTSIM:  # only a raftsim status reaches the rules without being converted
+            raise
+        raise ApiError(f"the response isn't a valid raftsim status: {error!r}") from error
+
+
+def _is_settled(diagnosis: Diagnosis, previous: Diagnosis | None, elapsed_s: float) -> bool:
+    """Return whether waiting longer is unlikely to change the diagnosis. A problem must be seen twice."""
+    cluster = diagnosis.case.cluster
+    if diagnosis.health is Health.HEALTHY:
+        status = leader_status(diagnosis.case)
+        return not status or not status["why"]["uncommitted"] or elapsed_s > LAG_S + _INTERVAL_S
+    if previous is None or _outline(previous) != _outline(diagnosis):
+        return False
+    if not diagnosis.seen_from or all(seen.sealed or not seen.initialized for seen in cluster.observations):
+        return True
+    if diagnosis.writable is None or cluster.in_state([State.UNKNOWN], cluster.members):
+        return False
+    return not any(finding.cause in _MAY_PASS for finding in diagnosis.findings)
+
+
+def _outline(diagnosis: Diagnosis) -> list[tuple[Cause, tuple[str, ...]]]:
+    return [(finding.cause, finding.servers) for finding in diagnosis.findings]
+
+
+def _record(survey: Survey) -> None:
+    path = os.environ.get(RECORD_VARIABLE)
+    if path:
+        from raftsim.products.survey_json import dump_survey
+
+        Path(path).write_text(dump_survey(survey) + "\n", encoding="utf-8")

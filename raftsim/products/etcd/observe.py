@@ -1,0 +1,137 @@
+"""Observes an etcd member through its JSON gateway."""
+
+from __future__ import annotations
+
+import os
+import re
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Any, Final
+
+from raftsim.api_client.client import Response
+from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, RANGE, STATUS, VERSION
+from raftsim.products.observation import Alarm, Member, Observation
+from raftsim.products.observer import (
+    MAX_MEMBERS,
+    NotThisProduct,
+    Observer,
+    Repairs,
+    Visit,
+    describe_response,
+    document_of,
+    number_of,
+    text_of,
+)
+
+_ALARM: Final = re.compile(r"memberID:(\d+) +alarm:(\w+)")
+_REJECTIONS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
+_HEALTH_READ: Final = {"key": "aGVhbHRo", "count_only": True}  # the key "health", which etcdctl also reads
+# etcd checks permissions only after a quorum has confirmed the read.
+_CONFIRMED_BUT_DENIED: Final = ("permission denied", "user name is empty")
+_REVISION: Final = """$(etcdctl endpoint status -w fields | awk '/"Revision"/ {print $3; exit}')"""
+
+
+class EtcdObserver(Observer):
+    repairs = Repairs(
+        permissions="etcd needs a user with the role root: set ETCDCTL_USER",
+        inspect="etcdctl endpoint status --endpoints={addresses}",  # since 3.5, --cluster needs a quorum
+        list_alarms="etcdctl alarm list",
+        compact=f'etcdctl compact "{_REVISION}"',
+        free_space=(
+            ("Delete the keys that you don't need, or raise --quota-backend-bytes", ""),
+            ("Defragment the members", "etcdctl defrag --endpoints={addresses}"),
+            ("Clear the alarm", "etcdctl alarm disarm"),
+        ),
+    )
+
+    def observe(self, visit: Visit) -> Observation:
+        response = visit.greet(VERSION)
+        if "etcdserver" not in document_of(response):
+            raise NotThisProduct(f"didn't report an etcd version: {describe_response(response)}")
+        status_response = _ask_as_user(visit, STATUS)
+        status = document_of(status_response)
+        is_learner = bool(status.get("isLearner"))  # a learner serves neither the member list nor linearizable reads
+        members_response = None if is_learner else _ask_as_user(visit, MEMBER_LIST)
+        listing = document_of(members_response)
+        header = status.get("header") or listing.get("header") or {}
+        members = tuple(_member(member) for member in listing.get("members", [])[:MAX_MEMBERS])
+        own_id = _id(header.get("member_id"))
+        observation = Observation(
+            address=visit.client.address,
+            denied=_denial(members_response) or _denial(status_response),
+            id=own_id,
+            name=next((member.name for member in members if member.id == own_id), ""),
+            cluster_id=_id(header.get("cluster_id")),
+            version=text_of(status.get("version")),
+            members=members,
+        )
+        if not status:
+            return observation
+        leader = _id(status.get("leader"))
+        confirmed = _confirm_read(visit) if leader and not is_learner else None
+        return replace(
+            observation,
+            alarms=_alarms(status),
+            is_leader=leader == own_id != "",
+            leader=leader,
+            term=number_of(status.get("raftTerm")),
+            commit_index=number_of(status.get("raftIndex")),
+            read_confirmed=confirmed,
+            leader_contact_s=0.0 if confirmed else None,  # the read needed a round trip to the leader
+        )
+
+
+OBSERVER: Final = EtcdObserver()
+
+
+def _ask_as_user(visit: Visit, path: str) -> Response | None:
+    """Send a request. The token is `name:password`, which is only sent if the server requires a login."""
+    response = visit.ask(path, {})
+    if not _denial(response) or not visit.token:
+        return response
+    name, _, password = visit.token.partition(":")
+    login = visit.ask(AUTHENTICATE, {"name": name, "password": password or os.environ.get("ETCDCTL_PASSWORD", "")})
+    session = document_of(login).get("token")
+    if not session:
+        return login
+    visit.client = visit.client.without_nomad({"Authorization": str(session)})
+    return visit.ask(path, {})
+
+
+def _denial(response: Response | None) -> str:
+    if response is None or response.status not in _REJECTIONS:
+        return ""
+    if "CommonName" in response.text:  # with authentication, the gateway rejects every certificate that has one
+        return f"{describe_response(response)}. Use a client certificate without a CommonName"
+    return describe_response(response)
+
+
+def _confirm_read(visit: Visit) -> bool | None:
+    """Return whether a linearizable read succeeded, or None if it failed for a reason unrelated to the quorum."""
+    response = visit.ask(RANGE, _HEALTH_READ)
+    if response is None or response.status in (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT):
+        return False
+    if response.status == HTTPStatus.OK or any(reason in response.text for reason in _CONFIRMED_BUT_DENIED):
+        return True
+    return None
+
+
+def _alarms(status: dict[str, Any]) -> tuple[Alarm, ...]:
+    matches = _ALARM.findall(" ".join(status.get("errors") or ()))[:MAX_MEMBERS]
+    return tuple(Alarm(name=name, raised_by=_id(id), out_of_space=name == "NOSPACE") for id, name in matches)
+
+
+def _member(member: dict[str, Any]) -> Member:
+    client_urls = [str(url) for url in member.get("clientURLs", ()) if str(url).startswith("http")]
+    return Member(
+        id=_id(member["ID"]),
+        name=text_of(member.get("name")),
+        address=text_of(next(iter(member.get("peerURLs", ())), "")).rpartition("/")[2],
+        voter=not member.get("isLearner"),
+        api_address=next(iter(client_urls), ""),
+    )
+
+
+def _id(number: Any) -> str:
+    """Format an ID in hexadecimal, as etcdctl does. Zero means no member."""
+    return f"{int(number):x}" if number and int(number) else ""

@@ -1,0 +1,185 @@
+"""Observes a server through the agent and operator APIs that Nomad and Consul share."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Any, ClassVar, Final
+
+from raftsim.network.addresses import join_address
+from raftsim.products.hashicorp.endpoints import (
+    AGENT_MEMBERS,
+    AGENT_SELF,
+    AUTOPILOT_HEALTH,
+    RAFT_CONFIGURATION,
+    STATUS_LEADER,
+    STATUS_PEERS,
+)
+from raftsim.products.observation import FollowerReport, LeaderReport, Member, Neighbor, Observation, host_in
+from raftsim.products.observed_cluster import UNKNOWN
+from raftsim.products.observer import (
+    MAX_MEMBERS,
+    NotThisProduct,
+    Observer,
+    Visit,
+    denial,
+    describe_response,
+    document_of,
+    number_of,
+    seconds_of,
+    text_of,
+)
+
+REPORT_INTERVAL_S: Final = 2.0  # how often autopilot updates its report
+_PEER: Final = re.compile(r"\{Suffrage:(\w+) ID:(\S+) Address:([^\s}]+)\}")
+_ALIVE: Final = ("alive", 1)  # Consul reports Serf's statuses as numbers
+_FAILED: Final = ("failed", 4)
+
+
+class AgentObserver(Observer):
+    """Uses whichever endpoints the token can read. The leader's address and the peers' addresses need no token."""
+
+    guesses_api_addresses = True
+    stats_key: ClassVar[str]  # the section of the agent's statistics that has the leader's address
+
+    def observe(self, visit: Visit) -> Observation:
+        response = visit.greet(STATUS_LEADER, stale="true")
+        leader = response.document()
+        if not isinstance(leader, str) and "No cluster leader" not in response.text:
+            raise NotThisProduct(f"didn't report its leader: {describe_response(response)}")
+        observation = Observation(address=visit.client.address, leader=text_of(leader))
+        observation = _with_own_state(observation, visit, self.stats_key)
+        if not observation.members and observation.initialized:
+            observation = _with_stale_members(observation, visit)
+        if visit.given:
+            observation = replace(observation, neighbors=_read_neighbors(visit))
+        if observation.leader and (visit.given or observation.is_leader):
+            observation = replace(
+                observation, report=_read_report(observation, visit), read_confirmed=self.confirm_read(visit)
+            )
+        return observation
+
+    def confirm_read(self, _visit: Visit) -> bool | None:
+        """Return True if a quorum confirmed a read, or None if that's unknown."""
+        return None
+
+
+def _with_own_state(observation: Observation, visit: Visit, stats_key: str) -> Observation:
+    """Add the server's identity and Raft state, if the token can read them."""
+    agent = {key.lower(): value for key, value in document_of(visit.ask(AGENT_SELF)).items()}
+    if "stats" not in agent:
+        return observation
+    raft = agent["stats"].get("raft")
+    if not raft or not _is_in_region(agent["member"], visit.client.common.get("region", "")):
+        return replace(observation, is_server=False)
+    own = _gossip_member(agent["member"])
+    members = tuple(
+        Member(id=id, address=address, voter=suffrage == "Voter")
+        for suffrage, id, address in _PEER.findall(raft["latest_configuration"])[:MAX_MEMBERS]
+    )
+    uses_address_as_id = any(member.id == member.address == own.address for member in members)  # Raft protocol 2
+    return replace(
+        observation,
+        id=own.address if uses_address_as_id else own.id,
+        name=own.name,
+        raft_address=own.address,
+        version=text_of(agent["member"]["Tags"].get("build")).partition(":")[0],
+        initialized=bool(members),
+        is_leader=raft["state"] == "Leader",
+        leader=text_of(agent["stats"].get(stats_key, {}).get("leader_addr", observation.leader)),
+        term=number_of(raft.get("term")),
+        commit_index=number_of(raft.get("commit_index")),
+        leader_contact_s=seconds_of(raft.get("last_contact")),
+        members=members,
+    )
+
+
+def _with_stale_members(observation: Observation, visit: Visit) -> Observation:
+    """Add the server's own configuration, or just the peers' addresses if the token can't read it."""
+    response = visit.ask(RAFT_CONFIGURATION, stale="true")
+    members = _members_in(document_of(response))
+    if not members:
+        peers_response = visit.ask(STATUS_PEERS, stale="true")
+        peers = peers_response.document() if peers_response else None
+        if isinstance(peers, list):
+            members = tuple(Member(address=str(peer)) for peer in peers[:MAX_MEMBERS])
+    on_same_host = [member.address for member in members if host_in(member.address) == host_in(observation.address)]
+    is_leader = observation.is_server and on_same_host == [observation.leader]
+    return replace(observation, members=members, is_leader=is_leader, denied=denial(response))
+
+
+def _read_report(observation: Observation, visit: Visit) -> LeaderReport | None:
+    """Read the configuration and autopilot's report, both of which are forwarded to the leader."""
+    response = visit.ask(RAFT_CONFIGURATION)
+    if response is None:
+        return None
+    configuration = document_of(response)
+    health = document_of(visit.ask(AUTOPILOT_HEALTH), (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS))
+    listing = configuration or health  # Nomad shows its configuration only to a management token
+    leaders = [text_of(server["ID"]) for server in _servers_in(listing) if server.get("Leader") is True]
+    if not leaders:
+        return None
+    members = _members_in(listing)
+    if not configuration and observation.is_leader and observation.id:  # its own configuration is more recent
+        members = observation.members
+    followers = tuple(
+        FollowerReport(id=text_of(server["ID"]), contact_s=_last_contact_s(server))
+        for server in _servers_in(health)
+        if server["ID"] != leaders[0]
+    )
+    return LeaderReport(leader=leaders[0], members=members, followers=followers, age_s=REPORT_INTERVAL_S)
+
+
+def _last_contact_s(server: dict[str, Any]) -> float | None:
+    never_responded = server.get("Healthy") is False and server.get("LastTerm") == server.get("LastIndex") == 0
+    return None if never_responded else seconds_of(server.get("LastContact"))
+
+
+def _servers_in(document: dict[str, Any]) -> list[dict[str, Any]]:
+    return list(document.get("Servers") or ())[:MAX_MEMBERS]
+
+
+def _members_in(document: dict[str, Any]) -> tuple[Member, ...]:
+    members = []
+    for server in _servers_in(document):
+        name = text_of(server.get("Node") or server.get("Name"))
+        members.append(
+            Member(
+                id=text_of(server["ID"]),
+                address=text_of(server["Address"]),
+                name="" if name == UNKNOWN else name,
+                voter=bool(server["Voter"]),
+            )
+        )
+    return tuple(members)
+
+
+def _read_neighbors(visit: Visit) -> tuple[Neighbor, ...]:
+    """Read the region's servers from gossip, except those that left."""
+    response = visit.ask(AGENT_MEMBERS)
+    document = response.document() if response and response.status == HTTPStatus.OK else None
+    region = visit.client.common.get("region", "")
+    if isinstance(document, dict):  # Nomad wraps the list, which covers all regions
+        region = region or text_of(document.get("ServerRegion"))
+        document = document.get("Members")
+    servers = [
+        entry
+        for entry in document or ()
+        if (entry.get("Tags") or {}).get("port")
+        and entry["Status"] in _ALIVE + _FAILED
+        and _is_in_region(entry, region)
+    ]
+    return tuple(
+        Neighbor(member=_gossip_member(entry), alive=entry["Status"] in _ALIVE) for entry in servers[:MAX_MEMBERS]
+    )
+
+
+def _is_in_region(entry: dict[str, Any], region: str) -> bool:
+    return not region or entry["Tags"].get("region", region) == region
+
+
+def _gossip_member(entry: dict[str, Any]) -> Member:
+    tags = entry["Tags"]
+    address = join_address(text_of(tags.get("rpc_addr") or entry["Addr"]), int(tags["port"]))
+    return Member(id=text_of(tags.get("id")), address=address, name=text_of(entry.get("Name")))

@@ -1,0 +1,172 @@
+"""What the servers of a running cluster reported, in the same types for every product.
+
+These are plain facts with no conclusions. A field is "" or None if the server didn't report it. `ops/why` draws the
+conclusions, and `survey_json.py` saves and loads a whole `Survey`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any
+from urllib.parse import urlsplit
+
+
+class Reach(StrEnum):
+    """The result of contacting a port."""
+
+    OK = "ok"
+    REFUSED = "refused"  # nothing is listening
+    SILENT = "silent"  # the kernel accepted the connection, but the process didn't respond
+    UNREACHABLE = "unreachable"  # no connection, for example because packets are dropped
+    TLS = "tls"  # the handshake failed, or only one side uses TLS
+    INVALID = "invalid"  # the response didn't come from this product
+
+
+class Source(StrEnum):
+    """Where an API address came from."""
+
+    GIVEN = "given"  # the user
+    LISTED = "listed"  # a server, or the plan of a local cluster
+    GUESSED = "guessed"  # a member's host with another server's API port, so a failure there proves nothing
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Member:
+    """A server in a Raft configuration. `id` is the product's real ID, and `address` is the Raft address."""
+
+    id: str = ""
+    address: str = ""
+    name: str = ""
+    voter: bool | None = None
+    api_address: str = ""
+
+    @property
+    def key(self) -> str:
+        """The most reliable identifier that's known."""
+        return self.id or self.address or self.api_address
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Neighbor:
+    """A server that another one knows of outside Raft, for example through gossip. It may not be a member."""
+
+    member: Member
+    alive: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Alarm:
+    """A condition that makes the whole cluster reject writes."""
+
+    name: str
+    raised_by: str  # a server's ID
+    out_of_space: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FollowerReport:
+    """The leader's view of one follower."""
+
+    id: str
+    contact_s: float | None  # the time since their last contact, or None if the follower never responded
+    index: int | None = None  # the last log index that the follower acknowledged
+    connected: bool | None = None  # whether any messages arrive from it, even if it doesn't acknowledge entries
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LeaderReport:
+    """A response that only a leader can produce. It may have been forwarded by the server that was queried."""
+
+    leader: str  # its ID
+    members: tuple[Member, ...]
+    followers: tuple[FollowerReport, ...] = ()
+    age_s: float = 0.0  # how old `followers` can be, because autopilot only updates its report periodically
+    term: int | None = None
+    commit_index: int | None = None
+    status: dict[str, Any] | None = None  # the leader's /v1/raftsim/status
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Observation:
+    """Everything that one API address reported at one time."""
+
+    address: str
+    source: Source = Source.GIVEN
+    at_s: float = 0.0  # when the first request was sent, in seconds since the start of the survey
+    reach: Reach = Reach.OK
+    error: str = ""  # why `reach` isn't OK
+    hint: str = ""  # how to fix that error
+    denied: str = ""  # the error of a request for the members that lacked permission
+
+    is_server: bool = True  # False for an agent that only forwards requests
+    id: str = ""
+    name: str = ""
+    raft_address: str = ""
+    cluster_id: str = ""
+    version: str = ""
+
+    initialized: bool = True  # False if it has no cluster yet
+    sealed: bool = False
+    removed: bool = False  # it knows that it was removed
+    alarms: tuple[Alarm, ...] = ()
+
+    is_leader: bool = False
+    leader: str | None = None  # the ID or Raft address of the leader it reports, or "" if it reports that it has none
+    term: int | None = None
+    commit_index: int | None = None
+    leader_contact_s: float | None = None  # the time since it received a Raft message from the leader
+    heartbeat_s: float | None = None  # the time since it reached the leader outside Raft
+    read_confirmed: bool | None = None  # whether a quorum confirmed a read that was sent to this server
+
+    members: tuple[Member, ...] = ()  # its own copy of the configuration, which can be stale
+    neighbors: tuple[Neighbor, ...] = ()
+    report: LeaderReport | None = None
+    status: dict[str, Any] | None = None  # its /v1/raftsim/status
+
+    @property
+    def responded(self) -> bool:
+        return self.reach is Reach.OK
+
+    @property
+    def known_members(self) -> tuple[Member, ...]:
+        """The leader's configuration if this observation has it, or else the server's own."""
+        return self.report.members if self.report and self.report.members else self.members
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LocalProcess:
+    """A server of a local cluster, whose process raftsim can inspect."""
+
+    id: str
+    name: str  # as `raftsim cluster node` knows it
+    cluster: str = ""  # the value for -name, or "" if there's only one local cluster
+    running: bool = True
+    paused: bool = False
+    stop_reason: str = ""  # why it exited, if its log says so
+    api_address: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Round:
+    """One observation of every known address, and the state of the Raft ports by address."""
+
+    observations: tuple[Observation, ...]
+    ports: dict[str, Reach] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Survey:
+    """All rounds of observations, oldest first. The last round is the current state."""
+
+    product: str  # a key of the registry
+    rounds: tuple[Round, ...]
+    processes: tuple[LocalProcess, ...] = ()
+
+
+def host_in(address: str) -> str:
+    """Return the host of a URL or of `host:port`, or "" if it has none."""
+    try:
+        return urlsplit(address if "://" in address else f"//{address}").hostname or ""
+    except ValueError:
+        return ""

@@ -1,0 +1,130 @@
+"""Defines what a product's `observe.py` provides: the read-only requests that describe one server."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any, ClassVar, Final
+
+from raftsim.api_client.client import ApiError, Client, Response
+from raftsim.products.observation import Observation
+from raftsim.products.registry import load
+
+REQUEST_TIMEOUT_S: Final = 2.5  # a working server responds sooner; without a leader, Nomad responds after 5 s
+MAX_MEMBERS: Final = 100  # the most servers to read from one response
+_VISIT_TIMEOUT_S: Final = 4.0  # for all requests to one server
+_MAX_REASON_CHARS: Final = 200
+
+
+class NotThisProduct(Exception):
+    """Raised when a response isn't what the product would send. The message says what's wrong with it."""
+
+
+class Visit:
+    """Sends the requests for one observation, within a shared time limit."""
+
+    def __init__(self, client: Client, token: str, *, given: bool) -> None:
+        self.client = client
+        self.token = token
+        self.given = given  # the user specified this address
+        self._deadline = time.monotonic() + _VISIT_TIMEOUT_S
+
+    def greet(self, path: str, **query: str) -> Response:
+        """Send the first request without a token, because any program could be listening. Raises ApiError."""
+        anonymous = self.client.without_nomad({})
+        anonymous.common = self.client.common
+        response = anonymous.within(REQUEST_TIMEOUT_S).ask(path, **query)
+        if response.status == HTTPStatus.BAD_REQUEST and "HTTPS server" in response.text:
+            message = f"{self.client.address} requires TLS"
+            raise ApiError(message, status=response.status, hint="Use an address that starts with https.")
+        return response
+
+    def ask(self, path: str, document: object = None, /, **query: str) -> Response | None:
+        """Send a further request. Return None if there's no response in time."""
+        remaining_s = self._deadline - time.monotonic()
+        if remaining_s <= 0:
+            return None
+        try:
+            return self.client.within(min(REQUEST_TIMEOUT_S, remaining_s)).ask(path, document, **query)
+        except ApiError:
+            return None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Repairs:
+    """Templates for the commands that `why` suggests. Values are quoted for the shell. "" means there's no command."""
+
+    permissions: str  # which credentials are needed to list the members
+    inspect: str = ""  # shows the servers at `{addresses}` without needing a quorum; defaults to `status_command`
+    unseal: str = ""  # unseals the server at `{address}`
+    join: str = ""  # makes the server at `{address}` join through the API address `{leader}`
+    recovery_guide: str = ""  # shows how to recover from quorum loss; the default is the text in `Product.restore`
+    list_alarms: str = ""
+    free_space: tuple[tuple[str, str], ...] = ()  # (description, command) for each step after compaction
+    compact: str = ""  # discards the history of old revisions
+
+
+class Observer:
+    """Observes the servers of one product."""
+
+    repairs: ClassVar[Repairs]
+    silence_s: ClassVar[float] = 2.0  # a working follower is never out of contact with its leader for this long
+    # The leader reports on its followers firsthand, so there's no need to look further while it reports no problems.
+    leader_knows_all: ClassVar[bool] = False
+    guesses_api_addresses: ClassVar[bool] = False  # its servers don't always list each other's API addresses
+
+    def observe(self, visit: Visit) -> Observation:
+        """Query one server. Raises ApiError if the first request fails, and NotThisProduct for a wrong response."""
+        raise NotImplementedError
+
+    def locate_api(self, _raft_address: str) -> str:
+        """Return the API address that a Raft port reports, or "" if there is none."""
+        return ""
+
+    def client_at(self, client: Client, address: str) -> Client:
+        """Return a client for a discovered address. Raises Failure if the address is invalid."""
+        return client.at(address)
+
+
+def observer_of(product: str) -> Observer:
+    observer: Observer = load(product, "observe").OBSERVER
+    return observer
+
+
+def document_of(response: Response | None, statuses: Iterable[int] = (HTTPStatus.OK,)) -> dict[str, Any]:
+    """Return the JSON object in a response that has one of these statuses, or else {}."""
+    document = response.document() if response and response.status in statuses else None
+    return document if isinstance(document, dict) else {}
+
+
+def describe_response(response: Response) -> str:
+    """Return the status and the start of the body, such as `403 (Permission denied)`."""
+    reason = " ".join(response.text.split())[:_MAX_REASON_CHARS]
+    return f"{response.status} ({reason})" if reason else str(response.status)
+
+
+def denial(response: Response | None) -> str:
+    """Describe a response that rejects the credentials. Return "" for any other response."""
+    is_denied = response is not None and (
+        response.status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN) or "ACL token not found" in response.text
+    )
+    return describe_response(response) if response and is_denied else ""
+
+
+def text_of(value: object) -> str:
+    return "" if value is None else str(value)
+
+
+def number_of(value: Any) -> int | None:
+    """Convert a JSON number or a decimal string. Raises ValueError or TypeError for anything else but None."""
+    return None if value is None else int(value)
+
+
+def seconds_of(duration: object) -> float | None:
+    """Parse a Go duration. Return None for "never", for a negative duration, and for anything else."""
+    from raftsim.http.go_values import parse_duration
+
+    nanoseconds = parse_duration(str(duration))
+    return None if nanoseconds is None or nanoseconds < 0 else nanoseconds / 1e9

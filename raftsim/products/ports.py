@@ -1,0 +1,43 @@
+"""Checks TCP ports without sending any data."""
+
+from __future__ import annotations
+
+import socket
+from typing import Final
+
+from raftsim.network.addresses import endpoint
+from raftsim.products.observation import Reach
+
+_TIMEOUT_S: Final = 2.0
+_ACCEPT_TIMEOUT_S: Final = 0.5  # the kernel accepts connections, so a busy process doesn't delay this
+
+
+def probe_port(address: str) -> Reach:
+    """Check whether a process is working behind a Raft port.
+
+    A server closes a connection that ends without data, and logs no error. If the server is paused, the kernel accepts
+    the connection but never closes it.
+    """
+    try:
+        connection = socket.create_connection(endpoint(address), _TIMEOUT_S)
+    except ConnectionRefusedError:
+        return Reach.REFUSED
+    except (OSError, ValueError):
+        return Reach.UNREACHABLE
+    with connection:
+        try:
+            connection.shutdown(socket.SHUT_WR)
+            connection.recv(1)
+        except TimeoutError:
+            return Reach.SILENT
+        except OSError:  # a reset is also a response
+            return Reach.OK
+    return Reach.OK
+
+
+def accepts_connections(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host, port), _ACCEPT_TIMEOUT_S).close()
+    except (OSError, ValueError):
+        return False
+    return True

@@ -1,0 +1,122 @@
+"""Observes a raftsim server through its status, which needs no token."""
+
+from __future__ import annotations
+
+import re
+from http import HTTPStatus
+from typing import Any, Final
+
+from raftsim.api_client.client import ApiError, Client
+from raftsim.base.errors import Failure
+from raftsim.network.wire.foreign_protocols import API_ADDRESS_MARKER
+from raftsim.products.observation import FollowerReport, LeaderReport, Member, Observation
+from raftsim.products.observer import (
+    MAX_MEMBERS,
+    REQUEST_TIMEOUT_S,
+    NotThisProduct,
+    Observer,
+    Repairs,
+    Visit,
+    describe_response,
+    document_of,
+    text_of,
+)
+from raftsim.products.raftsim.endpoints import STATUS
+
+_API_ADDRESS: Final = re.compile(rf"{API_ADDRESS_MARKER} (https?://\S+)")
+
+
+class RaftsimObserver(Observer):
+    repairs = Repairs(
+        permissions="raftsim needs a token with operator:read: set NOMAD_TOKEN",
+        recovery_guide="raftsim guide lost-quorum",
+    )
+    silence_s = 1.0
+    leader_knows_all = True
+
+    def observe(self, visit: Visit) -> Observation:
+        response = visit.greet(STATUS)
+        if response.status != HTTPStatus.OK:
+            raise NotThisProduct(f"didn't report its status: {describe_response(response)}")
+        status = document_of(response)
+        region = visit.client.common.get("region")
+        if region and not status["name"].endswith(f".{region}"):  # earlier releases ignore the parameter
+            raise NotThisProduct(f"isn't in region {region}. Use the address of a server in that region")
+        leader_status = None
+        if status["role"] != "leader" and status["leader"] and visit.given:
+            leader_status = document_of(visit.ask(STATUS, leader="true"))
+        return observation_of(visit.client.address, status, leader_status)
+
+    def locate_api(self, raft_address: str) -> str:
+        """Send an HTTP request to the RPC port, which responds with the URL of its API unless it uses TLS."""
+        try:
+            client = Client(f"http://{raft_address}").without_nomad({})
+            match = _API_ADDRESS.search(client.within(REQUEST_TIMEOUT_S).ask("/").text)
+        except (ApiError, Failure):
+            return ""
+        return match[1] if match else ""
+
+    def client_at(self, client: Client, address: str) -> Client:
+        return client.at(address).without_nomad({})
+
+
+OBSERVER: Final = RaftsimObserver()
+
+
+def observation_of(address: str, status: Any, leader_status: Any = None) -> Observation:
+    """Convert a server's status, and the leader's status if the server forwarded a request for it.
+
+    `leader_contact_s` stays unset. Links can fail in one direction, so only the leader can confirm a follower.
+    """
+    is_leader = status["role"] == "leader"
+    leader_status = status if is_leader else leader_status
+    members = _members(status)
+    return Observation(
+        address=address,
+        id=text_of(status["id"]),
+        name=text_of(status["name"]),
+        raft_address=text_of(status["address"]),
+        cluster_id=text_of(status.get("cluster_id")) if members else "",
+        initialized=bool(members),
+        is_leader=is_leader,
+        leader=text_of(status["leader"]),
+        term=int(status["term"]),
+        commit_index=int(status["commit_index"]),
+        members=members,
+        report=_report(leader_status) if leader_status and leader_status["role"] == "leader" else None,
+        status=status,
+    )
+
+
+def _members(status: Any) -> tuple[Member, ...]:
+    return tuple(
+        Member(
+            id=text_of(server["id"]),
+            address=text_of(server["address"]),
+            name=text_of(server.get("name")),
+            voter=bool(server["voter"]),
+        )
+        for server in status["configuration"]["servers"][:MAX_MEMBERS]
+    )
+
+
+def _report(status: Any) -> LeaderReport:
+    alive = {server["id"]: server.get("alive") for server in status["configuration"]["servers"]}
+    followers = tuple(
+        FollowerReport(
+            id=text_of(follower["id"]),
+            # A new leader starts this clock when it's elected, before the follower has acknowledged anything.
+            contact_s=float(follower["last_contact_s"]) if follower["match_index"] else None,
+            index=int(follower["match_index"]),
+            connected=alive.get(follower["id"]),
+        )
+        for follower in status["followers"][:MAX_MEMBERS]
+    )
+    return LeaderReport(
+        leader=text_of(status["id"]),
+        members=_members(status),
+        followers=followers,
+        term=int(status["term"]),
+        commit_index=int(status["commit_index"]),
+        status=status,
+    )

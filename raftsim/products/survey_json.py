@@ -1,0 +1,39 @@
+"""Converts a `Survey` to and from JSON, so that tests can replay what real servers reported."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict, is_dataclass
+from enum import Enum
+from types import NoneType, UnionType
+from typing import Any, get_args, get_origin, get_type_hints
+
+from raftsim.products.observation import Survey
+
+
+def dump_survey(survey: Survey) -> str:
+    """Return the survey as JSON. It contains no tokens."""
+    return json.dumps(asdict(survey), separators=(",", ":"))
+
+
+def load_survey(text: str) -> Survey:
+    """Parse the output of `dump_survey`. Missing fields get their defaults."""
+    survey: Survey = _convert(json.loads(text), Survey)
+    return survey
+
+
+def _convert(value: Any, kind: Any) -> Any:
+    """Convert a JSON value to the annotated type `kind`."""
+    if value is None or kind is Any:
+        return value
+    origin, arguments = get_origin(kind), get_args(kind)
+    if origin is UnionType:
+        return _convert(value, next(argument for argument in arguments if argument is not NoneType))
+    if origin is tuple:
+        return tuple(_convert(item, arguments[0]) for item in value)
+    if origin is dict:
+        return {key: _convert(item, arguments[1]) for key, item in value.items()}
+    if isinstance(kind, type) and is_dataclass(kind):
+        field_types = get_type_hints(kind)
+        return kind(**{name: _convert(item, field_types[name]) for name, item in value.items()})
+    return kind(value) if issubclass(kind, Enum) else value

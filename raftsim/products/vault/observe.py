@@ -1,0 +1,132 @@
+"""Observes a Vault server. Only the active server can list the members, and no server reports its own ID."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Any, Final
+from urllib.parse import urlsplit
+
+from raftsim.products.hashicorp.observe import REPORT_INTERVAL_S
+from raftsim.products.observation import FollowerReport, LeaderReport, Member, Neighbor, Observation
+from raftsim.products.observer import (
+    MAX_MEMBERS,
+    NotThisProduct,
+    Observer,
+    Repairs,
+    Visit,
+    denial,
+    describe_response,
+    document_of,
+    number_of,
+    seconds_of,
+    text_of,
+)
+from raftsim.products.vault.endpoints import AUTOPILOT_STATE, HA_STATUS, HEALTH, LEADER, RAFT_CONFIGURATION, SEAL_STATUS
+
+_ANY_STATUS: Final = range(200, 600)  # the health endpoint encodes the server's state in the status
+
+
+def vault_repairs(title: str, program: str, token_variable: str) -> Repairs:
+    policy_path = RAFT_CONFIGURATION.removeprefix("/v1/")
+    return Repairs(
+        permissions=f'{title} needs a token whose policy has "read" for {policy_path}: set {token_variable}',
+        unseal=f"{program} operator unseal -address={{address}}",
+        join=f"{program} operator raft join -address={{address}} {{leader}}",
+    )
+
+
+class VaultObserver(Observer):
+    repairs = vault_repairs("Vault", "vault", "VAULT_TOKEN")
+    silence_s = 7.0  # a standby sends a heartbeat every 5 s
+    guesses_api_addresses = True
+
+    def observe(self, visit: Visit) -> Observation:
+        response = visit.greet(SEAL_STATUS)
+        seal = document_of(response)
+        if "sealed" not in seal:
+            raise NotThisProduct(f"didn't report its seal status: {describe_response(response)}")
+        if seal.get("storage_type", "raft") != "raft":
+            raise NotThisProduct(f"uses {seal['storage_type']} storage instead of Raft")
+        observation = Observation(
+            address=visit.client.address,
+            cluster_id=text_of(seal.get("cluster_id")),
+            version=text_of(seal.get("version")),
+            initialized=seal.get("initialized") is not False,
+            sealed=bool(seal["sealed"]),
+            removed=bool(seal.get("removed_from_cluster")),
+        )
+        if observation.sealed:
+            return observation
+        observation = _with_leader(observation, visit)
+        if observation.is_leader or visit.given:
+            observation = _with_report(observation, visit)
+        return observation
+
+
+OBSERVER: Final = VaultObserver()
+
+
+def _with_leader(observation: Observation, visit: Visit) -> Observation:
+    """Add the server's view of the leader. A standby keeps reporting the last leader, even after losing contact."""
+    status = document_of(visit.ask(LEADER))
+    if not status:
+        return observation
+    leader = Member(address=_raft_address(status.get("leader_cluster_address")))
+    observation = replace(
+        observation, leader=leader.address, commit_index=number_of(status.get("raft_committed_index"))
+    )
+    if status.get("is_self"):
+        return replace(observation, is_leader=True, raft_address=leader.address)
+    heartbeat_ms = document_of(visit.ask(HEALTH), _ANY_STATUS).get("last_request_forwarding_heartbeat_ms")
+    leader = replace(leader, api_address=text_of(status.get("leader_address")))
+    return replace(
+        observation,
+        heartbeat_s=None if heartbeat_ms is None else int(heartbeat_ms) / 1000,
+        neighbors=(Neighbor(member=leader, alive=True),) if leader.api_address else (),
+    )
+
+
+def _with_report(observation: Observation, visit: Visit) -> Observation:
+    """Add the active server's report. Redirects aren't followed, because the active server is observed anyway."""
+    response = visit.ask(RAFT_CONFIGURATION)
+    servers = _data_in(document_of(response)).get("config", {}).get("servers", [])[:MAX_MEMBERS]
+    leaders = [text_of(server["node_id"]) for server in servers if server.get("leader")]
+    if not leaders:
+        return replace(observation, denied=denial(response))
+    states = _data_in(document_of(visit.ask(AUTOPILOT_STATE), (HTTPStatus.OK,))).get("servers") or {}
+    nodes = (_data_in(document_of(visit.ask(HA_STATUS))).get("nodes") or [])[:MAX_MEMBERS]
+    api_addresses = {_raft_address(node["cluster_address"]): text_of(node["api_address"]) for node in nodes}
+    members = tuple(
+        Member(
+            id=text_of(server["node_id"]),
+            name=text_of(server["node_id"]),
+            address=text_of(server["address"]),
+            voter=bool(server["voter"]),
+            api_address=api_addresses.get(server["address"], ""),
+        )
+        for server in servers
+    )
+    followers = tuple(
+        FollowerReport(id=member.id, contact_s=seconds_of(states[member.id].get("last_contact")))
+        for member in members
+        if member.id in states and member.id != leaders[0]
+    )
+    neighbors = tuple(
+        Neighbor(member=Member(address=address, api_address=api_address), alive=True)
+        for address, api_address in api_addresses.items()
+    )
+    return replace(
+        observation,
+        id=leaders[0] if observation.is_leader else "",
+        neighbors=observation.neighbors + neighbors,
+        report=LeaderReport(leader=leaders[0], members=members, followers=followers, age_s=REPORT_INTERVAL_S),
+    )
+
+
+def _data_in(document: dict[str, Any]) -> dict[str, Any]:
+    return dict(document.get("data") or document)
+
+
+def _raft_address(url: object) -> str:
+    return urlsplit(text_of(url)).netloc
