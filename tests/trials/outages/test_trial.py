@@ -42,4 +42,4 @@ def test_killed_etcd_server(tmp_path: Path) -> None:
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
 def test_random_outages(tmp_path: Path) -> None:
-    run_and_require_pass(Batch("outages", list(range(200)), tmp_path, jobs=8))
+    run_and_require_pass(Batch("outages", list(range(200)), tmp_path, jobs=10))
