@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from tests.trials.cluster import Json
 from tests.trials.cluster_spec import ClusterSpec
@@ -75,3 +76,8 @@ class Record:
             if reference in server.ids or (colon and host in server.ips):
                 return index
         return None
+
+
+def survey_path(trial_directory: Path, vantage: str) -> Path:
+    """Return the file in which `raftsim why` saves its observations."""
+    return trial_directory / f"survey-from-{vantage}.json"

@@ -6,12 +6,13 @@ import json
 import sys
 import time
 from dataclasses import asdict, replace
+from pathlib import Path
 
 from tests.trials.cluster import Cluster, Json, Server
 from tests.trials.kinds import Trial
 from tests.trials.outages.cases import Case, draw_case
 from tests.trials.outages.faults import FAULTS
-from tests.trials.outages.record import Answer, Record, ServerState
+from tests.trials.outages.record import Answer, Record, ServerState, survey_path
 from tests.trials.outages.repairs import try_repairs
 from tests.trials.products import build_cluster
 from tests.trials.truth import Truth, measure
@@ -37,7 +38,7 @@ def run_trial(trial: Trial) -> Json:
     indexes = list(range(len(cluster.servers)))
     rotated = indexes[case.first_address :] + indexes[: case.first_address]
     vantages = {"one": rotated[:1], "all": rotated}
-    from_one, from_all = in_parallel(lambda name: _run_why(cluster, name, vantages[name]), vantages)
+    from_one, from_all = in_parallel(lambda name: _run_why(cluster, name, vantages[name], trial.output), vantages)
     after = measure(cluster)
     states = in_parallel(lambda server: _inspect(cluster, server), cluster.servers)
     cluster.save_logs(trial.output / "logs-before-repairs")
@@ -66,18 +67,20 @@ def _measure_after_election(cluster: Cluster) -> Truth:
     return measure(cluster)
 
 
-def _run_why(cluster: Cluster, vantage: str, queried: list[int]) -> Answer:
+def _run_why(cluster: Cluster, vantage: str, queried: list[int], output: Path) -> Answer:
     servers = [cluster.servers[index] for index in queried]
     addresses = ",".join(map(cluster.api_url, servers))
-    result = cluster.run([sys.executable, "-m", "raftsim", "why", "-json", f"-address={addresses}"], servers[0])
+    recording = f"RAFTSIM_WHY_RECORD={survey_path(output, vantage)}"
+    command = ["env", recording, sys.executable, "-m", "raftsim", "why", "-json", f"-address={addresses}"]
+    result = cluster.run(command, servers[0])
     try:
         document = json.loads(result.stdout)
     except ValueError:
         document = None
     if isinstance(document, dict):
         return Answer(vantage, queried, document)
-    output = (result.stdout + result.stderr).strip()[-_MAX_ERROR_LENGTH:]
-    return Answer(vantage, queried, None, f"exit code {result.returncode}: {output}")
+    message = (result.stdout + result.stderr).strip()[-_MAX_ERROR_LENGTH:]
+    return Answer(vantage, queried, None, f"exit code {result.returncode}: {message}")
 
 
 def _inspect(cluster: Cluster, server: Server) -> ServerState:
