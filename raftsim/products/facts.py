@@ -8,16 +8,20 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
+from raftsim.products.procedures import Operation, Procedure
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
 RAFTSIM: Final = "raftsim"  # both the key and the title for raftsim's own servers
-ON_SERVER: Final = "on {name}: "  # the prefix for instructions that must be run on a specific server
 
 Change = tuple[str, str]  # an operation from raft/config.py, and a server name
+
+_SUMMARIZED: Final[tuple[Operation, ...]] = (
+    "add", "add voter", "promote", "transfer", "leave", "remove", "stop", "start", "readdress", "readdress removed",
+)  # fmt: skip
 
 
 def accepts_any_change(_change: Change, _members: Membership) -> str:
@@ -54,6 +58,9 @@ class Product:
     # Whether new servers are automatically promoted after 10 s. In raftsim, this is configurable.
     has_autopilot: bool = False
     removes_dead_s: float | None = None  # how soon autopilot removes a dead server, or None if it never does
+    removal_window_s: tuple[float, float] | None = None  # the earliest and latest time for that removal
+    accepts_quorum_loss: bool = False  # whether the leader starts a change that the new voters can't commit
+    chooses_successor: bool = False  # whether the product, rather than the operator, picks the target of a transfer
     adds_before_start: bool = False  # whether a new voter counts toward quorum before its process starts
     unnamed_until_started: bool = False  # whether a member is listed without a name until it first starts
     # Whether the leader re-adds a removed server that's still up, in which case only `leave` removes it for good.
@@ -61,21 +68,27 @@ class Product:
     follows_moves: bool = False  # whether servers that move simultaneously can find each other again
     refuse_change: Callable[[Change, Membership], str] = accepts_any_change  # returns the reason for rejection, or ""
 
+    # Maintenance. `plan` can't tell the effect of an operation that is in neither table.
+    procedures: Mapping[Operation, Procedure]  # the operations that are verified to work
+    rejections: Mapping[Operation, str] = field(default_factory=dict)  # those verified to fail, with the reason
+    verified_on: str = ""  # the release that the tables were verified on; empty if they're based on documentation
+    is_simulated: bool = False  # whether the simulator runs this product's own code, and so is right about any step
+
     # Operator commands
     members: str  # lists the Raft peers
     status_command: str  # shows which servers are up
+    status_at_addresses: str = (
+        ""  # the same for the API `{addresses}`, if the command only shows the servers it's given
+    )
     health: str  # shows server health
     remove_by_id: str  # removes the server `{id}`
     remove_by_address: str = ""  # used instead for a server whose ID is its address, if the command differs
     promote_by_id: str = ""  # promotes the non-voter `{id}`; empty if autopilot handles promotion
-    commands: Mapping[str, tuple[str, ...]]  # the instructions for each operator step, with commands in backticks
-    when: Mapping[str, str] = field(default_factory=dict)  # For steps that can fail, how to check that they'll succeed.
     # How to confirm that a server has started. Gossip is unreliable for this, because it reports a dead server as alive
     # for a while.
-    started: str = "on {name}, `{members} -stale` lists a leader"
+    started: str = "{members} -stale"
     restore: str = "see: raftsim guide lost-quorum"  # how to recover from quorum loss
-    look_up_id: IdLookup | None = None  # for products that assign their own server IDs
-    check_member_counts: MemberCountCheck | None = None  # for products where only operators change the membership
+    member_columns: MemberColumns  # the layout of the output of `members`
 
     # Logs
     logs_listen_address: bool = False  # whether it logs its listen address, such as [::], instead of the advertised one
@@ -94,6 +107,18 @@ class Product:
         """The title and version, such as `Consul 1.7.3`."""
         return f"{self.title} {self.version}".rstrip()
 
+    @property
+    def commands(self) -> Mapping[str, tuple[str, ...]]:
+        """A summary of the instructions for each common operation, or () if the product has no procedure for it."""
+        return {operation: self._summary(operation) for operation in _SUMMARIZED}
+
+    def _summary(self, operation: Operation) -> tuple[str, ...]:
+        if operation not in self.procedures:
+            return ()
+        instructions = self.procedures[operation].instructions
+        essential = (step for step in instructions if step.action != "wait" and not step.only_for_leader)
+        return tuple(step.summary for step in essential) or ("autopilot does it",)
+
     def at(self, version: str) -> Product:
         """Return the facts for a release such as "1.7.3", or for the latest release if `version` is empty."""
         numbers = release(version)
@@ -101,9 +126,18 @@ class Product:
             return self
         product = replace(self, version=version)
         for before in self.older:
-            if numbers < before.release:
-                product = replace(product, commands={**product.commands, **before.commands}, **before.facts)
+            if before.since <= numbers < before.release:
+                procedures = {name: steps for name, steps in product.procedures.items() if name not in before.lacks}
+                missing = dict.fromkeys(before.lacks, f"{product.name} has no command for this step")
+                rejections = {**product.rejections, **missing}
+                product = replace(product, procedures=procedures, rejections=rejections, **before.facts)
         return product
+
+    def status_at(self, api_addresses: Sequence[str]) -> str:
+        """Return a command that shows which of these servers are up. It works without quorum."""
+        if not (self.status_at_addresses and api_addresses):
+            return self.status_command
+        return self.status_at_addresses.format(addresses=shlex.quote(",".join(api_addresses)))
 
     def election_pause_s(self, min_timeout_s: float, max_timeout_s: float) -> tuple[float, float]:
         """Return the minimum and maximum downtime after a leader crash, given the election timeout range.
@@ -134,8 +168,8 @@ class Product:
         for change in changes:
             op, name = change
             stays_up = not stops and name in (members.voters | members.non_voters) - members.down
-            if self.readds_running_servers and op == REMOVE and stays_up:
-                return f"{self.title} re-adds a running server within 60 s; use 'leave {name}', or stop it first"
+            if op == REMOVE and stays_up and "remove running" in self.rejections:
+                return self.rejections["remove running"].format(name=name)
             if reason := self.refuse_change(change, members):
                 return reason
             members = members.after(change, starts=not self.adds_before_start)
@@ -144,21 +178,26 @@ class Product:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Before:
-    """The `Product` fields and commands that were different before `release`."""
+    """The facts that were different from release `since` until just before `release`."""
 
-    release: tuple[int, int]
+    release: tuple[int, ...]
+    since: tuple[int, ...] = ()
     facts: Mapping[str, Any] = field(default_factory=dict)
-    commands: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    lacks: tuple[Operation, ...] = ()  # operations that had no command yet
 
 
-class IdLookup(Protocol):
-    def __call__(self, *, name: str, address: str) -> str:
-        """Return a shell expression that prints a server's ID. `address` is empty if it's unknown."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MemberColumns:
+    """Describes the table of members for awk, so that a runbook can look up a server's ID.
 
+    `has_name` and `has_address` are conditions that select the row of the server with the name or Raft address `key`.
+    """
 
-class MemberCountCheck(Protocol):
-    def __call__(self, *, started: int, learners: int, unstarted: int) -> str:
-        """Return a runbook step that verifies the cluster's member counts."""
+    id: int
+    has_name: str
+    has_address: str
+    is_leader: str = ""  # selects the leader's row; only needed for instructions that are `only_for_leader`
+    separator: str = ""  # empty for whitespace
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,5 +220,5 @@ class Membership:
 
 
 def release(version: str) -> tuple[int, ...]:
-    """Return the major and minor numbers of a version such as "1.7.3" for comparing releases, or () if it has none."""
-    return tuple(int(number) for number in re.findall(r"\d+", version)[:2])
+    """Return the numbers of a version such as "1.7.3" for comparing releases, or () if it has none."""
+    return tuple(int(number) for number in re.findall(r"\d+", version)[:3])

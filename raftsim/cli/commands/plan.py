@@ -17,11 +17,12 @@ from raftsim.cli.arguments.go_style_options import command, jobs_option, number_
 from raftsim.cli.arguments.scenario_arguments import do_option
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.tables import show_json
+from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN
 
 if TYPE_CHECKING:
     from raftsim.ops.plan.example_scenarios import Example
 
-SAFE, UNSAFE = 0, 1
+EXIT_CODES: Final = {SAFE: 0, AT_RISK: 1, OUTAGE: 1, IMPOSSIBLE: 1, UNKNOWN: 3}
 SEEDS: Final = 3
 MAX_ADDED_SERVERS: Final = 2  # the most servers that a suggested plan can add
 MAX_SEEDS: Final = 1000
@@ -73,26 +74,30 @@ def plan(
     plan in virtual time and, right after each step, tries every additional failure: a server crash, a broken link, or a
     lost disk. The cluster survives a failure if it acknowledges a write within 20 election timeouts.
 
-    The output tells you whether the plan works on its own, and whether the cluster can survive one more failure at
-    every point. The loss of an entire zone is reported separately and doesn't affect the exit code. For each step, the
-    table shows the number of voters, how many are up, how many more failures the cluster can tolerate, and the range of
-    write downtime with and without an additional failure. If the plan isn't safe, raftsim saves the shortest scenario
-    that demonstrates the problem and prints the command to reproduce it.
+    The first line is the worst outcome. OUTAGE means that the plan itself stops writes, and IMPOSSIBLE means that the
+    cluster rejects a step. AT RISK means that one more failure can stop writes, and SAFE means that it can't. CAN'T
+    TELL means that the model lacks a fact that matters, or that a step isn't verified for the product.
+
+    For each step, the table shows the number of voters, how many are up, how many more failures the cluster can
+    tolerate, and the range of write downtime with and without an additional failure. The loss of an entire zone is
+    reported separately and doesn't affect the exit code. If the plan isn't safe, raftsim saves the shortest scenario
+    that demonstrates the gravest problem and prints the command to reproduce it.
 
     A plan can use any scenario step, plus some operator shorthand. 'add n6' starts a server and adds it as a non-voter,
     and 'add n6 voter' adds it as a voter. 'restart', 'reboot', and 'upgrade' stop and start each server in turn. You
     can also use 'replace n2 with n6', 'leave n2', and 'wait 10s'. Files from 'raftsim twin' record the product, so each
     step is simulated the way that product performs it.
 
-    With -runbook, raftsim prints a runbook for the plan if it works, or otherwise for the suggested safe order.
+    With -runbook, raftsim prints a runbook for the safe order if it suggests one, or otherwise for the plan.
 
-    The exit code is 0 if the plan is safe, 1 if it's unsafe or impossible, and 2 for invalid input.
+    The exit code is 0 if the plan is safe, 1 if it's unsafe or impossible, 2 for invalid input, and 3 if raftsim
+    can't tell.
     """
-    from raftsim.cli.printing import plan_output
+    from raftsim.cli.printing import plan_output, runbook_output
     from raftsim.ops.plan import example_scenarios, plan_report
+    from raftsim.ops.plan.assessment import assess
     from raftsim.ops.plan.read_plan import read_plan
     from raftsim.ops.plan.safe_order import suggest as suggest_order
-    from raftsim.ops.plan.step_safety import assess
 
     if report is not None:
         check_report_file(report)
@@ -106,28 +111,28 @@ def plan(
             assess,
             seeds=range(seeds),
             workers=j,
-            tell=lambda runs: progress.show(f"simulated {runs:,} failures"),
+            progress=lambda runs: progress.show(f"simulated {runs:,} failures"),
         )
         assessment = assess_plan(loaded)
-        safe = assessment.first_problem is None
-        suggestion = None if safe else suggest_order(loaded, assess_plan, MAX_ADDED_SERVERS if suggest else 0)
-        failure = None if safe else example_scenarios.shortest_failure(assessment)
+        is_unsafe = assessment.outcome not in (SAFE, UNKNOWN)
+        suggestion = suggest_order(loaded, assess_plan, MAX_ADDED_SERVERS if suggest else 0) if is_unsafe else None
+        failure = example_scenarios.shortest_failure(assessment)
     file = "" if failure is None else _write(failure, out)
     seed = 0 if failure is None else failure.seed
     if as_json:
-        runbook_field = {"runbook": plan_output.plain_runbook(assessment, suggestion)} if runbook else {}
-        show_json({**plan_output.plain(assessment, suggestion), **runbook_field, "scenario": file, "seed": seed})
+        runbook_keys = runbook_output.plain(assessment, suggestion) if runbook else {}
+        show_json({**plan_output.plain(assessment, suggestion), **runbook_keys, "scenario": file, "seed": seed})
     else:
         print(plan_output.text(assessment, suggestion, detailed=suggest))
         if runbook:
-            print(f"\n{plan_output.runbook_text(assessment, suggestion)}")
+            print(f"\n{runbook_output.text(assessment, suggestion)}")
         if file:
-            print(f"\nReplay: raftsim run {shlex.quote(file)} -seed={seed}")
+            print(f"\nTo reproduce this failure, run:\n    raftsim run {shlex.quote(file)} -seed={seed}")
     if report is not None:
         plan_report.write_report(report, assessment, suggestion.order if suggestion else None, failure)
         if not as_json:
             print(f"Report: {report}")
-    return SAFE if safe else UNSAFE
+    return EXIT_CODES[assessment.outcome]
 
 
 def _write(example: Example, out: str) -> str:

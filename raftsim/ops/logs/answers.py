@@ -16,7 +16,7 @@ from raftsim.ops.logs.events import ELECTION_S, UNNAMED, Event, Logs, clock, clu
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, incidents, leader_of
 from raftsim.ops.logs.message_table import TABLE
 from raftsim.ops.logs.shared_wording import SENTENCES
-from raftsim.products.facts import ON_SERVER
+from raftsim.products.procedures import ON_SERVER
 from raftsim.products.registry import FALLBACK, PRODUCTS
 from raftsim.report.formatting import count, duration_text
 from raftsim.scenario.language import yaml_output

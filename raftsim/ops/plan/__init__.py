@@ -1,9 +1,14 @@
-"""`raftsim plan`: checks that a cluster survives one more failure after every step of a maintenance plan.
+"""`raftsim plan`: checks that a cluster survives one more failure at every point of a maintenance plan.
 
-- `plan.py` defines the plan, and `read_plan.py` reads it from a file or from -do.
-- `rehearsal.py` simulates it with one seed, and tries each of the `further_failures.py` from a `checkpoint.py`.
-- `step_safety.py` decides from all seeds which steps are unsafe.
-- `safe_order.py` searches for a safe order, using the membership that `forecast.py` predicts.
+- `plan.py` defines the plan, `read_plan.py` reads it from a file or from -do, and `expand_steps.py` splits its steps.
+- `forecast.py` predicts every possible `cluster_state.py`. It applies the product's verified `operations.py` to the
+  `server_choices.py` of each step, in `step_effects.py`.
+- `rehearsal.py` simulates the plan with one seed, and tries each of the `further_failures.py` from a `checkpoint.py`.
+  `step_safety.py` rates each step from all seeds.
+- `assessment.py` takes the worse of the two results, and decides on one of the `outcomes.py`. `unknowns.py` finds the
+  missing facts that matter, and `assumptions.py` lists the simplifications.
+- `safe_order.py` searches for a safe order.
 - `shortest_scenario.py` and `example_scenarios.py` write scenarios that reproduce the results.
-- `runbook.py` lists the product's commands, and `verdict_text.py` and `plan_report.py` describe the results.
+- `runbook.py` lists the product's commands, with the real `server_ids.py`.
+- `verdict_text.py` and `plan_report.py` describe the results.
 """

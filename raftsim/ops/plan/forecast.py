@@ -1,124 +1,132 @@
-"""Predicts the membership after a step without simulating it. Tests compare the result with simulated clusters."""
+"""Predicts every state that a plan can pass through, from the product's verified rules and without simulating it.
+
+A simulation shows one choice of servers and one timing of autopilot. The forecast covers all of them.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
-from typing import Any, Final
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from typing import Final
 
-from raftsim.products.facts import RAFTSIM, Change, Membership, Product
-from raftsim.products.registry import PRODUCTS
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
-from raftsim.scenario.language.yaml_output import Step, verb_of
-from raftsim.scenario.model.operator_calls import CHANGES
-from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.ops.plan.cluster_state import ClusterState, autopilot_results, initial_state
+from raftsim.ops.plan.operations import Rejected
+from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN, Outcome
+from raftsim.ops.plan.plan import Plan, Stage
+from raftsim.ops.plan.server_choices import Unverified, server_choices
+from raftsim.ops.plan.step_effects import Move, bind, effects_of
+from raftsim.scenario.language.yaml_output import Step
 
-_ENDS: Final = frozenset({"stop", "crash", "wipe"})
-_STARTS: Final = frozenset({"start", "restart"})
-_OPS: Final = {"remove": "remove", "promote": "voter", "demote": "non-voter"}
-_KNOWN: Final = frozenset({"join", "leave", "change", "disk", "transfer", "readdress", *_ENDS, *_STARTS, *_OPS})
-_DEADLY: Final = frozenset({"fail", "read_only", "fill"})  # disk faults that end a server at its next write
+MAX_STATES: Final = 2000
+
+States = frozenset[ClusterState]
 
 
-class Unforeseen(Exception):
-    """The effect of this step depends on the run, such as that of `stop leader`."""
+@dataclass(frozen=True, slots=True)
+class Prediction:
+    """The possible states right after a step, and after the waits that follow it.
+
+    `lowest` has the least fault tolerance of any state during the step. `moves` is None if the step's servers depend
+    on the run, as they do for `stop follower`.
+    """
+
+    moves: tuple[Move, ...] | None
+    lowest: ClusterState
+    after_step: States
+    after_waits: States
 
 
 @dataclass(frozen=True, slots=True)
 class Forecast:
-    """`down`: servers that do not work, members or not. `zone_of`: the zones of servers."""
+    """A prediction for the start and for each step. It ends before a step that is `rejected` or `unverified`."""
 
-    voters: frozenset[str]
-    non_voters: frozenset[str]
-    down: frozenset[str]
-    zone_of: Mapping[str, str]
-    product: Product = PRODUCTS[RAFTSIM]
+    predictions: tuple[Prediction, ...]
+    rejected: str = ""
+    unverified: str = ""
 
     @property
-    def spare(self) -> int:
-        """How many more voters may fail. Negative: too few work already."""
-        return len(self.voters - self.down) - (len(self.voters) // 2 + 1)
-
-    def after(self, step: Step) -> Forecast | None:
-        """The members after a step; None if the cluster would refuse it. Raises Unforeseen."""
-        verb = verb_of(step)
-        value = step[verb]
-        if verb not in _KNOWN or (verb == "disk" and not _DEADLY & value.keys()):
-            raise Unforeseen(verb)
-        if verb == "join":
-            return self._with_new(value)
-        if verb == "change":
-            return self._changed({name: op for key, op in value.items() for name in self.names(key)})
-        if verb == "disk":
-            return replace(self, down=self.down | self.names(value["node"]))
-        names = self.names(value)
-        if verb in _ENDS:
-            return None if names <= self.down else replace(self, down=self.down | names)
-        if verb in _STARTS:
-            voters = self.voters | names - self.non_voters if self.product.readds_running_servers else self.voters
-            return replace(self, voters=voters, down=self.down - names) if names & self.down else None
-        if verb == "transfer":
-            return self if names <= self.voters - self.down and self.product.commands["transfer"] else None
-        if verb == "readdress":
-            is_lost = self.product.readds_running_servers and replace(self, down=self.down | names).spare < 0
-            return self if self.product.follows_moves or (len(names) == 1 and not is_lost) else None
-        if verb == "leave":
-            return self._without(names)
-        return self._changed(dict.fromkeys(names, _OPS[verb]))
-
-    def names(self, value: Any) -> frozenset[str]:
-        """The servers that a selector finds. Raises Unforeseen."""
-        if isinstance(value, list):
-            return frozenset().union(*map(self.names, value))
-        if isinstance(value, dict) and value.keys() == {"zone"}:
-            return frozenset(name for name, zone in self.zone_of.items() if zone == value["zone"])
-        if isinstance(value, dict) and len(value) == 1 and "others" not in value:
-            return self.names(*value.values())  # {id: n1}, as in the operator API
-        if value not in self.voters | self.non_voters | self.down | self.zone_of.keys():
-            raise Unforeseen(str(value))
-        return frozenset({value})
-
-    def _without(self, names: frozenset[str]) -> Forecast | None:
-        if names & self.down or self._refuses(((REMOVE, name) for name in names), stops=True):
-            return None
-        # no product refuses to remove a server that is down
-        return replace(self, down=self.down | names)._changed(dict.fromkeys(names, "remove"))
-
-    def _refuses(self, changes: Iterable[Change], *, stops: bool = False) -> bool:
-        return bool(self.product.refuses(changes, Membership(self.voters, self.non_voters, self.down), stops=stops))
-
-    def _with_new(self, value: Any) -> Forecast | None:
-        if not isinstance(value, dict) or "ids" not in value:
-            raise Unforeseen("join")
-        names = frozenset(value["ids"])
-        if names & (self.voters | self.non_voters):
-            return None
-        zones = dict(zip(value["ids"], value.get("zones", ()), strict=False))
-        votes = value.get("voter", True)
-        if self._refuses((VOTER if votes else LEARNER, name) for name in value["ids"]):
-            return None
-        down = self.down | names if votes and self.product.adds_before_start else self.down - names
-        forecast = replace(self, zone_of={**self.zone_of, **zones}, down=down)
-        if votes:
-            return replace(forecast, voters=self.voters | names)
-        return replace(forecast, non_voters=self.non_voters | names)
-
-    def _changed(self, changes: Mapping[str, str]) -> Forecast | None:
-        of = {op: frozenset(name for name, one in changes.items() if one == op) for op in changes.values()}
-        gone, promoted, demoted = (of.get(op, frozenset()) for op in ("remove", "voter", "non-voter"))
-        if self._refuses((CHANGES[op], name) for name, op in changes.items()):
-            return None
-        members = self.voters | self.non_voters
-        voters = (self.voters | promoted) - gone - demoted
-        if self.spare < 0 or not voters or not changes.keys() <= members or promoted - self.voters & self.down:
-            return None
-        after = replace(self, voters=voters, non_voters=(self.non_voters | demoted) - gone - promoted)
-        return None if after == self else after
+    def outcome(self) -> Outcome:
+        tolerance = min(prediction.lowest.tolerance for prediction in self.predictions)
+        if tolerance < 0:
+            return OUTAGE
+        if self.rejected:
+            return IMPOSSIBLE
+        if self.unverified:
+            return UNKNOWN
+        return SAFE if tolerance > 0 else AT_RISK
 
 
-def first_forecast(cluster: ScenarioCluster) -> Forecast:
-    """The members before the first step."""
-    others = frozenset(cluster.non_voters)
-    # every server has an entry in `zone_of`, so that a removed one is still known
-    zones = {name: cluster.zone_of.get(name, "") for name in cluster.names}
-    return Forecast(frozenset(cluster.names) - others, others, frozenset(cluster.down), zones, cluster.product)
+def forecast_plan(plan: Plan) -> Forecast:
+    return forecast(initial_state(plan.cluster), plan.stages)
+
+
+def forecast(start: ClusterState, stages: Sequence[Stage]) -> Forecast:
+    """Predict the stages of a plan, starting from the given state."""
+    predictions: list[Prediction] = []
+    states = frozenset({start})
+    for stage in stages:
+        try:
+            predictions.append(predict(stage, states))
+        except Rejected as reason:
+            return Forecast(tuple(predictions), rejected=str(reason))
+        except Unverified as reason:
+            return Forecast(tuple(predictions), unverified=str(reason))
+        states = predictions[-1].after_waits
+    return Forecast(tuple(predictions))
+
+
+def predict(stage: Stage, states: States) -> Prediction:
+    """Predict one stage. Raises Rejected or Unverified if that applies to any of the states."""
+    moves: tuple[Move, ...] | None = ()
+    if stage.step is None:
+        after_step = states
+        lowest = _lowest(states)
+    else:
+        effects = [effect for state in sorted(states, key=_rank) for effect in effects_of(stage.step, state)]
+        choices = {tuple(move.server for move in effect.moves) for effect in effects}
+        moves = effects[0].moves if len(choices) == 1 else None
+        after_step = _with_autopilot(effect.after for effect in effects)
+        lowest = _lowest(effect.lowest for effect in effects)
+    after_waits = _with_autopilot(state.later(stage.wait_s) for state in after_step)
+    for wait in stage.waits:
+        after_waits = _with_picks(wait, after_waits)
+    return Prediction(moves, lowest, after_step, after_waits)
+
+
+def _with_autopilot(states: Iterable[ClusterState]) -> States:
+    return _limited(result for state in set(states) for result in autopilot_results(state))
+
+
+def _with_picks(step: Step, states: States) -> States:
+    """Apply a `pick` step. If its servers can't be predicted, any later step that uses their name is unverified."""
+    if "pick" not in step:
+        return states
+    try:
+        return _limited(bind(step, group, state) for state in states for group in server_choices(step["pick"], state))
+    except Unverified:
+        return frozenset(state.without_binding(step.get("as", "")) for state in states)
+
+
+def _limited(states: Iterable[ClusterState]) -> States:
+    distinct: set[ClusterState] = set()
+    for state in states:
+        distinct.add(state)
+        if len(distinct) > MAX_STATES:
+            raise Unverified("the cluster can be in too many different states at this point")
+    return frozenset(distinct)
+
+
+def _lowest(states: Iterable[ClusterState]) -> ClusterState:
+    return min(states, key=lambda state: (state.tolerance, _rank(state)))
+
+
+def _rank(state: ClusterState) -> tuple[int, int, list[str], list[str], list[str], str]:
+    """Return a deterministic sort key that puts the state with the fewest changes by autopilot first."""
+    return (
+        -len(state.members),
+        -len(state.voters - state.joined) + len(state.voters & state.joined),
+        sorted(state.voters),
+        sorted(state.non_voters),
+        sorted(state.down),
+        state.leader,
+    )

@@ -17,7 +17,7 @@ ZONE: Final = "zone"
 
 @dataclass(frozen=True, slots=True, order=True)
 class Failure:
-    """`number`: the order in which failures are told. `servers`: one, the two ends of a link, or those of `zone`."""
+    """A further failure. `number` sets the order of reporting. `servers` has one server, a link's ends, or a zone."""
 
     number: int
     kind: str
@@ -37,25 +37,24 @@ class Failure:
 
     @property
     def repair(self) -> list[Step]:
-        """The steps that undo the failure; none for a lost disk, whose server is started again anyway."""
+        """The steps that undo the failure. A lost disk has none, because its server is already restarted."""
         if self.kind == LINK:
             return [{"heal": "all"}]
         return [{"restart": list(self.servers)}] if self.kind != DISK else []
 
 
-def further_failures(servers: Sequence[str], leader: str | None) -> Iterator[Failure]:
-    """`servers`: the members that are up. While a leader leads, its followers send each other nothing."""
+def further_failures(servers: Sequence[str], leader: str | None, *, with_disks: bool) -> Iterator[Failure]:
+    """Yield the failures of the members that are up. Only the leader's links matter, as followers don't use theirs."""
     links = [pair for pair in combinations(servers, 2) if leader is None or leader in pair]
     failures: list[tuple[str, tuple[str, ...]]] = [(DIES, (name,)) for name in servers]
     failures += [(LINK, pair) for pair in links]
-    failures += [(DISK, (name,)) for name in servers]
+    failures += [(DISK, (name,)) for name in servers if with_disks]
     for number, (kind, names) in enumerate(failures):
         yield Failure(number, kind, names)
 
 
 def lost_zones(servers: Sequence[str], zone_of: Mapping[str, str | None]) -> Iterator[Failure]:
-    """The failure of each zone in which several of the servers are. `servers`: the members that are up."""
+    """Yield the failure of each zone that has any of these servers."""
     zones = sorted({zone for name in servers if (zone := zone_of.get(name))})
     for number, zone in enumerate(zones):
-        if len(inside := tuple(name for name in servers if zone_of.get(name) == zone)) > 1:
-            yield Failure(number, ZONE, inside, zone)
+        yield Failure(number, ZONE, tuple(name for name in servers if zone_of.get(name) == zone), zone)

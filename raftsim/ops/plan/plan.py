@@ -1,28 +1,41 @@
-"""Defines a maintenance plan: a cluster, an operator's steps, and the scenarios that are made from them."""
+"""Defines a maintenance plan: a cluster, an operator's steps, and the scenarios that are built from them."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.read_cluster import UNKNOWN
 from raftsim.scenario.language.yaml_output import Document, Step, flow, verb_of, write
 from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.scenario.steps.basic_actions import Run
 
 HEAD: Final = ("name", "vary", "cluster", "settings", "network", "disks", "clock")
-WAITING: Final = frozenset({"until", "run", "check", "pick", "put", "get"})  # verbs that change nothing
-# requests of an operator
-ORDERS: Final = frozenset({"remove", "leave", "change", "transfer", "promote", "demote", "join"})
-PATIENCE: Final = "10s"  # an operator repeats a refused request for this time
-ELECTIONS: Final = 20  # the cluster must work again within so many of the shortest election timeouts
+# verbs that don't change the cluster
+WAITING: Final = frozenset({"until", "run", "check", "pick", "put", "get", "say", "ask", "note"})
+REQUESTS: Final = frozenset({"remove", "leave", "change", "transfer", "promote", "demote", "join"})
+RETRY_TIME: Final = "10s"  # how long an operator retries a rejected request
+ELECTIONS: Final = 20  # the cluster must recover within this many minimum election timeouts
 LEADER: Final[Step] = {"until": {"leader": "one"}, "within": f"{ELECTIONS}x"}
 
 
 @dataclass(frozen=True, slots=True)
+class Stage:
+    """A step that changes the cluster, and the waits and checks that follow it. `step` is None at the start."""
+
+    step: Step | None
+    waits: tuple[Step, ...] = ()
+    wait_s: float = 0.0  # the total length of the `run` steps
+
+    @property
+    def steps(self) -> tuple[Step, ...]:
+        return self.waits if self.step is None else (self.step, *self.waits)
+
+
+@dataclass(frozen=True, slots=True)
 class Plan:
-    """`head`: the keys of the scenario that describe the cluster. `steps`: as in a scenario file."""
+    """`head` has the scenario keys that describe the cluster, and `steps` has steps as in a scenario file."""
 
     head: Document
     steps: tuple[Step, ...]
@@ -36,10 +49,18 @@ class Plan:
         return parse(self.scenario(()), "").cluster
 
     @property
-    def assumed_up(self) -> list[str]:
-        """The servers of which the file does not know whether they are up."""
-        nodes = self.head.get("cluster", {}).get("nodes", 3)
-        return [node["id"] for node in nodes if node.get("up") == UNKNOWN] if isinstance(nodes, list) else []
+    def stages(self) -> list[Stage]:
+        """The stage before the first step, followed by one for each step that changes the cluster."""
+        stages = [Stage(None)]
+        parsed_steps = parse(self.scenario(self.steps, end=()), "").steps[1::2]
+        for step, parsed in zip(self.steps, parsed_steps, strict=True):
+            if verb_of(step) in WAITING:
+                last = stages[-1]
+                seconds = parsed.action.for_s if isinstance(parsed.action, Run) else 0.0
+                stages[-1] = Stage(last.step, (*last.waits, step), last.wait_s + seconds)
+            else:
+                stages.append(Stage(step))
+        return stages
 
     @property
     def acts(self) -> list[int]:
@@ -47,30 +68,44 @@ class Plan:
         return [number for number, step in enumerate(self.steps) if verb_of(step) not in WAITING]
 
     def taken(self, number: int) -> tuple[Step, ...]:
-        """The steps before the act `number`, counted from 0; all steps behind the last act."""
+        """Return the first `number` steps that change the cluster, with the waits around them."""
         return self.steps[: self.acts[number]] if number < len(self.acts) else self.steps
 
+    def truncated(self, number: int) -> Plan:
+        """Return the plan without anything after its step `number`, counted from 1."""
+        return replace(self, steps=self.taken(number))
+
     def scenario(self, steps: Iterable[Step], end: Sequence[Step] = (LEADER,)) -> str:
-        """The text of the scenario of these steps. Before each step the operator waits for a leader; `end` follows."""
-        taken = [one for step in steps for one in (LEADER, step)] or [LEADER]
-        return write({**self.head, "steps": [*taken, *end]})
+        """Return a scenario that waits for a leader before each of `steps`, and finishes with `end`."""
+        paced = [part for step in steps for part in (LEADER, step)] or [LEADER]
+        return write({**self.head, "steps": [*paced, *end]})
 
 
 def plan_of(document: Document) -> Plan:
-    """The plan in a scenario. The operator repeats refused requests."""
-    steps = (_patient(step) for step in document["steps"] if step not in (LEADER, {"until": {"leader": "one"}}))
+    """Return the plan in a valid scenario, with each `repeat` written out."""
+    leader_waits = (LEADER, {"until": {"leader": "one"}})
+    steps = (with_retry(step) for step in _unrolled(document["steps"]) if step not in leader_waits)
     return Plan(head_of(document), tuple(steps))
 
 
+def _unrolled(steps: Iterable[Step] | Step) -> Iterator[Step]:
+    for step in [steps] if isinstance(steps, dict) else steps:
+        if verb_of(step) == "repeat":
+            yield from list(_unrolled(step["steps"])) * int(step["repeat"])
+        else:
+            yield step
+
+
 def head_of(document: Document) -> Document:
-    """The keys that describe the cluster."""
+    """Return the keys that describe the cluster."""
     return {key: document[key] for key in HEAD if key in document}
 
 
-def _patient(step: Step) -> Step:
-    if verb_of(step) not in ORDERS or "retry" in step or step.get("wait") is False:
+def with_retry(step: Step) -> Step:
+    """Make a request retry if it's rejected, as an operator would."""
+    if verb_of(step) not in REQUESTS or "retry" in step or step.get("wait") is False:
         return step
-    return {**step, "retry": PATIENCE}
+    return {**step, "retry": RETRY_TIME}
 
 
 def operator_verb(step: Step) -> str:
@@ -81,24 +116,21 @@ def operator_verb(step: Step) -> str:
 
 
 def words(step: Step) -> str:
-    """The step as an operator types it: `stop n2`, `add n6`."""
+    """Format the step as an operator types it, such as `stop n2` or `add n6`."""
     verb = verb_of(step)
     value = step[verb]
     if operator_verb(step) == "add":
-        zones = value.get("zones", [])
+        zones = as_list(value.get("zones", []))
         vote = " voter" if value.get("voter", True) else ""
-        return f"add {_joined(value['ids'])}" + (f" zone {_joined(zones)}" if zones else "") + vote
-    several = isinstance(value, list) and all(isinstance(one, str) for one in value)
-    return f"{verb} {_joined(value if several else [value])}"
+        return f"add {_joined(as_list(value['ids']))}" + (f" zone {_joined(zones)}" if zones else "") + vote
+    several = isinstance(value, list) and all(isinstance(item, str) for item in value)
+    typed_verb = "wait" if verb == "run" else verb
+    return f"{typed_verb} {_joined(value if several else [value])}"
 
 
-def named_servers(step: Step) -> frozenset[str]:
-    """Return the names that the step lists directly, without resolving selectors."""
-    value = step[verb_of(step)]
-    if operator_verb(step) == "add":
-        value = value["ids"]
-    values = value if isinstance(value, list) else [value]
-    return frozenset(name for name in values if isinstance(name, str))
+def as_list(value: Any) -> list[Any]:
+    """Return the items of a scenario value that can be either a list or a single item."""
+    return value if isinstance(value, list) else [value]
 
 
 def _joined(values: Sequence[Any]) -> str:

@@ -1,4 +1,4 @@
-"""`raftsim plan -report`: writes a page that replays the plan, its first failure, and a safe order."""
+"""`raftsim plan -report`: writes a page that replays the plan, its gravest failure, and a safe order."""
 
 from __future__ import annotations
 
@@ -8,9 +8,11 @@ from itertools import groupby
 from operator import itemgetter
 
 from raftsim.bughunt.play import play_scenario
+from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.example_scenarios import Example, whole_plan
+from raftsim.ops.plan.outcomes import SAFE
 from raftsim.ops.plan.plan import WAITING, words
-from raftsim.ops.plan.step_safety import Assessment, Row
+from raftsim.ops.plan.step_safety import Row
 from raftsim.ops.plan.verdict_text import consequence, event, span, verdict
 from raftsim.report import report_files
 from raftsim.report.plan_section import PlanRun, PlanStep
@@ -22,7 +24,7 @@ from raftsim.scenario.run_options import RunOptions
 
 
 def write_report(file: str, assessment: Assessment, order: Assessment | None, failure: Example | None) -> None:
-    """`order`: a safe order of the steps. `failure`: a scenario that shows the first problem. Raises Failure."""
+    """Write the report, with a safe `order` and the gravest `failure` if they exist. Raises Failure."""
     name = assessment.plan.name
     example = whole_plan(assessment, f"{name[:55]}-plan", "The plan, without further failures.")
     shown = [_whole("The plan", assessment, example)]
@@ -40,7 +42,7 @@ def write_report(file: str, assessment: Assessment, order: Assessment | None, fa
 
 def _whole(title: str, assessment: Assessment, example: Example) -> tuple[PlanRun, Run]:
     run = _play(example)
-    safe = assessment.first_problem is None
+    safe = assessment.outcome == SAFE
     return PlanRun(title, verdict(assessment), safe, tuple(_steps(assessment, run))), run
 
 
@@ -54,9 +56,9 @@ def _play(example: Example) -> Run:
 
 
 def _steps(assessment: Assessment, run: Run) -> Iterator[PlanStep]:
-    """The present state, and every step of the plan."""
+    """Yield the initial state and every step of the plan."""
     acts = _acts(run)
-    yield _step("Now", assessment.rows[0], _time_after(run, 0))
+    yield _step("Start", assessment.rows[0], _time_after(run, 0))
     for number, place in enumerate(acts, 1):
         step = words(assessment.plan.steps[assessment.plan.acts[number - 1]])
         row = assessment.rows[number] if number < len(assessment.rows) else None
@@ -64,38 +66,36 @@ def _steps(assessment: Assessment, run: Run) -> Iterator[PlanStep]:
 
 
 def _step(step: str, row: Row | None, time_s: float | None) -> PlanStep:
-    """`row`: None if the plan ended before this step."""
+    """Describe a step. `row` is None if the plan ended before it."""
     if row is None:
         return PlanStep(step, "not reached", safe=False, detail="", time_s=None)
     problem = row.problem
     members = row.members
     if problem is not None and problem.refused:
-        return PlanStep(step, "refused", safe=False, detail=f"Not possible: {problem.refused}", time_s=time_s)
-    state = f"{len(members.working)} of {len(members.voters)} voters are up."
-    safe = problem is None and row.spare > 0
-    status = f"{max(0, row.spare)} may fail"
+        return PlanStep(step, "fails", safe=False, detail=consequence(row), time_s=time_s)
+    state = f"{len(members.working)}/{len(members.voters)} voters are up."
+    safe = problem is None and row.tolerance > 0
+    status = f"tolerates {max(0, row.tolerance)}"
     if problem is None:
         pause = span(row.with_failure)
-        return PlanStep(step, status, safe, f"{state} With one further failure, writes pause for {pause}.", time_s)
-    text = consequence(row)
-    return PlanStep(step, status, safe, f"{state} {text[0].upper()}{text[1:]}", time_s)
+        return PlanStep(step, status, safe, f"{state} Write downtime after one more failure: {pause}.", time_s)
+    return PlanStep(step, status, safe, f"{state} {consequence(row)}", time_s)
 
 
 def _failing_steps(assessment: Assessment, run: Run) -> tuple[PlanStep, ...]:
-    """The steps of the shortest scenario. The last one is, or includes, the further failure."""
-    number = assessment.first_problem
-    problem = None if number is None else assessment.rows[number].problem
+    """Return the steps of the shortest scenario. The last one includes the further failure."""
+    problem = assessment.worst_problem
     assert problem is not None
     steps = read(run.facts.scenario)["steps"]
     failure = problem.failure
     timed_steps = [(_time_after(run, place), words(steps[place])) for place in _acts(run)]
     if failure is not None:
         timed_steps[-len(failure.steps) :] = [(timed_steps[-1][0], event(failure))]
-    # steps at the same moment are one
-    together = [(time_s, ", ".join(text for _, text in some)) for time_s, some in groupby(timed_steps, itemgetter(0))]
-    *before, (time_s, last) = together or [(_time_after(run, 0), "Now")]
+    # Simultaneous steps share a row.
+    together = [(time_s, ", ".join(text for _, text in group)) for time_s, group in groupby(timed_steps, itemgetter(0))]
+    *before, (time_s, last) = together or [(_time_after(run, 0), "Start")]
     if problem.refused:
-        status = "refused"
+        status = "fails"
     elif problem.unmet:
         status = "a check fails"
     else:
@@ -105,13 +105,13 @@ def _failing_steps(assessment: Assessment, run: Run) -> tuple[PlanStep, ...]:
 
 
 def _acts(run: Run) -> Sequence[int]:
-    """The positions of the steps that change the cluster."""
+    """Return the positions of the steps that change the cluster."""
     steps = read(run.facts.scenario)["steps"]
     return [number for number, step in enumerate(steps) if verb_of(step) not in WAITING]
 
 
 def _time_after(run: Run, number: int) -> float | None:
-    """The moment right after a step of the scenario; None if the run ended before it."""
+    """Return the time right after a step of the scenario, or None if the run ended before it."""
     steps = run.facts.steps
     if number + 1 < len(steps) and steps[number + 1].time_s is not None:
         return steps[number + 1].time_s

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.ops.plan.expand_steps import expand_steps
 from raftsim.ops.plan.plan import Plan, head_of, plan_of
 from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language.inline_steps import scenario_of
@@ -16,24 +17,26 @@ from raftsim.scenario.load_by_name import bad_input
 
 
 def read_plan(file: str, do: str) -> Plan:
-    """The plan of these arguments. Raises Failure with all mistakes."""
+    """Return the expanded plan for a file and the value of -do. Raises Failure with all errors."""
     try:
         path, name = find(file)
         if name.endswith(PROGRAM):
-            raise Failure(f"{file}: a program has no steps that could be planned", code=BAD_INPUT)
+            raise Failure(f"{file}: a Python scenario has no steps to check", code=BAD_INPUT)
         text = text_of(str(path))
         plan = _typed_plan(text, name, do) if do else plan_of(_document(parse(text, name).text))
         parse(plan.scenario(plan.steps), name)
+        plan = expand_steps(plan)
+        parse(plan.scenario(plan.steps), name)
     except BadScenario as bad:
-        raise bad_input(bad.lines(), "nothing was played") from None
+        raise bad_input(bad.lines(), "nothing ran") from None
     if not plan.acts:
-        help = f"-do names the steps: raftsim plan {shlex.quote(file)} -do='stop n2; start n2'"
+        help = f"Specify the steps with -do:\n    raftsim plan {shlex.quote(file)} -do='stop n2; start n2'"
         raise Failure(f"{file} has no step that changes the cluster", help, code=BAD_INPUT)
     return plan
 
 
 def _typed_plan(text: str, name: str, do: str) -> Plan:
-    """The plan with the steps of -do. Raises BadScenario; mistakes of the file come first."""
+    """Return the plan with the steps from -do. Raises BadScenario, reporting errors in the file first."""
     try:
         head = Plan(head_of(_document(text)), ())
         return plan_of(read(scenario_of(do, head.scenario(()), planned=True).text))
@@ -43,7 +46,7 @@ def _typed_plan(text: str, name: str, do: str) -> Plan:
 
 
 def _document(text: str) -> Document:
-    """The keys of the file, with those that a twin of an earlier release has in its comments. Raises Mistake."""
+    """Return the file's keys, including those that earlier releases of `twin` wrote as comments."""
     document = read(text)
     if isinstance(document, dict) and isinstance(document.get("cluster"), dict):
         document["cluster"] = keys_of_twin(text) | document["cluster"]

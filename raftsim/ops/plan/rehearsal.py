@@ -1,4 +1,4 @@
-"""Plays a plan with one seed, and after each step every further failure."""
+"""Simulates a plan with one seed, and tries every further failure after each step."""
 
 from __future__ import annotations
 
@@ -30,100 +30,99 @@ from raftsim.server.requests import OK
 T = TypeVar("T")
 
 
-AGAIN_S: Final = 0.05  # between two writes
+RETRY_DELAY_S: Final = 0.05  # between write attempts
 
 
 @dataclass(frozen=True, slots=True)
 class Members:
-    """The voters of the configuration, and those of them that work. `term`: that of their leader."""
+    """The voters in the configuration, the voters that are working, and their leader's term."""
 
     voters: tuple[str, ...] = ()
     working: tuple[str, ...] = ()
     term: int = 0
 
     @property
-    def spare(self) -> int:
-        """How many more voters may fail. Negative: too few work already."""
+    def tolerance(self) -> int:
+        """The number of further voter failures that leave a quorum. It's negative if quorum is already lost."""
         return len(self.working) - (len(self.voters) // 2 + 1)
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
-    """The time until a write was acknowledged; None: none was. `mended`: writes went on after the repair."""
+class WriteAttempt:
+    """The time until a write was acknowledged, or None. `recovers` means that writes resumed after the repair."""
 
-    failure: Failure | None  # None: only the plan
+    failure: Failure | None  # None if nothing else fails
     pause_s: float | None
-    mended: bool = False
+    recovers: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """The time right after a step. `refused`: why the step could not be taken; then there are no outcomes.
+    """The state right after a step.
 
-    `unmet`: why a check or a wait after the step failed; then no further failure was played. `new_leader`: the step
-    has ended a term.
+    `refused` says why the step failed, in which case there are no attempts. `unmet` says why a check or a wait after
+    the step failed, in which case no further failure was tried. `new_leader` means that the step ended a term.
     """
 
     members: Members = field(default_factory=Members)
-    outcomes: tuple[Outcome, ...] = ()
+    attempts: tuple[WriteAttempt, ...] = ()
     refused: str = ""
     unmet: str = ""
     new_leader: bool = False
 
     def then(self, later: Moment) -> Moment:
-        """This moment and the one after the waits that follow its step, as one. An autopilot acts meanwhile."""
-        members = min(self.members, later.members, key=lambda one: one.spare)
-        return replace(self, members=members, outcomes=self.outcomes + later.outcomes, unmet=later.unmet)
+        """Merge this state with the one after the step's waits, during which autopilot may have acted."""
+        members = min(self.members, later.members, key=lambda candidate: candidate.tolerance)
+        return replace(self, members=members, attempts=self.attempts + later.attempts, unmet=later.unmet)
 
     @property
     def stops(self) -> bool:
         """Whether writes stop even if nothing else fails."""
-        return any(outcome.failure is None and outcome.pause_s is None for outcome in self.outcomes)
+        return any(attempt.failure is None and attempt.pause_s is None for attempt in self.attempts)
 
 
 def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
-    """The moments before the first step and after each step that changes the cluster, up to the first that fails.
+    """Return the state at the start and after each step that changes the cluster, up to the first that fails.
 
-    `text`: a scenario of `Plan.scenario`. Of all further failures, every one in `parts` is played, beginning with
-    number `part`.
+    `text` comes from `Plan.scenario`. The further failures are divided into `parts`, and only `part` is tried.
     """
     scenario = resolve_vary(parse(text, ""), seed)
-    futures = _Futures(scenario, seed, part, parts)
+    simulation = _Simulation(scenario, seed, part, parts)
     moments: list[Moment] = []
     try:
-        futures.begin()
+        simulation.begin()
     except Ended as end:
-        return [futures.unmet(end)]
-    with suppress(Ended):  # without a majority there is no leader, which the first moment shows
-        futures.take(scenario.steps[0])
-    last, waited = futures.moment(), False
+        return [simulation.unmet(end)]
+    with suppress(Ended):  # without quorum there's no leader, which the first state shows
+        simulation.take(scenario.steps[0])
+    last, waited = simulation.moment(), False
     for step, leader in zip(scenario.steps[1::2], scenario.steps[2::2], strict=True):
         waits = step.verb in WAITING
         if not waits:
-            moments.append(last.then(futures.moment()) if waited else last)
+            moments.append(last.then(simulation.moment()) if waited else last)
             if moments[-1].stops:
                 return moments
         try:
-            futures.take(leader)
-            term = futures.term()
-            futures.take(step)
+            simulation.take(leader)
+            term = simulation.term()
+            simulation.take(step)
         except Ended as end:
-            return [*moments, last.then(futures.unmet(end)) if waits else Moment(refused=end.problem)]
+            return [*moments, last.then(simulation.unmet(end)) if waits else Moment(refused=end.problem)]
         if not waits:
-            last = futures.moment()
+            last = simulation.moment()
             last = replace(last, new_leader=last.members.term != term)
         waited = waits
-    return [*moments, last.then(futures.moment()) if waited else last]
+    return [*moments, last.then(simulation.moment()) if waited else last]
 
 
-class _Futures:
-    """Plays the futures of a simulated cluster. Each begins now, and leaves the cluster as it is."""
+class _Simulation:
+    """A simulated cluster that can try out failures and then return to its current state."""
 
     def __init__(self, scenario: Scenario, seed: int, part: int, parts: int) -> None:
         self._target = SimTarget(scenario, seed, digested=False)
         self._context = RunContext(self._target, Report(scenario.name, "", seed), lambda _: None)
         self._past: list[scenario_model.Step] = []
-        self._undo: Undo | None = None  # back to the present
+        self._undo: Undo | None = None  # restores the current state
         self._scenario = scenario
         self._part = part
         self._parts = parts
@@ -134,20 +133,20 @@ class _Futures:
         run_until_complete(run_phases.begin(self._context, self._scenario))
 
     def take(self, step: scenario_model.Step) -> None:
-        """Move the cluster itself on. Raises Ended."""
+        """Run a step for good. Raises Ended."""
         self._past.append(step)
         self._undo = None
         run_until_complete(run_phases.take(self._context, step))
 
-    def _play(self, future: Callable[[_Futures], T]) -> T:
-        """The result of `future`. Without a checkpoint a new cluster plays the same past, which takes much longer."""
+    def _try(self, future: Callable[[_Simulation], T]) -> T:
+        """Run `future` and undo it. Without a checkpoint, a new cluster repeats all steps, which is much slower."""
         self._undo = self._undo or checkpoint(self._context)
         if self._undo:
             result = future(self)
             for restore, arguments in self._undo:
                 restore(*arguments)
             return result
-        copy = _Futures(self._scenario, self._context.report.seed, self._part, self._parts)
+        copy = _Simulation(self._scenario, self._context.report.seed, self._part, self._parts)
         with suppress(Ended):
             copy.begin()
         for step in self._past:
@@ -156,63 +155,70 @@ class _Futures:
         return future(copy)
 
     def term(self) -> int:
-        """The term of the leader; 0 without one."""
+        """Return the leader's term, or 0 if there's no leader."""
         view = self._context.view()
         status = view.statuses.get(view.leader() or "")
         return int(status["term"]) if status else 0
 
     def moment(self) -> Moment:
-        """The present moment. No further failure is played if writes stop without one."""
-        planned, members = self._play(_Futures._as_planned)
+        """Describe the current state. No further failure is tried if writes stop without one."""
+        planned, members = self._try(_Simulation._as_planned)
         if planned.pause_s is None:
             return Moment(members, (planned,))
         view = self._context.view()
         up = [name for name in _members(view) if self._target.is_up(name)]
-        failures = further_failures(up, view.leader()), lost_zones(up, view.server_groups.zone_of)
-        return Moment(members, (planned, *(outcome for some in failures for outcome in self._outcomes(some))))
+        # Only raftsim's own servers are known to restart with an empty disk. For others, that's the same as a crash.
+        with_disks = self._context.product.is_simulated
+        failures = (
+            further_failures(up, view.leader(), with_disks=with_disks),
+            lost_zones(up, view.server_groups.zone_of),
+        )
+        return Moment(members, (planned, *(attempt for group in failures for attempt in self._attempts(group))))
 
-    def _outcomes(self, failures: Iterable[Failure]) -> Iterator[Outcome]:
-        """Play the failures of this part, up to the first that stops the writes."""
+    def _attempts(self, failures: Iterable[Failure]) -> Iterator[WriteAttempt]:
+        """Try the failures in this part, up to the first that stops writes."""
         for failure in failures:
             if failure.number % self._parts == self._part:
-                outcome = self._play(partial(_Futures._with_failure, failure=failure))
-                yield outcome
-                if outcome.pause_s is None:
+                attempt = self._try(partial(_Simulation._with_failure, failure=failure))
+                yield attempt
+                if attempt.pause_s is None:
                     return
 
     def unmet(self, end: Ended) -> Moment:
-        """The present moment, if a check or a wait of the plan has failed now."""
-        planned, members = self._play(_Futures._as_planned)
+        """Describe the current state after one of the plan's checks or waits has failed."""
+        planned, members = self._try(_Simulation._as_planned)
         return Moment(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
 
-    def _as_planned(self) -> tuple[Outcome, Members]:
+    def _as_planned(self) -> tuple[WriteAttempt, Members]:
         pause_s = self._pause_s([])
-        self._target.wait(lambda: False, self._rest_s)  # a server with a broken disk ends at its next write
+        self._target.wait(lambda: False, self._rest_s)  # a server with a broken disk exits at its next write
         view = self._context.view()
         working = _working(view, writes=pause_s is not None)
         voters = _members(view, voters=True)
-        return Outcome(None, pause_s), Members(voters, tuple(name for name in voters if name in working), self.term())
+        return WriteAttempt(None, pause_s), Members(
+            voters, tuple(name for name in voters if name in working), self.term()
+        )
 
-    def _with_failure(self, failure: Failure) -> Outcome:
+    def _with_failure(self, failure: Failure) -> WriteAttempt:
         pause_s = self._pause_s(failure.steps)
-        mended = pause_s is None and bool(failure.repair) and self._pause_s(failure.repair) is not None
-        return Outcome(failure, pause_s, mended)
+        recovers = pause_s is None and bool(failure.repair) and self._pause_s(failure.repair) is not None
+        return WriteAttempt(failure, pause_s, recovers)
 
     def _pause_s(self, steps: list[Step]) -> float | None:
-        """Take the steps, and return the time until a write is acknowledged; None: none was within the limit."""
-        began = self._target.now()
+        """Run the steps, and return the time until a write is acknowledged, or None if that times out."""
+        started_s = self._target.now()
         try:
             cluster = Cluster(self._context, self._scenario)  # it knows the servers that have joined
             for step in steps:
                 run_until_complete(run_phases.take(self._context, cluster.read(step)))
             if self._context.product.has_autopilot and self._lacks_majority():
-                return None  # the real leader gives up before its autopilot could give another server a vote
-            return self._target.now() - began if self._writes(began + self._limit_s) else None
+                return None  # a real leader steps down before autopilot could promote another server
+            return self._target.now() - started_s if self._writes(started_s + self._limit_s) else None
         except (Ended, InvariantBroken):
             return None
 
     def _writes(self, end_s: float) -> bool:
-        """Write through the leader until a write is acknowledged. False: none was before `end_s`."""
+        """Write through the leader, and return whether a write was acknowledged before `end_s`."""
         target = self._target
         while (left_s := end_s - target.now()) > 0:
             if not target.wait(self._has_leader, left_s):
@@ -223,20 +229,20 @@ class _Futures:
             target.wait(lambda ticket=ticket: ticket.outcome is not None, left_s)  # type: ignore[misc]
             if ticket.outcome is not None and ticket.outcome.kind == OK:
                 return True
-            target.wait(lambda: False, AGAIN_S)
+            target.wait(lambda: False, RETRY_DELAY_S)
         return False
 
     def _lacks_majority(self) -> bool:
         voters = _members(self._context.view(), voters=True)
-        return Members(voters, tuple(filter(self._target.is_up, voters))).spare < 0
+        return Members(voters, tuple(filter(self._target.is_up, voters))).tolerance < 0
 
     def _has_leader(self) -> bool:
-        """Whether there is one leader. To look at every server after every event would take most of the time."""
+        """Return whether there's one leader. The cheap test comes first, because this runs after every event."""
         return self._target.leader() is not None and OneLeader(()).holds(self._context.view())
 
 
 def _working(view: ObservedState, *, writes: bool) -> set[str]:
-    """The servers that lead or follow. While writes stop, no server may lead: then all that run and are connected."""
+    """Return the leader and its followers. While writes fail, return all servers that are up and connected."""
     leader = view.leader()
     if writes and leader is not None:
         return {leader, *view.followers()}
@@ -244,7 +250,7 @@ def _working(view: ObservedState, *, writes: bool) -> set[str]:
 
 
 def _members(view: ObservedState, *, voters: bool = False) -> tuple[str, ...]:
-    """The members, or only the voters, as the server with the newest configuration knows them."""
+    """Return the members, or only the voters, according to the newest configuration on any server."""
     known = [status["configuration"] for status in view.statuses.values() if status is not None]
     if not known:
         return ()

@@ -1,116 +1,243 @@
-"""Writes a plan's runbook: the product's commands in order, with a check after each step."""
+"""Builds a plan's runbook as data: the product's commands in order, with a check after each step."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Final, TypedDict
 
-from raftsim.ops.plan.forecast import Forecast, Unforeseen, first_forecast
-from raftsim.ops.plan.plan import WAITING, Plan, words
-from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.yaml_output import Step, verb_of
-from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
-from raftsim.scenario.steps.basic_actions import Run
+from raftsim.ops.plan.cluster_state import ClusterState
+from raftsim.ops.plan.forecast import Prediction, States, forecast_plan
+from raftsim.ops.plan.plan import Plan, Stage, words
+from raftsim.ops.plan.server_ids import ServerId, if_leader, new_id, original_id
+from raftsim.ops.plan.step_effects import Move
+from raftsim.products.procedures import Action, Instruction, Procedure
+from raftsim.scenario.model.scenario_model import ScenarioCluster
+
+ANY_LEADER: Final = "any"
 
 
 class NoRunbook(Exception):
-    """The plan has a step without commands. The message is a sentence."""
+    """A step of the plan has no commands. The message is a clause that says why."""
+
+
+class Expectation(TypedDict, total=False):
+    """What must hold after a step. Each list has only the servers to check, not necessarily all that qualify."""
+
+    voters: list[str]
+    non_voters: list[str]
+    absent: list[str]
+    up: list[str]
+    leader: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RunbookStep:
+    """One instruction or check. In `command`, the operator replaces URL and LEADER_ADDRESS."""
+
+    step: int  # the number of the plan's step, or 0 before the first one
+    action: Action
+    server: str = ""  # the server to act on or to point the CLI at; empty for any member
+    command: str = ""
+    seconds: float = 0.0
+    expect: Expectation | None = None
+    description: str
+    subject: str = ""  # the server that the step changes
+    leaves: bool = False  # a stop during which the server must leave the cluster
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
-    """`check`: the condition for the next step. `when`: how to see that the commands will work, or ""."""
+class Section:
+    """The runbook steps for one step of the plan. `title` is empty before the first step."""
 
-    step: str
-    commands: tuple[str, ...]
-    check: str
-    when: str = ""
-
-
-def runbook(plan: Plan) -> list[Entry]:
-    """The commands for each step that changes the cluster. Raises NoRunbook."""
-    return list(_entries(plan, parse(plan.scenario(plan.steps), "")))
+    number: int
+    title: str
+    steps: tuple[RunbookStep, ...]
+    notes: tuple[str, ...] = ()
 
 
-def _entries(plan: Plan, scenario: Scenario) -> Iterator[Entry]:
-    cluster, waited_s = scenario.cluster, 0.0  # since the last stop
-    now, unstarted = first_forecast(cluster), set[str]()  # members that have never run
-    for step, parsed in zip(plan.steps, scenario.steps[1::2], strict=True):
-        if isinstance(parsed.action, Run):
-            waited_s += parsed.action.for_s
-            dead = now.down & (now.voters | now.non_voters)
-            if dead and cluster.node_settings.autopilot and waited_s > cluster.node_settings.dead_after_s:
-                now = now.after({"remove": sorted(dead)}) or now
-                yield Entry(
-                    words(step), ("the autopilot removes dead servers",), _check("remove", sorted(dead), now, 0)
-                )
-        if verb_of(step) in WAITING:
-            continue
-        kind = _kind(step)
-        if kind == "stop":
-            waited_s = 0.0
-        names, after = _effect(step, now)
-        row = now.product.commands.get(kind)
-        if not row:
-            raise NoRunbook(f"There is no runbook: {now.product.name} has no command for '{words(step)}'.")
-        if kind == "add voter" and now.product.adds_before_start:
-            unstarted.update(names)
-        elif kind == "start" and unstarted.intersection(names):
-            row = now.product.commands["add"][1:]
-            unstarted.difference_update(names)
-        texts = tuple(text.format(name=name, id=_id(name, cluster)) for name in names for text in row)
-        when = now.product.when.get(kind, "").format(name=" and ".join(names))
-        yield Entry(words(step), texts, _check(kind, names, after, len(unstarted)), when)
-        now = after
+def runbook(plan: Plan) -> list[Section]:
+    """Return a section for the start and for each step of the plan, safe or not. Raises NoRunbook."""
+    forecast = forecast_plan(plan)
+    stages = plan.stages
+    if reason := forecast.rejected or forecast.unverified:
+        failing_step = stages[len(forecast.predictions)].step
+        assert failing_step is not None
+        raise NoRunbook(f"'{words(failing_step)}' has no commands: {reason}")
+    writer = _Writer(plan.cluster)
+    return [writer.section(*pair) for pair in zip(stages, forecast.predictions, strict=True)]
 
 
-def _effect(step: Step, now: Forecast) -> tuple[list[str], Forecast]:
-    """The servers of the step, and the members after it. Raises NoRunbook."""
-    try:
-        after = now.after(step)
-        names = step["join"]["ids"] if "join" in step else sorted(now.names(step[verb_of(step)]))
-    except Unforeseen as unknown:
-        raise NoRunbook(f"There is no runbook: it needs steps that name their servers, unlike '{unknown}'.") from None
-    if after is None:
-        raise NoRunbook(f"There is no runbook: '{words(step)}' is not possible then.")
-    return names, after
+def runbook_steps(plan: Plan) -> list[RunbookStep]:
+    """Return the runbook as a flat list. Raises NoRunbook."""
+    return [step for section in runbook(plan) for step in section.steps]
 
 
-def _kind(step: Step) -> str:
-    """The key of the commands of a product."""
-    verb, value = verb_of(step), step[verb_of(step)]
-    if verb == "join" and isinstance(value, dict) and "ids" in value:
-        return "add voter" if value.get("voter", True) else "add"
-    return "start" if verb == "restart" else verb
+class _Writer:
+    """Writes the sections in order, and tracks the steps that change how a server is identified."""
+
+    def __init__(self, cluster: ScenarioCluster) -> None:
+        self._cluster = cluster
+        self._product = cluster.product
+        self._number = -1
+        self._added: set[str] = set()
+        self._moved: set[str] = set()
+
+    def section(self, stage: Stage, prediction: Prediction) -> Section:
+        self._number += 1
+        if stage.step is None:
+            first_check = self._initial_check(prediction.lowest)
+            return Section(0, "", (first_check, *self._waits(stage, prediction)))
+        title = words(stage.step)
+        if prediction.moves is None:
+            raise NoRunbook(f"'{title}' doesn't specify its servers by name")
+        steps: list[RunbookStep] = []
+        notes: list[str] = []
+        for move in prediction.moves:
+            procedure = self._product.procedures.get(move.operation)
+            if procedure is None:
+                raise NoRunbook(f"{self._product.name} has no command for '{title}'")
+            steps += self._instructions(move, procedure)
+            notes += [procedure.note.format(name=move.server)] if procedure.note else []
+        # Servers that start together may need each other for quorum, so the checks come last.
+        checks = [self._check(move, prediction.after_step) for move in prediction.moves]
+        steps += [check for index, check in enumerate(checks) if check not in checks[:index]]
+        return Section(self._number, title, (*steps, *self._waits(stage, prediction)), tuple(dict.fromkeys(notes)))
+
+    def _instructions(self, move: Move, procedure: Procedure) -> Iterator[RunbookStep]:
+        name, before = move.server, move.before
+        if move.operation in ("remove", "remove running") and name not in before.members:
+            return  # autopilot has removed it
+        if move.operation == "transfer" and before.leader == name:
+            return
+        instructions = list(procedure.instructions)
+        if move.operation == "wipe" and name not in before.down:
+            instructions[:0] = self._product.procedures["crash"].instructions
+        if move.operation in ("add", "add voter"):
+            instructions[:0] = self._reset(name, before)
+            self._added.add(name)
+        for instruction in instructions:
+            if not (instruction.only_for_leader and name in before.down):
+                yield self._step(instruction, move)
+        if move.operation in ("readdress", "readdress removed"):
+            self._moved.add(name)
+
+    def _reset(self, name: str, before: ClusterState) -> Iterator[Instruction]:
+        """Yield the instructions that prepare a former member to join as a new server."""
+        if name not in self._added and name not in self._cluster.names:
+            return
+        if name not in before.down or name in before.sealed:
+            yield from self._product.procedures["stop"].instructions
+        if name not in before.wiped:
+            yield from self._product.procedures["wipe"].instructions
+
+    def _step(self, instruction: Instruction, move: Move) -> RunbookStep:
+        name = move.server
+        action = instruction.action
+        description = instruction.text.format(name=name)
+        template = instruction.command
+        server_id = self._id(name).word
+        if template == self._product.remove_by_id and self._is_identified_by_address(name):
+            template = self._product.remove_by_address
+        needs_id = bool(template) and ("{id}" in template or instruction.only_for_leader)
+        if needs_id and not server_id:
+            action = "manual"
+            server_id = f"ID_OF_{name}"
+            description += f". The model doesn't have its ID, so look it up with `{self._product.members}`"
+        command = template.format(name=name, id=server_id)
+        if command and instruction.only_for_leader:
+            command = if_leader(command, server_id, self._product)
+        return RunbookStep(
+            step=self._number,
+            action=action,
+            server=name if instruction.on_server else _other_voter(move) if command else "",
+            command=command,
+            seconds=instruction.seconds,
+            description=description,
+            subject=name,
+            leaves=instruction.leaves,
+        )
+
+    def _is_identified_by_address(self, name: str) -> bool:
+        identity = self._cluster.identities.get(name)
+        if identity is None or name in self._added or not self._product.remove_by_address:
+            return False
+        real_id = self._cluster.real_id(name)
+        return real_id == identity.address if real_id else self._cluster.raft_protocol == 2
+
+    def _id(self, name: str) -> ServerId:
+        if name in self._added:
+            return new_id(name, self._product)
+        return original_id(name, self._cluster, has_moved=name in self._moved)
+
+    def _initial_check(self, state: ClusterState) -> RunbookStep:
+        up = list(state.in_order(state.members - state.down))
+        expect: Expectation = {"up": up, "voters": list(state.in_order(state.voters_up)), "leader": ANY_LEADER}
+        description = f"the cluster has a leader, and these servers are up: {', '.join(up)}"
+        return self._verify(description, expect, self._product.status_command)
+
+    def _check(self, move: Move, states: States) -> RunbookStep:
+        name, operation = move.server, move.operation
+        label = self._id(name).label
+        if operation in ("stop", "crash", "wipe"):
+            if any(state.tolerance < 0 for state in states):
+                return self._verify("the servers have stopped. The cluster has no quorum now", {}, "")
+            return self._verify(
+                "the cluster has a leader and accepts writes", {"leader": ANY_LEADER}, self._product.status_command
+            )
+        if operation in ("leave", "remove", "remove running"):
+            return self._verify(f"{label} is no longer listed", {"absent": [name], "leader": ANY_LEADER})
+        if operation == "transfer" and self._product.chooses_successor:
+            return self._verify("the cluster has a leader", {"leader": ANY_LEADER})
+        if operation == "transfer":
+            command = self._product.members if self._product.has_autopilot else self._product.status_command
+            return self._verify(f"{label} is the leader", {"leader": name}, command)
+        if operation in ("add voter", "promote", "promote existing"):
+            return self._verify(f"{label} is listed as a voter", {"voters": [name]})
+        if operation == "add" and self._product.has_autopilot:
+            return self._verify(f"{label} is listed", {"up": [name]})
+        if operation == "add":
+            return self._verify(f"{label} is listed and has started", {"up": [name], "non_voters": [name]})
+        return self._start_check(move, states)
+
+    def _start_check(self, move: Move, states: States) -> RunbookStep:
+        name, product = move.server, self._product
+        command = product.started.format(members=product.members, health=product.health)
+        description = f"{self._id(name).label} is up"
+        expect: Expectation = {"up": [name]}
+        if name in move.before.voters and all(state.tolerance >= 0 for state in states):
+            description += " and is a voter, and the cluster has a leader"
+            expect = {"up": [name], "voters": [name], "leader": ANY_LEADER}
+        return self._verify(description, expect, command, server=name)
+
+    def _waits(self, stage: Stage, prediction: Prediction) -> Iterator[RunbookStep]:
+        """Yield the plan's own wait, and a check for each change by autopilot that later steps can rely on."""
+        if stage.wait_s:
+            yield RunbookStep(step=self._number, action="wait", seconds=stage.wait_s, description="")
+        before, after = prediction.after_step, prediction.after_waits
+        members_before = frozenset[str]().union(*(state.members for state in before))
+        non_voters_before = frozenset[str]().union(*(state.non_voters for state in before))
+        for name in sorted(members_before):
+            label = self._id(name).label
+            if all(name not in state.members for state in after):
+                yield self._verify(f"autopilot has removed {label}", {"absent": [name]})
+            elif name in non_voters_before and all(name in state.voters for state in after):
+                yield self._verify(f"autopilot has promoted {label}", {"voters": [name]})
+
+    def _verify(
+        self, description: str, expect: Expectation, command: str | None = None, server: str = ""
+    ) -> RunbookStep:
+        return RunbookStep(
+            step=self._number,
+            action="verify",
+            server=server,
+            command=self._product.members if command is None else command,
+            expect=expect,
+            description=description,
+        )
 
 
-def _id(name: str, cluster: ScenarioCluster) -> str:
-    """The id of the server in its product, or a command that prints it."""
-    identity = cluster.identities.get(name)
-    address = identity.address if identity is not None else ""
-    if cluster.product.look_up_id is not None:
-        return cluster.product.look_up_id(name=name, address=address)
-    id = identity.id if identity is not None else ""
-    if cluster.raft_protocol == 2:
-        id = address
-    return id or f"ID_OF_{name}"
-
-
-def _check(kind: str, names: list[str], now: Forecast, unstarted: int) -> str:
-    """The condition that must hold before the next step."""
-    product, named = now.product, " and ".join(names)
-    if kind in ("start", "readdress"):
-        up = len(now.voters - now.down)
-        sign = product.started.format(name=named, up=up, members=product.members, health=product.health)
-        if product.readds_running_servers and now.voters >= {*names}:
-            return f"wait until {sign}, and {named} with a vote"
-        return f"wait until {sign}"
-    if kind in ("stop", "transfer"):
-        return "check that writes work"
-    if product.check_member_counts is not None:
-        started = len(now.voters | now.non_voters) - unstarted
-        return product.check_member_counts(started=started, learners=len(now.non_voters), unstarted=unstarted)
-    if kind in ("leave", "remove"):  # no count of members holds, since the autopilot changes them, too
-        return f"wait until `{product.members}` no longer lists {named}"
-    vote = "" if kind == "add" else " with a vote"
-    return f"wait until `{product.members}` lists {named}{vote}"
+def _other_voter(move: Move) -> str:
+    """Return a server to send the command to. A server that removes itself may not get to respond."""
+    others = move.before.in_order(move.before.voters_up - {move.server})
+    return others[0] if others else ""

@@ -1,57 +1,96 @@
 """Searches for an order of a plan's steps that always tolerates one more failure.
 
-The search uses forecasts of the membership. `suggest` confirms its result with a simulation.
-
+The search uses the forecast, and `suggest` confirms its result with a full assessment. A wait stands for the time that
+the work on a server takes, so it stays with the step before it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count, islice
 from typing import Final
 
-from raftsim.ops.plan.forecast import Forecast, Unforeseen, first_forecast
-from raftsim.ops.plan.plan import WAITING, Plan, plan_of
-from raftsim.ops.plan.step_safety import Assessment
+from raftsim.ops.plan.assessment import Assessment
+from raftsim.ops.plan.cluster_state import initial_state
+from raftsim.ops.plan.forecast import States, predict
+from raftsim.ops.plan.operations import Rejected
+from raftsim.ops.plan.outcomes import SAFE
+from raftsim.ops.plan.plan import Plan, Stage, with_retry
+from raftsim.ops.plan.server_choices import Unverified
 from raftsim.scenario.language.yaml_output import Step, scalars, verb_of
+from raftsim.scenario.model import selectors
 
-MOST_STATES: Final = 20_000
+MAX_DEAD_ENDS: Final = 5000
 _OUTAGES: Final = frozenset({"stop", "crash", "wipe", "remove", "leave", "demote"})
-_ENDS: Final = frozenset({"stop", "crash", "wipe"})
+_STOPS: Final = frozenset({"stop", "crash", "wipe"})
 
 
 class NoOrder(Exception):
     """No safe order was found. The message is a sentence."""
 
 
-def safe_order(plan: Plan, added: int = 0) -> Plan:
-    """The plan in a safe order that is near to its own. Raises NoOrder.
+@dataclass(frozen=True, slots=True)
+class Suggestion:
+    """A safe order, or None. `reason` says why there's none, or why it needs `added` more servers."""
 
-    `added`: so many new servers get a vote before the other steps, and keep it.
+    order: Assessment | None
+    added: int = 0
+    reason: str = ""
+
+
+def suggest(plan: Plan, assess: Callable[[Plan], Assessment], max_added: int) -> Suggestion:
+    """Find a safe order of the steps, with as few additional servers as possible."""
+    if plan.cluster.alarms:
+        return Suggestion(None, reason="No order is safe until the alarms are cleared.")
+    reason = ""
+    for added in range(max_added + 1):
+        try:
+            order = assess(safe_order(plan, added))
+        except NoOrder as error:
+            reason = reason or str(error)
+            continue
+        if order.outcome == SAFE:
+            return Suggestion(order, added, reason)
+        reason = reason or "No order of these steps was found to be safe."
+    return Suggestion(None, reason=reason)
+
+
+def safe_order(plan: Plan, added: int = 0) -> Plan:
+    """Return the plan in a safe order that is close to the original, after first adding `added` voters.
+
+    Raises NoOrder.
     """
-    first = first_forecast(plan.cluster)
-    if first.spare < 1:
-        raise NoOrder("No order is safe, because the cluster does not survive a failure now.")
-    names = _free_names(plan, added)
-    begin: list[Step] = [step for id in names for step in ({"join": {"ids": [id], "voter": False}}, {"promote": id})]
-    acts = [step for step in plan.steps if verb_of(step) not in WAITING]
-    steps = [*begin, *(_with_leaves(acts) if first.product.readds_running_servers else acts)]
-    try:
-        order = _Search(steps, len(begin)).order(first)
-    except Unforeseen as step:
-        raise NoOrder(f"An order is suggested only for steps that name their servers, unlike '{step}'.") from None
+    start = initial_state(plan.cluster)
+    if start.tolerance < 1:
+        raise NoOrder("No order is safe, because the cluster has no fault tolerance to start with.")
+    opening, *stages = plan.stages
+    for word in (word for step in plan.steps for word in scalars(step[verb_of(step)]) if word in selectors.WORDS):
+        raise NoOrder(f"An order can only be suggested for steps that specify servers by name, not as '{word}'.")
+    additions = [
+        Stage(with_retry(step))
+        for name in _free_names(plan, added)
+        for step in ({"join": {"ids": [name], "voter": False}}, {"promote": name})
+    ]
+    stages = [*additions, *(_with_leaves(stages) if start.product.readds_running_servers else stages)]
+    order = _Search(stages, len(additions)).order(predict(opening, frozenset({start})).after_waits)
     if order is None:
         raise NoOrder("No order of these steps is safe.")
-    return plan_of({**plan.head, "steps": [steps[number] for number in order]})
+    ordered = [opening, *(stages[number] for number in order)]
+    return replace(plan, steps=tuple(step for stage in ordered for step in stage.steps))
 
 
-def _with_leaves(steps: Sequence[Step]) -> list[Step]:
-    """The steps with `leave a` in place of `remove a` and `stop a`."""
-    removed = [step["remove"] for step in steps if "remove" in step]
-    left = [step["stop"] for step in steps if "stop" in step and step["stop"] in removed]
-    kept = (step for step in steps if "stop" not in step or step["stop"] not in left)
-    return [{"leave": step["remove"]} if "remove" in step and step["remove"] in left else step for step in kept]
+def _with_leaves(stages: Sequence[Stage]) -> list[Stage]:
+    """Replace each pair of `remove a` and `stop a` with `leave a`, which inherits the waits of both."""
+    merged = list(stages)
+    for removal in stages:
+        name = (removal.step or {}).get("remove")
+        stops = [stage for stage in merged if name is not None and (stage.step or {}).get("stop") == name]
+        if len(stops) == 1:
+            (stop,) = stops
+            leave = Stage(with_retry({"leave": name}), removal.waits + stop.waits, removal.wait_s + stop.wait_s)
+            merged = [leave if stage is removal else stage for stage in merged if stage is not stop]
+    return merged
 
 
 def _free_names(plan: Plan, added: int) -> Iterable[str]:
@@ -62,68 +101,49 @@ def _free_names(plan: Plan, added: int) -> Iterable[str]:
 
 
 class _Search:
-    """A search through the sets of steps that are done. The first `fixed` steps stay the first ones."""
+    """A depth-first search over the sets of completed stages. The first `fixed` stages keep their places."""
 
-    def __init__(self, steps: Sequence[Step], fixed: int) -> None:
-        self._steps = steps
-        self._before = [
-            {one for one in range(number) if one < fixed or _in_order(steps[one], step)}
+    def __init__(self, stages: Sequence[Stage], fixed: int) -> None:
+        self._stages = stages
+        steps = [stage.step or {} for stage in stages]
+        self._predecessors = [
+            {earlier for earlier in range(number) if earlier < fixed or _must_precede(steps[earlier], step)}
             for number, step in enumerate(steps)
         ]
-        self._useless: set[frozenset[int]] = set()  # sets of steps after which there is no safe order of the others
+        self._dead_ends: set[tuple[frozenset[int], States]] = set()
 
-    def order(self, now: Forecast, done: tuple[int, ...] = ()) -> tuple[int, ...] | None:
-        """The numbers of the steps in a safe order that begins with `done`, if any. Raises NoOrder, and Unforeseen."""
-        if len(done) == len(self._steps):
+    def order(self, states: States, done: tuple[int, ...] = ()) -> tuple[int, ...] | None:
+        """Return the stage numbers in a safe order that starts with `done`, or None. Raises NoOrder."""
+        if len(done) == len(self._stages):
             return done
-        key = frozenset(done)
-        if key in self._useless:
+        completed = frozenset(done)
+        if (completed, states) in self._dead_ends:
             return None
-        if len(self._useless) > MOST_STATES:
-            raise NoOrder(f"No safe order was found: {len(self._steps)} steps have too many orders.")
-        for number, step in enumerate(self._steps):
-            if number not in key and self._before[number] <= key:
-                after = now.after(step)
-                if after is not None and after.spare > 0 and (safe := self.order(after, (*done, number))):
-                    return safe
-        self._useless.add(key)
+        if len(self._dead_ends) > MAX_DEAD_ENDS:
+            raise NoOrder(f"No safe order was found, because {len(self._stages)} steps have too many orders.")
+        for number, stage in enumerate(self._stages):
+            if number in completed or not self._predecessors[number] <= completed:
+                continue
+            try:
+                prediction = predict(stage, states)
+            except (Rejected, Unverified):
+                continue
+            if prediction.lowest.tolerance > 0 and (order := self.order(prediction.after_waits, (*done, number))):
+                return order
+        self._dead_ends.add((completed, states))
         return None
 
 
-def _in_order(one: Step, other: Step) -> bool:
-    """Whether `one` must stay before `other`: they concern the same server, or leadership before an outage.
+def _must_precede(earlier: Step, later: Step) -> bool:
+    """Return whether two steps must keep their order.
 
-    A server can be removed before it is stopped, and after.
+    That's the case if they affect the same server, or if one transfers leadership and the other takes a server out.
+    A server can be removed either before or after it's stopped.
     """
-    verbs = {verb_of(one), verb_of(other)}
+    verbs = {verb_of(earlier), verb_of(later)}
     if "transfer" in verbs:
         return verbs == {"transfer"} or bool(verbs & _OUTAGES)
-    if "remove" in verbs and verbs & _ENDS:
+    if "remove" in verbs and verbs & _STOPS:
         return False
-    return bool({*scalars(one[verb_of(one)])} & {*scalars(other[verb_of(other)])})
-
-
-@dataclass(frozen=True, slots=True)
-class Suggestion:
-    """`order`: None if none was found. `added`: the servers that it needs in addition. `reason`: why it needs them, or
-    why there is no order.
-    """
-
-    order: Assessment | None
-    added: int = 0
-    reason: str = ""
-
-
-def suggest(plan: Plan, assess: Callable[[Plan], Assessment], most_added: int) -> Suggestion:
-    """A safe order of the steps, with as few additional servers as possible."""
-    reason = ""
-    for added in range(most_added + 1):
-        try:
-            order = assess(safe_order(plan, added))
-        except NoOrder as none:
-            reason = reason or str(none)
-            continue
-        if order.first_problem is None:
-            return Suggestion(order, added, reason)
-        reason = reason or "No order of these steps was found to be safe."
-    return Suggestion(None, reason=reason)
+    earlier_words = {*scalars(earlier[verb_of(earlier)]), earlier.get("as")}
+    return not earlier_words.isdisjoint(scalars(later[verb_of(later)]))

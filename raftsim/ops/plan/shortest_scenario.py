@@ -20,16 +20,18 @@ from raftsim.scenario.steps.run_report import VIOLATED
 
 
 def shortest_scenario(plan: Plan, number: int, problem: Problem) -> str:
-    """The text of a scenario with the fewest steps of a plan that show why it is not safe.
+    """Return a scenario with the fewest steps of the plan that reproduce a simulated problem.
 
-    It fails after step `number` of the plan, counted from 1, or at it if it is refused. 0: before the first step.
+    The scenario fails at or after step `number`, counted from 1. The state before the first step has number 0.
     """
-    begin = plan.acts[number - 1] if number else 0
-    before, last = plan.steps[:begin], plan.taken(number)[begin:]
+    seed = problem.seed
+    assert seed is not None
+    start = plan.acts[number - 1] if number else 0
+    before, last = plan.steps[:start], plan.taken(number)[start:]
 
     def fails(steps: Sequence[Step]) -> bool:
-        """Whether the scenario fails after the last steps, or at one of them for the same reason."""
-        taken, reason = _failure(_text([*steps, *last], plan, problem), problem.seed)
+        """Return whether the scenario fails after the last steps, or at one of them for the same reason."""
+        taken, reason = _failure(_text([*steps, *last], plan, problem), seed)
         if problem.refused:
             return taken == 2 * len(steps) + 2 and signature("", reason) == signature("", problem.refused)
         if problem.unmet:
@@ -47,7 +49,7 @@ def _text(steps: Sequence[Step], plan: Plan, problem: Problem) -> str:
 
 
 def _failure(text: str, seed: int) -> tuple[int, str]:
-    """The number of steps that the scenario has taken when it fails, and the reason; 0 if it does not fail."""
+    """Return how many steps the scenario ran before it failed, and the reason. Returns 0 if it doesn't fail."""
     try:
         scenario = parse(text, "")
     except BadScenario:  # a step needs a server that another step would have added

@@ -2,86 +2,112 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from math import ceil, floor
 from typing import Final
 
+from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.further_failures import DISK, LINK, Failure
+from raftsim.ops.plan.outcomes import AT_RISK, OUTAGE, SAFE, UNKNOWN
 from raftsim.ops.plan.plan import ELECTIONS
-from raftsim.ops.plan.step_safety import Assessment, Pause, Row
+from raftsim.ops.plan.step_safety import Pause, Row
 
-SAFE = "Safe: any one further failure is survived."
-NO_PAUSE_S: Final = 0.1  # a write may take so long at any time
+NO_PAUSE_S: Final = 0.1  # any write can take this long
 
 
 def verdict(assessment: Assessment) -> str:
-    """One sentence on the first problem."""
-    number = assessment.first_problem
-    if number is None:
-        return SAFE
-    row = assessment.rows[number]
-    assert row.problem is not None
-    if row.problem.refused or row.problem.unmet:
-        return why_impossible(assessment)
-    if row.problem.failure is not None:
-        place = f"Right after step {number} ({row.step})" if number else "Before step 1"
-        return f"{place} nothing else may fail: {consequence(row)}"
-    if not number and row.members.spare < 0:
-        return "Not safe: the cluster accepts no writes even before step 1, because too few voters are up."
-    return f"Not safe {step_position(assessment, number)}: {consequence(row)}"
+    """Return one line with the worst outcome."""
+    outcome = assessment.outcome
+    if outcome == SAFE:
+        return "SAFE: the cluster tolerates one more failure at every step"
+    if outcome == UNKNOWN:
+        return f"CAN'T TELL: {assessment.unknowns[0].reason}"
+    number, problem = assessment.worst_step, assessment.worst_problem
+    assert number is not None
+    assert problem is not None
+    if outcome == OUTAGE:
+        if number == 0:
+            return "OUTAGE: the cluster doesn't accept writes even before step 1"
+        return f"OUTAGE: writes stop at {_step(assessment, number)}"
+    if outcome == AT_RISK:
+        return f"AT RISK: no fault tolerance {_position(assessment, number)}"
+    if problem.refused:
+        return f"IMPOSSIBLE: {_step(assessment, number)} fails"
+    return f"IMPOSSIBLE: a check fails {_position(assessment, number)}"
 
 
-def step_position(assessment: Assessment, number: int) -> str:
-    return f"at step {number} ({assessment.rows[number].step})" if number else "before step 1"
+def details(assessment: Assessment) -> Iterator[str]:
+    """Yield the sentences that explain the verdict, gravest first."""
+    if (pause := assessment.longest_pause) is not None:
+        downtime = "no" if pause.most_s < NO_PAUSE_S else f"{span(pause)} of"
+        condition = "the assumptions below hold and nothing else fails" if assessment.unknowns else "nothing else fails"
+        yield f"If {condition}, the plan completes with {downtime} write downtime."
+    for number in dict.fromkeys((assessment.worst_step, assessment.first_problem)):
+        if number is not None:
+            row = assessment.rows[number]
+            if assessment.unknowns and row.ends_plan:
+                yield f"Under the assumptions below, the plan fails at {_step(assessment, number)}."
+            yield consequence(row, f"right after step {number}" if number else "before step 1")
+    if (number := assessment.first_lost_zone) is not None:
+        problem = assessment.rows[number].lost_zone
+        assert problem is not None
+        assert problem.failure is not None
+        yield f"If all of zone {problem.failure.zone} fails {_position(assessment, number)}, writes stop."
+    elif assessment.outcome == SAFE and assessment.survives_zone_loss:
+        yield "The cluster also survives the loss of any one zone."
 
 
-def why_impossible(assessment: Assessment) -> str:
-    """The step that the cluster refuses, or the check that fails, which ends the plan, and why; "" if there is none."""
-    row, number = assessment.rows[-1], len(assessment.rows) - 1
-    if row.problem is None or not (reason := row.problem.refused or row.problem.unmet):
-        return ""
-    place = f"{'at' if row.problem.refused else 'after'} step {number} ({row.step})" if number else "before step 1"
-    return f"Not possible {place}: {reason.removesuffix('.')}."
+def _step(assessment: Assessment, number: int) -> str:
+    return f"step {number} ({assessment.rows[number].step})" if number else "the start"
 
 
-def consequence(row: Row) -> str:
-    """The end of a sentence on a step that is not safe."""
+def _position(assessment: Assessment, number: int) -> str:
+    return f"after {_step(assessment, number)}" if number else "before step 1"
+
+
+def consequence(row: Row, when: str = "now") -> str:
+    """Explain why a step isn't safe. `when` is the time of the further failure."""
     problem = row.problem
     assert problem is not None
-    if problem.unmet:
-        return f"{problem.unmet}."
-    failure = problem.failure
-    condition = f"if {event(failure)} then, " if failure is not None else ""
-    if row.verb == "readdress":
-        return f"{condition}writes stop, because the others look for a moved server at its old address."
-    enough = row.members.spare >= (0 if failure is None else 1)
-    # A lost disk is the first problem only if the cluster survives the death of the same server.
-    if enough or (failure is not None and failure.kind == DISK):
+    if reason := problem.refused or problem.unmet:
+        return f"Reason: {reason.removesuffix('.')}."
+    if problem.alarms:
+        return f"The cluster rejects writes until you clear its alarms: {', '.join(problem.alarms)}."
+    failure, members = problem.failure, row.members
+    if failure is None and members.tolerance < 0:
+        quorum = len(members.voters) // 2 + 1
+        return f"Quorum is lost ({len(members.working)}/{len(members.voters)} voters up, {quorum} required)."
+    condition = "Even if nothing else fails" if failure is None else f"If {event(failure)} {when}"
+    # A lost disk is only the first problem if the cluster survives a crash of the same server.
+    if failure is None or members.tolerance > 0 or failure.kind == DISK:
+        if row.verb == "readdress":
+            return f"{condition}, writes stop, because the other servers still use the moved server's old address."
         return (
-            f"{condition}no write is acknowledged within {ELECTIONS} election timeouts."
-            " The network may be too slow for these timeouts, or cut."
+            f"{condition}, no write is acknowledged within {ELECTIONS} election timeouts."
+            " The network may be partitioned, or too slow for these timeouts."
         )
-    if failure is None:
-        return "writes stop then, without any further failure."
-    end = "until it is repaired" if failure.kind == LINK else "until it returns"
-    return f"{condition}writes stop {end if problem.mended else 'and do not go on after its return'}."
+    repair = "the link is restored" if failure.kind == LINK else f"{failure.servers[0]} is back up"
+    if problem.recovers:
+        return f"{condition}, writes stop until {repair}."
+    return f"{condition}, writes stop, and don't resume when {repair}."
 
 
 def event(failure: Failure) -> str:
-    """The failure as in `n4 dies`."""
+    """Describe a failure as a clause, such as `n4 fails`."""
     if failure.kind == LINK:
         return f"the link between {' and '.join(failure.servers)} breaks"
-    return f"{failure.servers[0]} {'loses its disk' if failure.kind == DISK else 'dies'}"
+    return f"{failure.servers[0]} {'loses its disk' if failure.kind == DISK else 'fails'}"
 
 
 def span(pause: Pause | None) -> str:
-    """Such as `0.8 to 5 s`."""
+    """Format a range of downtime, such as `0.8-5s`."""
     if (ends := rounded(pause)) is None:
-        return "no end"
-    return "none" if ends.most_s < NO_PAUSE_S else f"{ends.least_s:g} to {ends.most_s:g} s"
+        return "indefinite"
+    return "none" if ends.most_s < NO_PAUSE_S else f"{ends.least_s:g}-{ends.most_s:g}s"
 
 
 def rounded(pause: Pause | None) -> Pause | None:
-    """The range in tenths of a second. Rounding makes it no narrower."""
+    """Round the range outward to tenths of a second."""
     if pause is None or pause.most_s < NO_PAUSE_S:
         return pause and Pause(0.0, round(pause.most_s, 6))
     return Pause(floor(pause.least_s * 10) / 10, ceil(pause.most_s * 10) / 10)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.products.facts import ON_SERVER, Before
-from raftsim.products.hashicorp.facts import agent_commands, gossip_product, peers_json_recovery
+from raftsim.products.facts import Before
+from raftsim.products.hashicorp.facts import agent_procedures, gossip_product, peers_json_recovery
+from raftsim.products.procedures import Procedure, on_server
 
 _REMOVE: Final = "consul operator raft remove-peer -id={id}"
 
@@ -15,20 +16,22 @@ FACTS: Final = gossip_product(
     address_variable="CONSUL_HTTP_ADDR",
     timeouts_source="Consul with raft_multiplier 5",
     removes_dead_s=16.0,
+    removal_window_s=(5.0, 30.0),
+    verified_on="1.7",
     members="consul operator raft list-peers",
     status_command="consul members",
     health="consul operator autopilot state",
     remove_by_id=_REMOVE,
     remove_by_address="consul operator raft remove-peer -address={id}",
-    commands=agent_commands(
+    procedures=agent_procedures(
         transfer="consul operator raft transfer-leader -id={id}",
         remove=_REMOVE,
-        leave=ON_SERVER + "`consul leave`",
+        leave=Procedure((on_server("command", "leave the cluster, which also stops the agent", "consul leave"),)),
     ),
     restore=peers_json_recovery(directory="raft", id_source="in DATA/node-id", restart="start"),
     older=(
         Before(release=(1, 20), facts={"pre_vote": False}),
-        Before(release=(1, 15), commands={"transfer": ()}),
+        Before(release=(1, 15), lacks=("transfer",)),
         Before(release=(1, 9), facts={"health": "consul members"}),
     ),
 )

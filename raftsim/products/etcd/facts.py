@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
-from raftsim.products.facts import ON_SERVER, Before, Change, Membership, Product
+from raftsim.products.facts import Before, Change, MemberColumns, Membership, Product
+from raftsim.products.procedures import Instruction, Procedure, on_server, process_procedures
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
 _UNHEALTHY: Final = "etcd rejects the change with 'etcdserver: unhealthy cluster'"
@@ -12,16 +14,31 @@ _BEHIND: Final = (
     "etcd rejects the change with 'etcdserver: can only promote a learner member which is in sync with leader'"
 )
 _TOO_MANY: Final = "etcd rejects the change with 'etcdserver: too many learner members in cluster'"
-_CONNECTED: Final = (
-    "etcd answers 'unhealthy cluster' until the members have been connected for 5 s;"
-    " `etcdctl endpoint health --cluster` shows that they are"
-)
 _MEMBERS: Final = "etcdctl member list"
 _REMOVE: Final = "etcdctl member remove {id}"
 _PROMOTE: Final = "etcdctl member promote {id}"
+# `move-leader` only works on the leader, whose status row has "is leader" just before "is learner" in every release.
+_MOVE_LEADER: Final = (
+    "ETCDCTL_ENDPOINTS=$(etcdctl endpoint status --cluster | awk -F', ' '/, true, false, / {{print $1}}')"
+    " etcdctl move-leader {id}"
+)
+
+_AWAIT_CONNECTIONS: Final = Instruction(
+    "wait", "let the members reconnect, or etcd responds with 'unhealthy cluster'", seconds=6.0
+)
+_START_NEW: Final = on_server("provision", "start etcd with `--initial-cluster-state=existing`")
+_PROMOTION: Final = Procedure(
+    (
+        Instruction("wait", "give {name} time to catch up", seconds=2.0),
+        Instruction("command", "promote {name} to a voter", _PROMOTE),
+    ),
+    note="If etcd responds that the learner isn't in sync with the leader, wait and try again.",
+)
+_REMOVAL: Final = Instruction("command", "remove {name} from the cluster", _REMOVE)
+_REMOVE_RUNNING: Final = Procedure((_AWAIT_CONNECTIONS, _REMOVAL), note="{name} exits when it's removed.")
 
 
-def _refuse_change(change: Change, members: Membership) -> str:
+def _refuse_change(change: Change, members: Membership, *, adds_only_if_all_up: bool = False) -> str:
     """Return the reason that etcd would reject a membership change, or "" if it would accept it.
 
     This assumes etcd's defaults: `--strict-reconfig-check` is on, and only one learner is allowed at a time.
@@ -35,24 +52,13 @@ def _refuse_change(change: Change, members: Membership) -> str:
         return "" if op == VOTER else f"etcd can't demote {name}; remove it and add it back as a learner"
     if name in members.non_voters:
         return _BEHIND if op == VOTER and name in members.down else ""
-    if active < len(members.voters):
+    keeps_quorum = active > (len(members.voters) + 1) // 2
+    if active < len(members.voters) and (adds_only_if_all_up or not keeps_quorum):
         return _UNHEALTHY
     return _TOO_MANY if op == LEARNER and members.non_voters else ""
 
 
-def _look_up_id(*, name: str, address: str) -> str:
-    condition = f'$4 ~ "//{address}(,|$)"' if address else f'$3 == "{name}"'
-    return f"$({_MEMBERS} | awk -F', ' '{condition} {{print $1}}')"
-
-
-def _check_member_counts(*, started: int, learners: int, unstarted: int) -> str:
-    check = f"wait until `{_MEMBERS}` says {started} started members"
-    if learners:
-        check += f", {learners} of them a learner"
-    if unstarted:
-        check += f" and {unstarted} unstarted"
-    return check
-
+_STRICT_ADD: Final = {"refuse_change": partial(_refuse_change, adds_only_if_all_up=True)}
 
 FACTS: Final = Product(
     title="etcd",
@@ -67,37 +73,59 @@ FACTS: Final = Product(
     unnamed_until_started=True,
     refuse_change=_refuse_change,
     members=_MEMBERS,
-    status_command="etcdctl endpoint status --cluster",
+    status_command="etcdctl endpoint status",  # since 3.5, `--cluster` requires quorum
+    # etcdctl rejects `--endpoints` if the variable is set.
+    status_at_addresses="ETCDCTL_ENDPOINTS={addresses} etcdctl endpoint status",
     health="etcdctl alarm list",
     remove_by_id=_REMOVE,
     promote_by_id=_PROMOTE,
-    commands={
-        "add": (
-            "`etcdctl member add {name} --learner --peer-urls=URL`",
-            ON_SERVER + "start etcd with `--initial-cluster-state=existing`",
+    verified_on="3.4",
+    procedures={
+        **process_procedures("etcd"),
+        "start new": Procedure((_START_NEW,)),
+        "add": Procedure(
+            (
+                _AWAIT_CONNECTIONS,
+                Instruction(
+                    "command", "add {name} as a learner", "etcdctl member add {name} --learner --peer-urls=URL"
+                ),
+                _START_NEW,
+            )
         ),
-        "add voter": ("`etcdctl member add {name} --peer-urls=URL`",),
-        "promote": (f"`{_PROMOTE}`",),
-        "transfer": ("`etcdctl move-leader {id}`",),
-        "leave": (f"`{_REMOVE}`, which also stops it",),
-        "remove": (f"`{_REMOVE}`",),
-        "stop": (ON_SERVER + "stop etcd",),
-        "start": (ON_SERVER + "start etcd",),
-        "readdress": ("`etcdctl member update {id} --peer-urls=URL`", ON_SERVER + "restart etcd at the new URL"),
+        "add voter": Procedure(
+            (
+                _AWAIT_CONNECTIONS,
+                Instruction("command", "add {name} as a voter", "etcdctl member add {name} --peer-urls=URL"),
+            )
+        ),
+        "promote": _PROMOTION,
+        "promote existing": _PROMOTION,
+        "transfer": Procedure((Instruction("command", "transfer leadership to {name}", _MOVE_LEADER),)),
+        "leave": _REMOVE_RUNNING,
+        "remove": Procedure((_REMOVAL,)),
+        "remove running": _REMOVE_RUNNING,
+        "readdress": Procedure(
+            (
+                Instruction("command", "update {name}'s peer URL", "etcdctl member update {id} --peer-urls=URL"),
+                on_server("readdress", "start etcd at the new URL"),
+            )
+        ),
     },
-    when={
-        **dict.fromkeys(("add", "add voter", "leave", "remove"), _CONNECTED),
-        "promote": "first wait until `etcdctl endpoint status --cluster` shows about the same raft index for {name}"
-        " as for the leader; until then etcd answers 'can only promote a learner member which is in sync'",
-        "transfer": "the leader must be among the endpoints; `etcdctl endpoint status --cluster` names it",
+    rejections={
+        "start empty": "a member can't start with an empty data directory. Use 'remove {name}; add {name}'",
+        "start removed": "a removed member exits on startup. Use 'add {name}'",
+        "demote": "etcd can't demote a voter. Use 'leave {name}; add {name}'",
     },
-    started="`etcdctl endpoint health --cluster` says {up} healthy members",
+    member_columns=MemberColumns(id=1, has_name="$3 == key", has_address='index($4 ",", "//" key ",")', separator=", "),
+    started="etcdctl endpoint health --cluster",
     restore="run `etcdctl snapshot save FILE` at one remaining member, stop all, run there `etcdutl snapshot"
     " restore FILE --name=NAME --data-dir=NEW --initial-cluster=NAME=URL --initial-advertise-peer-urls=URL`"
     " (etcdctl before 3.5), start it with NEW, and add the others anew",
-    look_up_id=_look_up_id,
-    check_member_counts=_check_member_counts,
     logs_stale_probe_failures=True,
     logs_late_heartbeats=True,
-    older=(Before(release=(3, 5), facts={"pre_vote": False}),),
+    older=(
+        Before(since=(3, 6), release=(3, 6, 11), facts=_STRICT_ADD),
+        Before(release=(3, 5, 30), facts=_STRICT_ADD),
+        Before(release=(3, 5), facts={"pre_vote": False}),
+    ),
 )

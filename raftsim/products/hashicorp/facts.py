@@ -5,10 +5,21 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from raftsim.products.facts import ON_SERVER, Change, Membership, Product
+from raftsim.products.facts import Change, MemberColumns, Membership, Product
+from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
 
-AUTOPILOT_PROMOTES: Final = ("the autopilot does it",)
-LEAVE_ON_TERMINATE: Final = ON_SERVER + "stop the agent, with `leave_on_terminate` in its configuration"
+BY_AUTOPILOT: Final = Procedure()
+LEAVE_ON_TERMINATE: Final = Procedure(
+    (
+        Instruction(
+            "stop", "stop the agent, with `leave_on_terminate` in its configuration", on_server=True, leaves=True
+        ),
+    ),
+    requires="{name} runs with 'leave_on_terminate', which is off by default."
+    " Otherwise, check 'stop {name}; remove {name}' instead.",
+)
+# Nomad appends the region to a server's name.
+PEER_COLUMNS: Final = MemberColumns(id=2, has_name='$1 == key || index($1, key ".") == 1', has_address="$3 == key")
 
 
 def refuse_quorum_loss(change: Change, members: Membership) -> str:
@@ -31,6 +42,7 @@ hashicorp_product = partial(
     election=("5s", "10s"),
     own_timeout=True,
     has_autopilot=True,
+    accepts_quorum_loss=True,
     refuse_change=refuse_quorum_loss,
 )
 
@@ -38,26 +50,30 @@ gossip_product = partial(
     hashicorp_product,
     takeover_s=2.0,
     readds_running_servers=True,
-    when={"readdress": "{name} is without a vote for 20 to 40 s; if it is down and cannot leave, for minutes"},
+    member_columns=PEER_COLUMNS,
+    rejections={
+        "remove running": "the leader re-adds a running server within 60 s. Use 'leave {name}', or stop it first"
+    },
 )
 
 
-def agent_commands(
-    *, transfer: str, remove: str, leave: str, leaves_to_move: bool = True
-) -> dict[str, tuple[str, ...]]:
-    """Return the operator commands for agents that join based on their configuration, such as Nomad and Consul."""
-    join = ON_SERVER + "start the agent with `retry_join`"
-    move = ON_SERVER + "start the agent at the new address"
+def agent_procedures(*, transfer: str, remove: str, leave: Procedure) -> dict[Operation, Procedure]:
+    """Return the procedures for agents that join based on their configuration, such as Nomad and Consul."""
+    process = process_procedures("the agent")
+    join = Procedure((on_server("provision", "start the agent with `retry_join` and the name {name}"),))
     return {
-        "add": (join,),
-        "add voter": (join,),
-        "promote": AUTOPILOT_PROMOTES,
-        "transfer": (f"`{transfer}`",),
-        "leave": (leave,),
-        "remove": (f"`{remove}`",),
-        "stop": (ON_SERVER + "stop the agent",),
-        "start": (ON_SERVER + "start the agent",),
-        "readdress": (leave, move) if leaves_to_move else (move,),
+        **process,
+        "start removed": process["start"],
+        "add": join,
+        "add voter": join,
+        "promote": BY_AUTOPILOT,
+        "transfer": Procedure((Instruction("command", "transfer leadership to {name}", transfer),)),
+        "leave": leave,
+        "remove": Procedure(
+            (Instruction("command", "remove {name} from the cluster", remove),),
+            note="If the command can't find {name}, autopilot has already removed it, and you can continue.",
+        ),
+        "readdress removed": Procedure((on_server("readdress", "start the agent at the new address"),)),
     }
 
 

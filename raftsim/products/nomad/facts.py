@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from raftsim.products.facts import Before
-from raftsim.products.hashicorp.facts import LEAVE_ON_TERMINATE, agent_commands, gossip_product, peers_json_recovery
+from raftsim.products.hashicorp.facts import LEAVE_ON_TERMINATE, agent_procedures, gossip_product, peers_json_recovery
 
 _REMOVE: Final = "nomad operator raft remove-peer -peer-id={id}"
 
@@ -17,12 +17,14 @@ FACTS: Final = gossip_product(
     election=("1s", "2s"),
     timeouts_source="Nomad with raft_multiplier 1",
     removes_dead_s=40.0,
+    removal_window_s=(25.0, 60.0),
+    verified_on="1.11",
     members="nomad operator raft list-peers",
     status_command="nomad server members",
     health="nomad operator autopilot health",
     remove_by_id=_REMOVE,
     remove_by_address="nomad operator raft remove-peer -peer-address={id}",
-    commands=agent_commands(
+    procedures=agent_procedures(
         transfer="nomad operator raft transfer-leadership -peer-id={id}",
         remove=_REMOVE,
         leave=LEAVE_ON_TERMINATE,
@@ -31,6 +33,6 @@ FACTS: Final = gossip_product(
     older=(
         Before(release=(1, 9), facts={"pre_vote": False}),
         Before(release=(1, 8), facts={"health": "nomad server members"}),
-        Before(release=(1, 7), commands={"transfer": ()}),
+        Before(release=(1, 7), lacks=("transfer",)),
     ),
 )

@@ -5,9 +5,17 @@ from __future__ import annotations
 from typing import Final
 
 from raftsim.products.facts import RAFTSIM, Product
-from raftsim.products.hashicorp.facts import LEAVE_ON_TERMINATE, agent_commands
+from raftsim.products.hashicorp.facts import LEAVE_ON_TERMINATE, PEER_COLUMNS, agent_procedures
+from raftsim.products.procedures import Instruction, Procedure
 
 _REMOVE: Final = "raftsim operator raft remove-peer -peer-id={id}"
+_AGENT: Final = agent_procedures(
+    transfer="raftsim operator raft transfer-leadership -peer-id={id}", remove=_REMOVE, leave=LEAVE_ON_TERMINATE
+)
+_PROMOTE: Final = Procedure(
+    (Instruction("command", "promote {name} to a voter", "raftsim operator raft promote-peer -peer-id={id}"),),
+    note="If autopilot has already promoted {name}, you can continue.",
+)
 
 FACTS: Final = Product(
     title=RAFTSIM,
@@ -21,10 +29,15 @@ FACTS: Final = Product(
     health="raftsim operator autopilot health",
     remove_by_id=_REMOVE,
     remove_by_address="raftsim operator raft remove-peer -peer-address={id}",
-    commands=agent_commands(
-        transfer="raftsim operator raft transfer-leadership -peer-id={id}",
-        remove=_REMOVE,
-        leave=LEAVE_ON_TERMINATE,
-        leaves_to_move=False,
-    ),
+    member_columns=PEER_COLUMNS,
+    is_simulated=True,
+    procedures={
+        **_AGENT,
+        "start empty": _AGENT["start"],
+        "add voter": Procedure((*_AGENT["add"].instructions, *_PROMOTE.instructions), _PROMOTE.note),
+        "promote": _PROMOTE,
+        "promote existing": _PROMOTE,
+        "remove running": _AGENT["remove"],
+        "readdress": _AGENT["readdress removed"],
+    },
 )

@@ -2,18 +2,46 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
-from raftsim.products.facts import ON_SERVER, Before
-from raftsim.products.hashicorp.facts import AUTOPILOT_PROMOTES, hashicorp_product, peers_json_recovery
+from raftsim.products.facts import Before, MemberColumns
+from raftsim.products.hashicorp.facts import BY_AUTOPILOT, hashicorp_product, peers_json_recovery
+from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
 
-_JOIN: Final = ON_SERVER + "`vault operator raft join LEADER_ADDRESS`"
-_UNSEAL: Final = ON_SERVER + "`vault operator unseal`"
-_STOP: Final = ON_SERVER + "stop the server"
-_REMOVE: Final = "`vault operator raft remove-peer {name}`"
-_STEP_DOWN_FIRST: Final = (
-    "if {name} is active, first `vault operator step-down`: it can hang after it has removed itself"
-)
+_STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
+
+
+def vault_procedures(program: str) -> dict[Operation, Procedure]:
+    """Return the procedures for Vault, or for a fork whose executable is `program`."""
+    unseal = on_server("unseal", "unseal the server", f"{program} operator unseal")
+    process = process_procedures("the server", unseal)
+    join = on_server(
+        "provision",
+        "start an empty server whose `node_id` is {name}, and join it to the cluster",
+        f"{program} operator raft join LEADER_ADDRESS",
+    )
+    step_down = Instruction("command", "make the active server step down", f"{program} operator step-down")
+    takeover = Instruction("wait", "give another server time to take over", seconds=_STEP_DOWN_S)
+    # An active server can hang after it removes itself.
+    removal = (
+        replace(step_down, text="if {name} is active, make it step down", only_for_leader=True),
+        replace(takeover, only_for_leader=True),
+        Instruction("command", "remove {name} from the cluster", f"{program} operator raft remove-peer {{id}}"),
+    )
+    silent_failure = "The removal reports success even for an unknown ID, so don't skip the check."
+    return {
+        **process,
+        "unseal": Procedure((unseal,)),
+        "add": Procedure((join, unseal)),
+        "add voter": Procedure((join, unseal)),
+        "promote": BY_AUTOPILOT,
+        "transfer": Procedure((step_down, takeover)),
+        "leave": Procedure((*removal, *process["stop"].instructions), silent_failure),
+        "remove": Procedure(removal, silent_failure),
+        "remove running": Procedure(removal, silent_failure),
+    }
+
 
 FACTS: Final = hashicorp_product(
     title="Vault",
@@ -27,18 +55,12 @@ FACTS: Final = hashicorp_product(
     status_command="vault status",
     health="vault operator raft autopilot state",
     remove_by_id="vault operator raft remove-peer {id}",
-    commands={
-        "add": (_JOIN, _UNSEAL),
-        "add voter": (_JOIN, _UNSEAL),
-        "promote": AUTOPILOT_PROMOTES,
-        "transfer": ("`vault operator step-down`, to any server",),
-        "leave": (_REMOVE, _STOP),
-        "remove": (_REMOVE,),
-        "stop": (_STOP,),
-        "start": (ON_SERVER + "start the server", _UNSEAL),
-    },
-    when={"leave": _STEP_DOWN_FIRST, "remove": _STEP_DOWN_FIRST},
-    started="`{health}` says that {name} is healthy",
+    verified_on="2.0",
+    chooses_successor=True,
+    procedures=vault_procedures("vault"),
+    rejections={"start removed": "a removed server can only rejoin with an empty data directory. Use 'add {name}'"},
+    member_columns=MemberColumns(id=1, has_name="$1 == key", has_address="$2 == key", is_leader='$3 == "leader"'),
+    started="{health}",
     restore=peers_json_recovery(directory="raft", id_source="its node_id", restart="start and unseal"),
     logs_listen_address=True,
     older=(Before(release=(1, 18), facts={"pre_vote": False}),),

@@ -109,10 +109,12 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
     except ValueError:
         raise field.problem("the heartbeat interval must be shorter than the minimum election timeout") from None
     node_settings = block.get("snapshot", _snapshot, NodeSettings())
-    if product.has_autopilot and all(node.is_voter for node in nodes):  # some non-voters must not be promoted
+    if product.has_autopilot:
         # Real products contact followers more often than their heartbeat interval, but a simulated leader only has
         # heartbeats.
         autopilot_config = replace(node_settings.first_autopilot, last_contact_threshold_ns=round(election[0] * 1e9))
+        if not all(node.is_voter for node in nodes):  # The existing non-voters must not be promoted.
+            autopilot_config = replace(autopilot_config, server_stabilization_time_ns=round(NEVER_S * 1e9))
         dead_after_s = product.removes_dead_s or NEVER_S
         node_settings = replace(
             node_settings, autopilot=True, dead_after_s=dead_after_s, first_autopilot=autopilot_config

@@ -155,10 +155,10 @@ class Restart:
             )
         if context.product.readds_running_servers:
             for name in servers:
-                await _re_add(context, name, self.within_s)
+                await re_add(context, name, self.within_s)
 
 
-async def _re_add(context: RunContext, name: str, within_s: float) -> None:
+async def re_add(context: RunContext, name: str, within_s: float) -> None:
     """Re-add a removed server as a non-voter after it restarts, as a leader does when gossip rediscovers it."""
     id = context.target.ids[name]
     leader = context.view().leader()

@@ -52,6 +52,9 @@ class Remove:
         binding = context.bind(self.bind, servers)
         context.announce("remove", self.server.text, servers, binding)
         for name in servers:
+            if context.product.removes_dead_s and context.view().membership(context.target.ids[name]) == REMOVE:
+                context.say(f"autopilot has already removed {name}")
+                continue
             _check_product(context, ((REMOVE, name),))
             await _remove(context, name, self.retry_policy)
 

@@ -1,0 +1,83 @@
+"""Lists the simplifications and settings that a plan's outcome rests on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from raftsim.ops.plan.forecast import Forecast, Prediction
+from raftsim.ops.plan.plan import Plan
+from raftsim.ops.plan.step_effects import Move
+from raftsim.products.facts import Product, release
+from raftsim.scenario.model.scenario_model import ScenarioCluster
+
+
+def assumptions_of(plan: Plan, forecast: Forecast, checked_rows: int) -> list[str]:
+    """Return a sentence for each assumption behind the first `checked_rows` rows."""
+    cluster = plan.cluster
+    predictions = forecast.predictions[:checked_rows]
+    moves = [move for prediction in predictions for move in prediction.moves or ()]
+    sentences = [
+        "Each step starts only after the previous one has taken effect, as the checks in -runbook ensure.",
+        *_about_model(cluster),
+        *_about_release(cluster.product),
+        *_about_autopilot(cluster, predictions),
+        *_about_moves(cluster.product, moves),
+    ]
+    if checked_rows > len(predictions) and forecast.unverified:
+        sentences.append(f"From step {len(predictions)} on, only the simulated choices and timings were checked.")
+    return list(dict.fromkeys(sentences))
+
+
+def _about_model(cluster: ScenarioCluster) -> Iterator[str]:
+    if cluster.assumed_up:
+        yield f"Servers in an unknown state are shown as up: {', '.join(cluster.assumed_up)}."
+    if cluster.assumed_voters:
+        yield f"Servers with an unknown role are shown as voters: {', '.join(cluster.assumed_voters)}."
+    if cluster.sealed:
+        yield f"Sealed servers are treated as down until a 'start' step unseals them: {', '.join(cluster.sealed)}."
+
+
+def _about_release(product: Product) -> Iterator[str]:
+    if product.is_simulated:
+        return
+    if not product.verified_on:
+        yield f"{product.title} behaves as documented. Its rules weren't verified on real servers."
+    elif release(product.version)[:2] != release(product.verified_on):
+        yield f"The rules for {product.title} were verified on release {product.verified_on}, and apply to yours."
+
+
+def _about_autopilot(cluster: ScenarioCluster, predictions: Sequence[Prediction]) -> Iterator[str]:
+    product = cluster.product
+    if not product.has_autopilot:
+        return
+    yield "Autopilot has its default settings."
+    if cluster.non_voters:
+        yield (
+            f"Autopilot doesn't promote the existing non-voters: {', '.join(cluster.non_voters)}."
+            " A new server only counts as a voter after a 'promote' step."
+        )
+    states = [state for prediction in predictions for state in prediction.after_step]
+    if any(state.promotion_timers for state in states):
+        yield "Autopilot can promote a new server at any time. The table shows the worst case."
+    if product.removal_window_s is None:
+        return
+    if any(state.voters & state.down for state in states):
+        earliest_s, latest_s = product.removal_window_s
+        yield (
+            f"Autopilot removes a stopped voter after {earliest_s:g} to {latest_s:g} s, and only the plan's waits count"
+            " toward that time. If a restart takes longer, wait until the server is a voter again."
+        )
+    for number, prediction in enumerate(predictions[:-1], 1):
+        voters_before = frozenset[str]().union(*(state.voters for state in prediction.after_step))
+        members_after = frozenset[str]().union(*(state.members for state in prediction.after_waits))
+        if removed := sorted(voters_before - members_after):
+            yield f"Before step {number}, autopilot has removed {' and '.join(removed)}. Check that it has."
+
+
+def _about_moves(product: Product, moves: Sequence[Move]) -> Iterator[str]:
+    for move in moves:
+        procedure = product.procedures.get(move.operation)
+        if procedure is not None and procedure.requires:
+            yield procedure.requires.format(name=move.server)
+        if move.operation == "transfer" and product.chooses_successor:
+            yield f"{product.title} chooses the new leader itself, so it may not be {move.server}."
