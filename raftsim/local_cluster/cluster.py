@@ -189,6 +189,14 @@ class LocalCluster:
 
         `prepare` is called after the node's files are written but before it starts.
         """
+        added = self.register(name, prepare)
+        with self._locked():
+            self._start([self.nodes[added.name]])
+        self._log_action(action_log.START, added.name)
+        return added
+
+    def register(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
+        """Choose a new node's ID and ports and write its files, without starting it. Then call `prepare`."""
         self._require_unowned()
         cluster_id = next((status.raft["cluster_id"] for status in self.status() if status.raft), None)
         if cluster_id is None:
@@ -207,8 +215,6 @@ class LocalCluster:
                 prepare()
             except OSError as error:
                 raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
-            self._start([node])
-        self._log_action(action_log.START, added.name)
         return added
 
     def readdress(self, selector: str, rpc_port: int = 0) -> NodePlan:

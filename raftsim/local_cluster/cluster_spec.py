@@ -49,6 +49,7 @@ class ClusterSpec:
     config: Mapping[str, Any] = field(default_factory=dict)  # extra settings for every agent, by dotted key
     program: str = ""  # another product's server to run instead of raftsim's (see products/)
     pre_vote: bool = True  # only applies to `program`
+    ids: Mapping[str, str] = field(default_factory=dict)  # server IDs by name; the rest are generated
 
     @property
     def machine(self) -> str:
@@ -182,7 +183,8 @@ def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int],
     http_port, rpc_port = ports
     data_dir = root / name if spec.data_dir else root / name / "data"
     id = join_address(LOOPBACK, rpc_port) if spec.raft_protocol == 2 else _uuid(data_dir)
-    return NodePlan(name, name if ids_are_names else id, http_port, rpc_port, str(data_dir), _gossip_port(spec))
+    id = spec.ids.get(name, name if ids_are_names else id)
+    return NodePlan(name, id, http_port, rpc_port, str(data_dir), _gossip_port(spec))
 
 
 def _gossip_port(spec: ClusterSpec) -> int:

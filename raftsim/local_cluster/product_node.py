@@ -26,6 +26,7 @@ from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_atomically
 from raftsim.local_cluster.server_starters import Start, execute
+from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
 
@@ -82,6 +83,8 @@ class ProductNode(ClusterNode, ABC):
     product: ClassVar[str]  # the product's key in the registry
     version_banner: ClassVar[str]  # the start of the --version output, case-insensitive
     ids_are_names: ClassVar[bool] = False  # operators identify servers by name
+    cli: ClassVar[str] = ""  # the CLI's executable, if it's separate from the server's
+    name_suffix: ClassVar[str] = ""  # the CLI appends this to a server's name
     arguments: ClassVar[tuple[str, ...]]  # the arguments before the configuration filename
     raft_subdir: ClassVar[str]  # relative to the data directory
     paths: ClassVar[tuple[str, ...]] = ()  # the Nomad API path prefixes that the product serves
@@ -97,6 +100,7 @@ class ProductNode(ClusterNode, ABC):
         self.relay: Relay | None = None
         self.has_moved = False  # if so, its configuration doesn't list the other servers
         self.auto_unseal = True  # if False, a server that starts sealed stays sealed until `unseal` is called
+        self.auto_join = True  # if False, a server that can be joined with a command waits for that command
         self._nodes = nodes
         self._follower_term = 0  # the term before it started campaigning; a pre-vote doesn't increase it
         self._first_seen: dict[str, tuple[object, int]] = {}
@@ -146,6 +150,15 @@ class ProductNode(ClusterNode, ABC):
     def client_environment(self) -> dict[str, str]:
         """Return the environment variables that point the product's CLI at this server."""
 
+    def listed_id(self) -> str:
+        """Return the ID that the product's CLI knows this server by. Raises LookupError if it doesn't have one yet."""
+        return self.plan.id
+
+    @classmethod
+    def accepts_id(cls, id: str) -> bool:
+        """Return whether a server can be configured with this ID."""
+        return is_uuid(id)
+
     @classmethod
     def election_s(cls, requested_s: float) -> float:
         """Return the supported minimum election timeout that best fits `requested_s`. The maximum is twice as long."""
@@ -172,6 +185,11 @@ class ProductNode(ClusterNode, ABC):
     @property
     def faults_path(self) -> Path:
         return self.directory / "faults.json"
+
+    @property
+    def is_initial(self) -> bool:
+        """Whether this is one of the servers that bootstrap the cluster."""
+        return [*self._nodes()].index(self) < self.spec.nodes
 
     @property
     def peers(self) -> list[ProductNode]:

@@ -41,6 +41,7 @@ MAX_SEEDS: Final = 1000
 @jobs_option
 @option("suggest", help="Search for a safe order of the steps, adding servers if necessary, and show its table.")
 @option("runbook", help="Print the product's commands in order, with a check after each step.")
+@option("on", value="PRODUCT", default="", help="Rehearse the runbook on local servers of a product, or of raftsim.")
 @option(
     "out",
     value="FILE",
@@ -64,6 +65,7 @@ def plan(
     j: int,
     suggest: bool,
     runbook: bool,
+    on: str,
     out: str,
     report: str | None,
     as_json: bool,
@@ -90,10 +92,14 @@ def plan(
 
     With -runbook, raftsim prints a runbook for the safe order if it suggests one, or otherwise for the plan.
 
+    With -on, raftsim carries out that runbook on real servers that it starts on this machine, and reports any
+    difference from the prediction. A step that goes worse than predicted makes the plan unsafe.
+
     The exit code is 0 if the plan is safe, 1 if it's unsafe or impossible, 2 for invalid input, and 3 if raftsim
     can't tell.
     """
-    from raftsim.cli.printing import plan_output, runbook_output
+    from raftsim.cli.commands import plan_rehearsal
+    from raftsim.cli.printing import plan_output, plan_rehearsal_output, runbook_output
     from raftsim.ops.plan import example_scenarios, plan_report
     from raftsim.ops.plan.assessment import assess
     from raftsim.ops.plan.read_plan import read_plan
@@ -106,6 +112,7 @@ def plan(
         check_writable("out", out)
     reject_input_as_output([scenario], {"out": out, "report": report})
     loaded = read_plan(scenario, do)
+    programs = plan_rehearsal.programs_for(on, loaded) if on else None
     with Progress() as progress:
         assess_plan = partial(
             assess,
@@ -119,11 +126,14 @@ def plan(
         failure = example_scenarios.shortest_failure(assessment)
     file = "" if failure is None else _write(failure, out)
     seed = 0 if failure is None else failure.seed
+    rehearsal = plan_rehearsal.run(programs, assessment, suggestion) if programs else None
     if as_json:
-        runbook_keys = runbook_output.plain(assessment, suggestion) if runbook else {}
-        show_json({**plan_output.plain(assessment, suggestion), **runbook_keys, "scenario": file, "seed": seed})
+        extra_keys = runbook_output.plain(assessment, suggestion) if runbook else {}
+        extra_keys |= {"rehearsal": plan_rehearsal_output.plain(rehearsal)} if rehearsal else {}
+        show_json({**plan_output.plain(assessment, suggestion), **extra_keys, "scenario": file, "seed": seed})
     else:
-        print(plan_output.text(assessment, suggestion, detailed=suggest))
+        prediction = plan_output.text(assessment, suggestion, detailed=suggest)
+        print(plan_rehearsal_output.with_prediction(rehearsal, prediction, assessment) if rehearsal else prediction)
         if runbook:
             print(f"\n{runbook_output.text(assessment, suggestion)}")
         if file:
@@ -132,7 +142,7 @@ def plan(
         plan_report.write_report(report, assessment, suggestion.order if suggestion else None, failure)
         if not as_json:
             print(f"Report: {report}")
-    return EXIT_CODES[assessment.outcome]
+    return plan_rehearsal.exit_code(rehearsal, EXIT_CODES[assessment.outcome])
 
 
 def _write(example: Example, out: str) -> str:

@@ -30,8 +30,9 @@ class Progress(AbstractContextManager["Progress"]):
             print(_ERASE, end="", file=sys.stderr)
         show_hint(text)
 
-    def show(self, text: str) -> None:
+    def show(self, text: str, *, always: bool = False) -> None:
+        """Replace the line. Frequent updates are skipped, unless `always` is set."""
         now = time.monotonic()
-        if self._enabled and now >= self._next:
+        if self._enabled and (always or now >= self._next):
             self._next = now + _INTERVAL_S
             print(_ERASE + text, end="", file=sys.stderr, flush=True)

@@ -11,4 +11,5 @@
 - `shortest_scenario.py` and `example_scenarios.py` write scenarios that reproduce the results.
 - `runbook.py` lists the product's commands, with the real `server_ids.py`.
 - `verdict_text.py` and `plan_report.py` describe the results.
+- `live/` rehearses the runbook on real local servers.
 """

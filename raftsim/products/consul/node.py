@@ -30,7 +30,7 @@ class Consul(GossipNode):
         return self.shared_configuration() | {
             "node_name": plan.name,
             "server": True,
-            "bootstrap_expect": self.spec.nodes,
+            "bootstrap_expect": self.bootstrap_expect,
             "bind_addr": BACKEND_HOST,
             "advertise_addr": LOOPBACK,
             "client_addr": LOOPBACK,

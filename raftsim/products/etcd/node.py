@@ -23,6 +23,7 @@ class Etcd(RegisteredNode):
     product = "etcd"
     version_banner = "etcd"
     ids_are_names = True
+    cli = "etcdctl"
     arguments = ("--config-file",)
     raft_subdir = "member"
     lacks = ("readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index")
@@ -32,11 +33,19 @@ class Etcd(RegisteredNode):
     def election_s(cls, requested_s: float) -> float:
         return min(50, max(0.1, requested_s))
 
+    @classmethod
+    def accepts_id(cls, id: str) -> bool:  # noqa: ARG003 - etcd assigns its own IDs
+        return False
+
+    def listed_id(self) -> str:
+        etcd_ids = {member.id: etcd_id for etcd_id, member in self._members_from_peers(REQUEST_S).items()}
+        return f"{int(etcd_ids.get(self.plan.id) or self._etcd_id(self.plan.id)):x}"
+
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
         election_ms = round(1000 * self.election_s(self.spec.election_timeout_min_s))
-        is_initial = self.process() is None and [*self._nodes()].index(self) < self.spec.nodes
-        members = [self, *self.peers] if is_initial or self.raft_dir.exists() else self._add_as_learner()
+        bootstraps = self.process() is None and self.is_initial
+        members = [self, *self.peers] if bootstraps or self.raft_dir.exists() else self._add_as_learner()
         return {
             "name": plan.name,
             "data-dir": plan.data_dir,
@@ -45,7 +54,7 @@ class Etcd(RegisteredNode):
             "listen-client-urls": f"http://{plan.http_address}",
             "advertise-client-urls": f"http://{plan.http_address}",
             "initial-cluster": ",".join(f"{node.plan.name}=http://{node.plan.rpc_address}" for node in members),
-            "initial-cluster-state": "new" if is_initial else "existing",
+            "initial-cluster-state": "new" if bootstraps else "existing",
             "election-timeout": election_ms,
             "heartbeat-interval": max(1, min(round(1000 * self.spec.heartbeat_interval_s), election_ms // 5)),
             "pre-vote": self.spec.pre_vote,

@@ -20,6 +20,11 @@ class GossipNode(RegisteredNode):
 
     id_file: ClassVar[str]  # relative to the data directory
 
+    @property
+    def bootstrap_expect(self) -> int:
+        """The number of servers to wait for. With a value of 1, an added server would bootstrap a second cluster."""
+        return self.spec.nodes if self.is_initial else 0
+
     def shared_configuration(self) -> dict[str, Any]:
         (path := Path(self.plan.data_dir, self.id_file)).parent.mkdir(parents=True, exist_ok=True)
         path.write_text(self.plan.id)

@@ -15,6 +15,7 @@ from raftsim.products.nomad.endpoints import TRANSFER_LEADERSHIP, VARIABLE
 class Nomad(GossipNode):
     product = "nomad"
     version_banner = "Nomad"
+    name_suffix = ".global"
     arguments = ("agent", "-config")
     raft_subdir = "server/raft"
     id_file = "server/node-id"
@@ -24,6 +25,7 @@ class Nomad(GossipNode):
         plan = self.plan
         return self.shared_configuration() | {
             "name": plan.name,
+            "leave_on_interrupt": True,  # SIGINT makes the server leave the cluster, and SIGTERM only stops it.
             "bind_addr": BACKEND_HOST,
             "addresses": {"http": LOOPBACK},
             "advertise": dict.fromkeys(("http", "rpc", "serf"), LOOPBACK),
@@ -32,7 +34,7 @@ class Nomad(GossipNode):
             "consul": {"address": "unix:///dev/null", "auto_advertise": False, "server_auto_join": False},
             "server": {
                 "enabled": True,
-                "bootstrap_expect": self.spec.nodes,
+                "bootstrap_expect": self.bootstrap_expect,
                 "raft_multiplier": self.election_s(self.spec.election_timeout_min_s),
                 "server_join": {"retry_join": self.to_join(), "retry_interval": "1s"},
             },

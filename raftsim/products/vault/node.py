@@ -45,6 +45,10 @@ class Vault(RegisteredNode):
     _key_sent_to: ProcessId | None = None  # the last process that received the unseal key
     _last_leader_status: Mapping[str, Any] = MappingProxyType({})  # the last response from the leader endpoint
 
+    @classmethod
+    def accepts_id(cls, id: str) -> bool:  # noqa: ARG003 - `node_id` can be any string
+        return True
+
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
         others = [{"leader_api_addr": f"http://{node.plan.http_address}"} for node in self.peers]
@@ -59,7 +63,7 @@ class Vault(RegisteredNode):
             "node_id": plan.id,
             "performance_multiplier": str(self.election_s(self.spec.election_timeout_min_s)),
             "autopilot_reconcile_interval": "2s",  # The default of 10 s would delay the first promotions.
-            **({"retry_join": others} if others and not is_first else {}),
+            **({"retry_join": others} if others and self.auto_join and not is_first else {}),
         }
         return {
             "disable_mlock": True,
