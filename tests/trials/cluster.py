@@ -29,6 +29,7 @@ class Server:
     ip: str
     joining: bool = False  # With an empty disk, it joins the existing cluster instead of bootstrapping.
     standalone: bool = False  # It's configured as a separate cluster of one.
+    awaits_join_command: bool = False  # Vault only: its configuration doesn't list any peers.
     former_ips: list[str] = field(default_factory=list)
     ids: list[str] = field(default_factory=list)  # Every ID that it has had, oldest first.
     process: subprocess.Popen[bytes] | None = None

@@ -18,6 +18,7 @@ class NomadCluster(SerfCluster):
     def configure(self, server: Server) -> list[str]:
         config = self.agent_config(server) | {
             "name": server.name,
+            "leave_on_interrupt": True,  # SIGINT makes the server leave the cluster, and SIGTERM only stops it.
             "consul": {"server_auto_join": False, "auto_advertise": False},
             "acl": {"enabled": self.spec.acls},
             "server": {"enabled": True, "server_join": self.join_config(server), **self.bootstrap_config(server)},

@@ -26,7 +26,7 @@ class VaultCluster(Cluster):
             "performance_multiplier": "2",  # The default of 5 is meant for very small machines.
             "autopilot_reconcile_interval": "2s",
         }
-        if peers := self.peers(server):
+        if (peers := self.peers(server)) and not server.awaits_join_command:
             storage["retry_join"] = [{"leader_api_addr": self.api_url(peer), **join_options} for peer in peers]
         config = {
             "disable_mlock": True,
