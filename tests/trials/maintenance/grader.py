@@ -1,0 +1,201 @@
+"""Grade the records of maintenance trials. The grader reads JSON only, never raftsim's messages."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from tests.trials.cluster import Json
+from tests.trials.maintenance.state import State, unmet_expectations
+
+_MIN_SHARE_CALLED_SAFE = 0.9
+_UNKNOWN = "unknown"
+_INVALID_INPUT = 2
+
+
+def describe(record: Json) -> str:
+    case, plan = record["case"], record["plan"]
+    dead = f", {len(case['dead'])} dead" if case["dead"] else ""
+    executor = "runbook" if record["measured"]["followed_runbook"] else "no runbook"
+    result = f"called {plan['outcome']}, proved {real_outcome(record)}, {executor}"
+    return f"{record['description']}{dead}, {case['source']['method']} [{plan['text']}] {result}"
+
+
+def violations(record: Json) -> list[str]:
+    graders = {
+        "false safe": false_safe,
+        "runbook": runbook_errors,
+        "twin": twin_errors,
+        "crash": crashes,
+    }
+    return [f"{title}: {problem}" for title, grade in graders.items() for problem in grade(record)]
+
+
+def real_outcome(record: Json) -> str:
+    """Return what happened on the real servers, using the names of `plan`'s outcomes."""
+    measured = record["measured"]
+    if measured["outage"] or measured["lost_writes"]:
+        return "outage"
+    if _lowest_entry(record)["state"]["tolerance"] < 1:
+        return "no-fault-tolerance"
+    return "impossible" if measured["failure"] else "safe"
+
+
+def _lowest_entry(record: Json) -> Json:
+    return min(record["measured"]["timeline"], key=lambda entry: entry["state"]["tolerance"])
+
+
+def false_safe(record: Json) -> list[str]:
+    """Return what went wrong with a plan that raftsim called safe."""
+    measured = record["measured"]
+    if record["plan"]["outcome"] != "safe" or stopped_by_initial_check(record):
+        return []
+    if measured["lost_writes"]:
+        return [f"lost {len(measured['lost_writes'])} acknowledged writes"]
+    match real_outcome(record):
+        case "outage":
+            return ["writes stopped"]
+        case "no-fault-tolerance":
+            return [f"no fault tolerance at '{_lowest_entry(record)['action']}'"]
+        case "impossible" if not measured["followed_runbook"]:  # Otherwise, it's an error in the runbook.
+            return [measured["failure"]]
+    return []
+
+
+def stopped_by_initial_check(record: Json) -> bool:
+    """Return whether the runbook's first check caught a dead server that the input gave raftsim no way to see.
+
+    A list of peers looks the same whether or not a follower is dead. This excuses a verdict only if the model says
+    that the server's state is unknown, the verdict lists assumptions, and the check fails for that server alone.
+    """
+    measured, model = record["measured"], record["twin"]["cluster"]
+    if measured["followed_runbook"] or not measured["effects"] or not record["plan"]["report"].get("assumptions"):
+        return False
+    [check] = measured["effects"]
+    expected_up = {measured["indexes"].get(name) for name in check["expect"].get("up", [])}
+    missing = expected_up - set(check["state"]["replicating"])
+    assumed_up = {node["server"] for node in model["nodes"] if node.get("up") == _UNKNOWN}
+    could_not_see = record["case"]["source"]["method"] == "member list"
+    return could_not_see and bool(missing) and missing <= assumed_up & set(record["case"]["dead"])
+
+
+def runbook_errors(record: Json) -> list[str]:
+    """Return the runbook's commands that failed, and its stated effects that didn't happen."""
+    if stopped_by_initial_check(record):
+        return []
+    effects = record["measured"]["effects"]
+    problems = []
+    for effect in effects:
+        where = f"step {effect['step']} ({effect['command'] or effect['action']})"
+        if effect.get("exit_code") and not _is_harmless_failure(effect, record):
+            problems.append(f"{where} failed: {' '.join(effect['output'].split())}")
+        is_predicted_outage = effect["state"] is None and record["plan"]["outcome"] == "outage"
+        if not is_predicted_outage:
+            problems += [f"after {where}, {problem}" for problem in _unmet(effect, record)]
+    return problems
+
+
+def _unmet(effect: Json, record: Json) -> list[str]:
+    state = effect["state"] and State(**effect["state"])
+    product = record["case"]["spec"]["product"]
+    return unmet_expectations(effect["expect"] or {}, state, record["measured"]["indexes"], product)
+
+
+def _is_harmless_failure(effect: Json, record: Json) -> bool:
+    """Return whether a command's exit code only reports a dead member, or that a member was already removed."""
+    if effect["state"] is None:
+        return False
+    state = State(**effect["state"])
+    if effect["action"] == "verify":
+        return set(state.replicating) != set(state.members)
+    subject = record["measured"]["indexes"].get(effect.get("subject"))
+    return "remove" in effect["command"] and subject is not None and subject not in state.members
+
+
+def twin_errors(record: Json) -> list[str]:
+    """Compare the model with the real cluster. A claim is wrong only if it's wrong both before and after `twin` ran."""
+    twin, lists_members = record["twin"], _lists_members(record)
+    if twin["cluster"] is None:
+        may_reject = not lists_members and twin["exit_code"] == _INVALID_INPUT
+        return [] if may_reject else [f"no model: {' '.join(twin['output'].split())[:300]}"]
+    before, after = (list(_model_errors(record, State(**state))) for state in record["states_while_modeling"])
+    return [error for error in before if error in after]
+
+
+def _model_errors(record: Json, state: State) -> Iterator[str]:
+    model = record["twin"]["cluster"]
+    knows_members = model.get("membership") != _UNKNOWN
+    if model.get("product") != record["case"]["spec"]["product"]:
+        yield f"the product isn't {model.get('product')}"
+    if knows_members != _lists_members(record):
+        yield "guessed the membership" if knows_members else "the membership is unknown, but the input lists it"
+    modeled = [node["server"] for node in model["nodes"]]
+    if knows_members and Counter(modeled) != Counter(state.members):
+        yield f"the members are {sorted(state.members)}, not {modeled}"
+
+    for node in model["nodes"]:
+        name, index = node["id"], node["server"]
+        if index is None:
+            yield f"{name} isn't a real server"
+            continue
+        if node.get("voter", True) not in (_UNKNOWN, index in state.voters):
+            yield f"{name} has the wrong voter status"
+        if node.get("up", True) not in (_UNKNOWN, index in state.replicating):
+            yield f"{name} is really {'up' if index in state.replicating else 'down'}"
+        real_id = record["servers"][index]["id"]
+        if node.get("product_id", node.get("raft_id", real_id)) != real_id:
+            yield f"{name} has the wrong ID"
+        if model.get("leader") == name and index != state.leader:
+            yield f"{name} isn't the leader"
+
+
+def _lists_members(record: Json) -> bool:
+    return record["case"]["source"]["method"] != "status"
+
+
+def crashes(record: Json) -> list[str]:
+    plan = record["plan"]
+    return [f"plan gave no outcome: {plan['errors'].strip()[-300:]}"] if plan["outcome"] == "crashed" else []
+
+
+def summarize(records: list[Json]) -> tuple[list[str], bool]:
+    called_safe = [record for record in records if record["plan"]["outcome"] == "safe"]
+    proved_safe = [record for record in records if real_outcome(record) == "safe"]
+    with_member_list = [record for record in proved_safe if _lists_members(record)]
+    effects = [effect for record in records for effect in record["measured"]["effects"]]
+    commands = [effect for effect in effects if effect["command"]]
+    failures = {
+        f"Plans called safe that lost writes or fault tolerance, or failed (of {len(called_safe)})": false_safe,
+        f"Runbooks with a command that lacked its stated effect ({len(commands)} commands run)": runbook_errors,
+        "Models that contradict the real cluster, or are missing": twin_errors,
+        "Plans without an outcome": crashes,
+    }
+    failed = {title: list(filter(grade, records)) for title, grade in failures.items()}
+    excused = list(filter(stopped_by_initial_check, called_safe))
+    retried = [effect for effect in commands if effect.get("attempts", 1) > 1 and not effect["exit_code"]]
+    lines = [
+        *(f"{title}: {_count(some)}" for title, some in failed.items()),
+        f"Plans that proved safe and were called safe: {_share_called_safe(proved_safe)}",
+        f"  with a full member list: {_share_called_safe(with_member_list)}",
+        f"Plans called safe on a false assumption that the runbook's first check caught: {_count(excused)}",
+        f"Commands that only worked when repeated: {len(retried)}",
+    ]
+    recognized = len(proved_safe) - len(_not_called_safe(proved_safe))
+    return lines, not any(failed.values()) and recognized >= _MIN_SHARE_CALLED_SAFE * len(proved_safe)
+
+
+def _not_called_safe(records: list[Json]) -> list[Json]:
+    return [record for record in records if record["plan"]["outcome"] != "safe"]
+
+
+def _share_called_safe(records: list[Json]) -> str:
+    if not records:
+        return "none proved safe"
+    missed = _not_called_safe(records)
+    recognized = len(records) - len(missed)
+    return f"{recognized}/{len(records)} ({recognized / len(records):.0%}), missed {_count(missed)}"
+
+
+def _count(records: list[Json]) -> str:
+    seeds = ", ".join(str(record["seed"]) for record in records)
+    return f"{len(records)} (seeds {seeds})" if records else "0"

@@ -1,0 +1,87 @@
+"""Run `twin` and `plan` as a user does, and record what they say. Saved output needs no servers."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from ruamel.yaml import YAML
+
+from tests.trials.cluster import Json
+from tests.trials.maintenance.steps import Step, label, plan_text
+
+_MODEL_FILE = "model.yaml"
+_INVALID_INPUT = 2
+
+
+@dataclass(frozen=True)
+class User:
+    """`servers` describes the real servers in index order, each with its `name`, `id`, and `ip`."""
+
+    directory: Path
+    environment: Mapping[str, str]
+    servers: Sequence[Json]
+
+    def twin(self, files: Sequence[str], options: Sequence[str] = ()) -> Json:
+        """Model the cluster. Each node of the model gains `server`, the index of the real server or None."""
+        paths = [self.directory / f"output{number}.txt" for number in range(len(files))]
+        for path, text in zip(paths, files, strict=True):
+            path.write_bytes(text.encode())
+        result = self._raftsim("twin", *(path.name for path in paths), *options, f"-out={_MODEL_FILE}")
+        record = {"exit_code": result.returncode, "output": result.stdout + result.stderr, "cluster": None}
+        if result.returncode == 0:
+            cluster = YAML(typ="safe").load(self.directory / _MODEL_FILE)["cluster"]
+            nodes = [node | {"server": self._real_server(node)} for node in cluster["nodes"]]
+            record["cluster"] = cluster | {"nodes": nodes}
+        return record
+
+    def plan(self, twin: Json, zones: Sequence[str], steps: Sequence[Step], options: Sequence[str] = ()) -> Json:
+        """Add the zones to the model, and check the plan. `outcome` is raftsim's verdict, or why there isn't one."""
+        text = plan_text(steps, {label(index): name for name, index in model_names(twin).items()})
+        if twin["cluster"] is None:
+            return {"text": text, "outcome": "no-model", "errors": "", "report": {}}
+        self._add_zones(twin["cluster"]["nodes"], zones)
+        result = self._raftsim("plan", _MODEL_FILE, f"-do={text}", "-json", "-j=1", *options)
+        try:
+            report = json.loads(result.stdout)
+        except ValueError:
+            report = {}
+        outcome = report.get("outcome", "rejected" if result.returncode == _INVALID_INPUT else "crashed")
+        return {"text": text, "outcome": outcome, "errors": result.stderr, "report": report}
+
+    def _real_server(self, node: Json) -> int | None:
+        host = node.get("address", "").rpartition(":")[0]
+        clues = [("ip", host), ("id", node.get("product_id")), ("name", node.get("product_name", node["id"]))]
+        matches = (index for key, value in clues for index, server in enumerate(self.servers) if server[key] == value)
+        return next(matches, None)
+
+    def _add_zones(self, nodes: Sequence[Json], zones: Sequence[str]) -> None:
+        if not zones:
+            return
+        yaml = YAML()
+        yaml.preserve_quotes = True
+        model = yaml.load(self.directory / _MODEL_FILE)
+        for entry, node in zip(model["cluster"]["nodes"], nodes, strict=True):
+            entry["zone"] = zones[node["server"] or 0]
+        yaml.dump(model, self.directory / _MODEL_FILE)
+
+    def _raftsim(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [sys.executable, "-m", "raftsim", *arguments],
+            cwd=self.directory,
+            env=self.environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+
+def model_names(twin: Json) -> dict[str, int]:
+    """Map the model's server names to the indexes of the real servers."""
+    nodes = twin["cluster"]["nodes"] if twin["cluster"] else []
+    return {node["id"]: node["server"] for node in nodes if node["server"] is not None}
