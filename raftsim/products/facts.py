@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
@@ -77,9 +77,8 @@ class Product:
     # Operator commands
     members: str  # lists the Raft peers
     status_command: str  # shows which servers are up
-    status_at_addresses: str = (
-        ""  # the same for the API `{addresses}`, if the command only shows the servers it's given
-    )
+    all_statuses: str = ""  # shows the state of every member, given quorum; defaults to `status_command`
+    leader_command: str = ""  # shows the leader; defaults to `members`
     health: str  # shows server health
     remove_by_id: str  # removes the server `{id}`
     remove_by_address: str = ""  # used instead for a server whose ID is its address, if the command differs
@@ -132,12 +131,6 @@ class Product:
                 rejections = {**product.rejections, **missing}
                 product = replace(product, procedures=procedures, rejections=rejections, **before.facts)
         return product
-
-    def status_at(self, api_addresses: Sequence[str]) -> str:
-        """Return a command that shows which of these servers are up. It works without quorum."""
-        if not (self.status_at_addresses and api_addresses):
-            return self.status_command
-        return self.status_at_addresses.format(addresses=shlex.quote(",".join(api_addresses)))
 
     def election_pause_s(self, min_timeout_s: float, max_timeout_s: float) -> tuple[float, float]:
         """Return the minimum and maximum downtime after a leader crash, given the election timeout range.

@@ -52,7 +52,7 @@ MAX_SEEDS: Final = 1000
     "report",
     value="FILE",
     help=(
-        "Write an HTML report that plays the plan step by step. FILE must end in .html. The data is written to a "
+        "Write an HTML report that shows the plan step by step. FILE must end in .html. The data is written to a "
         ".json file next to it."
     ),
 )

@@ -117,8 +117,7 @@ def _worse_row(row: Row, prediction: Prediction) -> Row:
     lowest = prediction.lowest
     problem = row.problem
     if lowest.tolerance < 0 and not (problem and problem.is_outage):
-        outage = Problem(None)
-        return replace(row, members=_members(lowest), problem=outage, pause=None, with_failure=None)
+        return replace(row, members=_members(lowest), problem=Problem(None), pause=None, with_failure=None)
     if row.ends_plan:
         return row
     row = replace(row, lost_zone=row.lost_zone or _lost_zone(prediction))
@@ -147,7 +146,7 @@ def _lost_zone(prediction: Prediction) -> Problem | None:
         if len(failure.servers) > state.tolerance
     )
     failure = min(fatal_failures, default=None)
-    return failure and Problem(None, failure)
+    return None if failure is None else Problem(None, failure)
 
 
 def _members(state: ClusterState) -> Members:

@@ -54,7 +54,7 @@ def _about_autopilot(cluster: ScenarioCluster, predictions: Sequence[Prediction]
     if cluster.non_voters:
         yield (
             f"Autopilot doesn't promote the existing non-voters: {', '.join(cluster.non_voters)}."
-            " A new server only counts as a voter after a 'promote' step."
+            " A new server is only treated as a voter after a 'promote' step."
         )
     states = [state for prediction in predictions for state in prediction.after_step]
     if any(state.promotion_timers for state in states):

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Document, Step, flow, verb_of, write
 from raftsim.scenario.model.scenario_model import ScenarioCluster
@@ -82,7 +83,7 @@ class Plan:
 
 
 def plan_of(document: Document) -> Plan:
-    """Return the plan in a valid scenario, with each `repeat` written out."""
+    """Return the plan in a valid scenario, with each `repeat` written out. Raises Failure."""
     leader_waits = (LEADER, {"until": {"leader": "one"}})
     steps = (with_retry(step) for step in _unrolled(document["steps"]) if step not in leader_waits)
     return Plan(head_of(document), tuple(steps))
@@ -91,7 +92,9 @@ def plan_of(document: Document) -> Plan:
 def _unrolled(steps: Iterable[Step] | Step) -> Iterator[Step]:
     for step in [steps] if isinstance(steps, dict) else steps:
         if verb_of(step) == "repeat":
-            yield from list(_unrolled(step["steps"])) * int(step["repeat"])
+            if not isinstance(step["repeat"], int):
+                raise Failure(f"'repeat' in a plan requires a fixed number, got {step['repeat']!r}", code=BAD_INPUT)
+            yield from list(_unrolled(step["steps"])) * step["repeat"]
         else:
             yield step
 

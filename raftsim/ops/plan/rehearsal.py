@@ -96,7 +96,7 @@ def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
     with suppress(Ended):  # without quorum there's no leader, which the first state shows
         simulation.take(scenario.steps[0])
     last, waited = simulation.moment(), False
-    for step, leader in zip(scenario.steps[1::2], scenario.steps[2::2], strict=True):
+    for step, leader in zip(scenario.steps[1:-1:2], scenario.steps[2::2], strict=True):
         waits = step.verb in WAITING
         if not waits:
             moments.append(last.then(simulation.moment()) if waited else last)

@@ -63,7 +63,7 @@ def runbook(plan: Plan) -> list[Section]:
     if reason := forecast.rejected or forecast.unverified:
         failing_step = stages[len(forecast.predictions)].step
         assert failing_step is not None
-        raise NoRunbook(f"'{words(failing_step)}' has no commands: {reason}")
+        raise NoRunbook(f"'{words(failing_step)}' can't be carried out: {reason}")
     writer = _Writer(plan.cluster)
     return [writer.section(*pair) for pair in zip(stages, forecast.predictions, strict=True)]
 
@@ -108,8 +108,8 @@ class _Writer:
         name, before = move.server, move.before
         if move.operation in ("remove", "remove running") and name not in before.members:
             return  # autopilot has removed it
-        if move.operation == "transfer" and before.leader == name:
-            return
+        if move.operation == "transfer" and before.leader == name and self._product.chooses_successor:
+            return  # the command would move leadership to another server
         instructions = list(procedure.instructions)
         if move.operation == "wipe" and name not in before.down:
             instructions[:0] = self._product.procedures["crash"].instructions
@@ -136,7 +136,8 @@ class _Writer:
         action = instruction.action
         description = instruction.text.format(name=name)
         template = instruction.command
-        server_id = self._id(name).word
+        # A member has no name to look up until its first start.
+        server_id = "" if name in move.before.unstarted else self._id(name).word
         if template == self._product.remove_by_id and self._is_identified_by_address(name):
             template = self._product.remove_by_address
         needs_id = bool(template) and ("{id}" in template or instruction.only_for_leader)
@@ -174,24 +175,22 @@ class _Writer:
         up = list(state.in_order(state.members - state.down))
         expect: Expectation = {"up": up, "voters": list(state.in_order(state.voters_up)), "leader": ANY_LEADER}
         description = f"the cluster has a leader, and these servers are up: {', '.join(up)}"
-        return self._verify(description, expect, self._product.status_command)
+        return self._verify(description, expect, self._product.all_statuses or self._product.status_command)
 
     def _check(self, move: Move, states: States) -> RunbookStep:
         name, operation = move.server, move.operation
         label = self._id(name).label
+        leader_command = self._product.leader_command or self._product.members
         if operation in ("stop", "crash", "wipe"):
             if any(state.tolerance < 0 for state in states):
                 return self._verify("the servers have stopped. The cluster has no quorum now", {}, "")
-            return self._verify(
-                "the cluster has a leader and accepts writes", {"leader": ANY_LEADER}, self._product.status_command
-            )
+            return self._verify("the cluster has a leader and accepts writes", {"leader": ANY_LEADER}, leader_command)
         if operation in ("leave", "remove", "remove running"):
             return self._verify(f"{label} is no longer listed", {"absent": [name], "leader": ANY_LEADER})
         if operation == "transfer" and self._product.chooses_successor:
             return self._verify("the cluster has a leader", {"leader": ANY_LEADER})
         if operation == "transfer":
-            command = self._product.members if self._product.has_autopilot else self._product.status_command
-            return self._verify(f"{label} is the leader", {"leader": name}, command)
+            return self._verify(f"{label} is the leader", {"leader": name}, leader_command)
         if operation in ("add voter", "promote", "promote existing"):
             return self._verify(f"{label} is listed as a voter", {"voters": [name]})
         if operation == "add" and self._product.has_autopilot:

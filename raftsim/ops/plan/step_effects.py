@@ -47,7 +47,9 @@ def effects_of(step: Step, state: ClusterState) -> Iterator[Effect]:
         state = _with_new_servers(step["join"], state)
     for group in sorted(server_choices(selector, state)):
         servers = _affected(verb, group, state)
-        yield _effect([(verb, name) for name in servers], bind(step, servers, state))
+        effect = _effect([(verb, name) for name in servers], bind(step, servers, state))
+        # Processes start or stop together, but membership changes are made one at a time.
+        yield effect if verb in MEMBERSHIP_VERBS else replace(effect, lowest=effect.after)
 
 
 def verb_and_selector(step: Step, state: ClusterState) -> tuple[str, Any]:

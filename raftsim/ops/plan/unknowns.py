@@ -12,6 +12,8 @@ from raftsim.ops.plan.forecast import Forecast, forecast
 from raftsim.ops.plan.outcomes import IMPOSSIBLE, OUTAGE, UNKNOWN, Outcome
 from raftsim.ops.plan.plan import Plan, words
 from raftsim.products.facts import Product
+from raftsim.scenario.language.vary import USE
+from raftsim.scenario.language.yaml_output import scalars
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 MAX_VARIANTS: Final = 1024  # with more possible clusters than this, the missing facts are assumed to matter
@@ -35,6 +37,8 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
     if not cluster.membership_known:
         advice = "List the members, and pass the output to 'raftsim twin' along with your other files:"
         yield Unknown("the model's membership is unknown", advice, product.members)
+    if "vary" in plan.head and any(USE.search(str(word)) for step in plan.steps for word in scalars(step)):
+        yield Unknown("the steps use values from 'vary'", "Write the values in the steps, and check each combination.")
     start = initial_state(cluster)
     if _changes_outcome(_server_variants(start, cluster), plan, baseline):
         if cluster.assumed_voters:
@@ -68,7 +72,7 @@ def _changes_outcome(variants: Iterable[ClusterState], plan: Plan, baseline: For
 
 
 def _is_same(first: Outcome, second: Outcome) -> bool:
-    """Return whether both outcomes are known and agree. A plan that fails either way counts as agreeing."""
+    """Return whether both outcomes are known and agree. They also agree if the plan fails either way."""
     return {first, second} <= {OUTAGE, IMPOSSIBLE} or first == second != UNKNOWN
 
 

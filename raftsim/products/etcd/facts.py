@@ -15,6 +15,7 @@ _BEHIND: Final = (
 )
 _TOO_MANY: Final = "etcd rejects the change with 'etcdserver: too many learner members in cluster'"
 _MEMBERS: Final = "etcdctl member list"
+_STATUSES: Final = "etcdctl endpoint status --cluster"
 _REMOVE: Final = "etcdctl member remove {id}"
 _PROMOTE: Final = "etcdctl member promote {id}"
 # `move-leader` only works on the leader, whose status row has "is leader" just before "is learner" in every release.
@@ -74,8 +75,8 @@ FACTS: Final = Product(
     refuse_change=_refuse_change,
     members=_MEMBERS,
     status_command="etcdctl endpoint status",  # since 3.5, `--cluster` requires quorum
-    # etcdctl rejects `--endpoints` if the variable is set.
-    status_at_addresses="ETCDCTL_ENDPOINTS={addresses} etcdctl endpoint status",
+    all_statuses=_STATUSES,
+    leader_command=_STATUSES,
     health="etcdctl alarm list",
     remove_by_id=_REMOVE,
     promote_by_id=_PROMOTE,
@@ -118,9 +119,9 @@ FACTS: Final = Product(
     },
     member_columns=MemberColumns(id=1, has_name="$3 == key", has_address='index($4 ",", "//" key ",")', separator=", "),
     started="etcdctl endpoint health --cluster",
-    restore="run `etcdctl snapshot save FILE` at one remaining member, stop all, run there `etcdutl snapshot"
-    " restore FILE --name=NAME --data-dir=NEW --initial-cluster=NAME=URL --initial-advertise-peer-urls=URL`"
-    " (etcdctl before 3.5), start it with NEW, and add the others anew",
+    restore="run `etcdctl snapshot save FILE` on a surviving member, stop all members, run `etcdutl snapshot"
+    " restore FILE --name=NAME --data-dir=NEW --initial-cluster=NAME=URL --initial-advertise-peer-urls=URL` on that"
+    " member (use etcdctl before 3.5), start it with NEW, and re-add the other members",
     logs_stale_probe_failures=True,
     logs_late_heartbeats=True,
     older=(

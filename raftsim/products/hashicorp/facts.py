@@ -67,7 +67,10 @@ def agent_procedures(*, transfer: str, remove: str, leave: Procedure) -> dict[Op
         "add": join,
         "add voter": join,
         "promote": BY_AUTOPILOT,
-        "transfer": Procedure((Instruction("command", "transfer leadership to {name}", transfer),)),
+        "transfer": Procedure(
+            (Instruction("command", "transfer leadership to {name}", transfer),),
+            note="If {name} is already the leader, you can continue.",
+        ),
         "leave": leave,
         "remove": Procedure(
             (Instruction("command", "remove {name} from the cluster", remove),),

@@ -60,6 +60,7 @@ FACTS: Final = hashicorp_product(
     procedures=vault_procedures("vault"),
     rejections={"start removed": "a removed server can only rejoin with an empty data directory. Use 'add {name}'"},
     member_columns=MemberColumns(id=1, has_name="$1 == key", has_address="$2 == key", is_leader='$3 == "leader"'),
+    all_statuses="vault operator raft autopilot state",
     started="{health}",
     restore=peers_json_recovery(directory="raft", id_source="its node_id", restart="start and unseal"),
     logs_listen_address=True,

@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from raftsim.ops.logs.message_table import CAUSE_TABLE
-from raftsim.ops.plan.runbook import Entry, runbook
+from raftsim.ops.plan.runbook import RunbookStep, runbook_steps
 from raftsim.products.registry import PRODUCTS as FACTS
 from tests.acceptance.products.plans import forecast, foretold
 from tests.acceptance.products.states import Row, raftsim, roles
@@ -41,8 +41,15 @@ def _said(pattern: str, ask: Callable[[], str]) -> str:
     return answers[-1]
 
 
-def _entry(product: str, do: str) -> Entry:
-    return runbook(plan({"name": "x", "cluster": {"product": product, "raft_protocol": 3, "nodes": 3}}, do))[0]
+def _runbook(product: str, do: str) -> list[RunbookStep]:
+    """Return the runbook for a cluster of n1, n2, and n3, without its initial check."""
+    nodes = [{"id": name, "product_name": name} for name in ("n1", "n2", "n3")]
+    head = {"name": "x", "cluster": {"product": product, "raft_protocol": 3, "nodes": nodes}}
+    return runbook_steps(plan(head, do))[1:]
+
+
+def _described(steps: list[RunbookStep]) -> str:
+    return "; ".join(step.command or step.description for step in steps)
 
 
 def _recover(servers: Servers, words: str, *names: str) -> bool:
@@ -103,16 +110,18 @@ def readdress(folder: Path, product: str) -> Iterator[Row]:
     with PRODUCTS[product](folder) as servers:
         leader, follower, _ = roles(servers)
         for role, name in (("a follower", follower), ("the leader", leader)):
-            entry, began = _entry(product, f"readdress {name}"), time.monotonic()
-            for text in entry.commands:
-                if "new address" in text:
+            steps, began = _runbook(product, f"readdress {name}"), time.monotonic()
+            for step in steps:
+                if step.action == "readdress":
                     servers.hosts[name] = "127.0.0.2"
-                servers.follow(text, name, name)
+                if step.action != "verify":
+                    text = f"`{step.command}`" if step.command else step.description
+                    servers.follow(f"on {name}: {text}", name, name)
             moved = {"Address": servers.raft_address(name), "Voter": True}
             right = _happens(lambda name=name, moved=moved: moved.items() <= servers.member(name, name).items())
-            servers.type(re.findall("`(.*)`", entry.check)[0], name)
+            servers.type(steps[-1].command, name)
             real = f"it votes at the new address after {time.monotonic() - began:.0f} s"
-            yield Row(f"readdress {role}", real, "; ".join((*entry.commands, entry.check)), right and servers.writes())
+            yield Row(f"readdress {role}", real, _described(steps), right and servers.writes())
 
 
 def readdress_without_a_majority(folder: Path, product: str) -> Iterator[Row]:
@@ -222,15 +231,16 @@ def etcd_members(folder: Path) -> Iterator[Row]:
     with _etcd(folder) as cluster:
         follower, other = cluster.peers.keys() - {cluster.leader}
         for role, name in (("a follower", follower), ("the leader", cluster.leader)):
-            entry = _entry("etcd", "readdress n1")
+            steps = _runbook("etcd", "readdress n1")
+            (update,) = (step.command for step in steps if step.action == "command")
             url = cluster.new_member(name)
-            _shell(cluster, re.findall("`(.*)`", entry.commands[0])[0].replace("n1", name).replace("URL", url), other)
             cluster.processes[name].terminate()
             cluster.processes[name].wait()
+            _shell(cluster, update.replace("n1", name).replace("URL", url), other)
             cluster.start(name)
-            healthy = _shell(cluster, re.findall("`(.*)`", entry.check)[0], other).count(" is healthy")
+            healthy = _shell(cluster, steps[-1].command, other).count(" is healthy")
             right = healthy == 3 and url in _shell(cluster, facts.members, other)
-            yield Row(f"readdress {role}", f"{healthy} healthy", "; ".join((*entry.commands, entry.check)), right)
+            yield Row(f"readdress {role}", f"{healthy} healthy", _described(steps), right)
         for command in (
             facts.status_command,
             *(re.findall("`(.*?)`", CAUSE_TABLE[cause]["next"])[0] for cause in ("inconsistent", "other-cluster")),

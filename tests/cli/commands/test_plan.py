@@ -14,7 +14,16 @@ from raftsim.ops.plan.step_safety import Problem, Row
 
 Capture = pytest.CaptureFixture[str]
 REPLACE = "stop n2; remove n2; add n6; promote n6"
-SLOW = "no write is acknowledged within 20 election timeouts. The network may be too slow for these timeouts, or cut."
+SLOW = (
+    "no write is acknowledged within 20 election timeouts."
+    " The network may be partitioned, or too slow for these timeouts."
+)
+SAFE = "SAFE: the cluster tolerates one more failure at every step"
+
+
+def replay(lines: list[str]) -> int:
+    """Run the command that reproduces the failure, and return its exit code."""
+    return main(shlex.split(lines[lines.index("To reproduce this failure, run:") + 1])[1:])
 
 
 @pytest.fixture
@@ -30,60 +39,65 @@ def test_unsafe_plan(mine: str, tmp_path: Path, capsys: Capture) -> None:
     report = tmp_path / "plan.html"
     assert main(["plan", mine, f"-do={REPLACE}", "-seeds=1", f"-report={report}"]) == 1
     lines = capsys.readouterr().out.splitlines()
-    assert lines[0] == "The plan itself works: writes do not pause."
-    assert lines[1] == (
-        "Right after step 1 (stop n2) nothing else may fail: if n1 dies then, writes stop until it returns."
-        " Safe order: add n6, promote n6, remove n2, then stop n2."
-    )
-    counts_and_pauses = [line.split()[-5:] for line in lines[5:7]]
-    assert [(row[:2], row[-2:]) for row in counts_and_pauses] == [(["2", "0"], ["no", "end"])] * 2
-    replay = next(line for line in lines if line.startswith("Replay: raftsim "))
-    assert main(shlex.split(replay)[2:]) == 1
+    assert lines[:4] == [
+        "AT RISK: no fault tolerance after step 1 (stop n2)",
+        "",
+        "If nothing else fails, the plan completes with no write downtime.",
+        "If n1 fails right after step 1, writes stop until n1 is back up.",
+    ]
+    assert lines[lines.index("Safe order:") + 1] == "    add n6; promote n6; remove n2; stop n2"
+    assert [line.split()[-4:] for line in lines[8:10]] == [["2", "0", "none", "indefinite"]] * 2
+    assert replay(lines) == 1
     assert "timed out" in capsys.readouterr().out
-    assert "Right after step 1" in report.read_text()
+    assert "AT RISK: no fault tolerance after step 1" in report.read_text()
     planned, failure, order = json.loads(report.with_suffix(".json").read_text())["plan"]
     assert [(step["step"], step["status"], step["safe"]) for step in planned["steps"]] == [
-        ("Now", "1 may fail", True),
-        ("1. stop n2", "0 may fail", False),
-        ("2. remove n2", "0 may fail", False),
-        ("3. add n6", "0 may fail", False),
-        ("4. promote n6", "1 may fail", True),
+        ("Start", "tolerates 1", True),
+        ("1. stop n2", "tolerates 0", False),
+        ("2. remove n2", "tolerates 0", False),
+        ("3. add n6", "tolerates 0", False),
+        ("4. promote n6", "tolerates 1", True),
     ]
     times = [step["time_s"] for step in planned["steps"]]
     assert times == sorted(set(times))  # each step has a moment of its own
-    assert [(step["step"], step["status"]) for step in failure["steps"]] == [("stop n2, n1 dies", "writes stop")]
+    assert [(step["step"], step["status"]) for step in failure["steps"]] == [("stop n2, n1 fails", "writes stop")]
     assert (order["safe"], [step["safe"] for step in order["steps"]]) == (True, [True] * 5)
 
 
 @pytest.mark.slow
 def test_the_safe_order_is_safe(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=add n6; promote n6; remove n2; stop n2", "-seeds=2", "-j=2"]) == 0
-    assert capsys.readouterr().out.splitlines()[1] == "Safe: any one further failure is survived."
+    assert capsys.readouterr().out.splitlines()[0] == SAFE
 
 
 @pytest.mark.slow
 def test_a_suggestion_with_more_servers(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2; start n2", "-seeds=1", "-suggest"]) == 1
     out = capsys.readouterr().out
-    assert "No order of these steps is safe. With 2 more servers there is one: add n4, promote n4, add n5" in out
+    assert (
+        "No order of these steps is safe. With 2 more servers, this order is safe:\n    add n4; promote n4; add n5"
+        in out
+    )
 
 
 @pytest.mark.slow
 def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, capsys: Capture) -> None:
     report = tmp_path / "plan.html"
     assert main(["plan", mine, "-do=add n4; stop n4; promote n4; stop n3", "-seeds=1", f"-report={report}"]) == 1
-    first = capsys.readouterr().out.splitlines()[0]
-    assert first.startswith("Not possible at step 3 (promote n4): promote n4 via n1 was rejected: 500 refused")
+    headline, _, first, *_ = capsys.readouterr().out.splitlines()
+    assert headline == "IMPOSSIBLE: step 3 (promote n4) fails"
+    assert first.startswith("Reason: promote n4 via n1 was rejected: 500 refused")
     assert "behind, and its last contact was" in first
     planned, failure = json.loads(report.with_suffix(".json").read_text())["plan"]
-    assert [step["status"] for step in planned["steps"]] == ["1 may fail"] * 3 + ["refused", "not reached"]
-    assert failure["steps"][-1]["status"] == "refused"
+    assert [step["status"] for step in planned["steps"]] == ["tolerates 1"] * 3 + ["fails", "not reached"]
+    assert failure["steps"][-1]["status"] == "fails"
     shortest = (tmp_path / "home" / "plans" / "mine-not-safe.yaml").read_text()
     assert [verb in shortest for verb in ("join", "stop", "promote")] == [True] * 3
     assert main(["plan", mine, "-do=remove n3; remove n2; remove n1", "-seeds=1"]) == 1
-    first, second, *_ = capsys.readouterr().out.splitlines()
-    assert first.startswith("Right after step 1 (remove n3) nothing else may fail")
-    assert second.startswith("Not possible at step 3 (remove n1): remove n1 via n1 was rejected: 500")
+    headline, _, reason, risk, *_ = capsys.readouterr().out.splitlines()
+    assert headline == "IMPOSSIBLE: step 3 (remove n1) fails"
+    assert reason.startswith("Reason: remove n1 via n1 was rejected: 500")
+    assert risk.startswith("If n1 fails right after step 1, writes stop")
 
 
 @pytest.mark.slow
@@ -109,11 +123,11 @@ def test_a_cluster_without_a_majority(mine: str, tmp_path: Path, capsys: Capture
     report = tmp_path / "plan.html"
     assert main(["plan", mine, "-seeds=1", f"-report={report}"]) == 1
     planned, failure = json.loads(report.with_suffix(".json").read_text())["plan"]
-    assert [step["status"] for step in planned["steps"]] == ["0 may fail", "not reached"]
-    assert [(step["step"], step["status"]) for step in failure["steps"]] == [("Now", "writes stop")]
+    assert [step["status"] for step in planned["steps"]] == ["tolerates 0", "not reached"]
+    assert [(step["step"], step["status"]) for step in failure["steps"]] == [("Start", "writes stop")]
     out = capsys.readouterr().out
-    assert out.startswith("Not safe: the cluster accepts no writes even before step 1")
-    assert main(shlex.split(next(line for line in out.splitlines() if line.startswith("Replay: ")))[2:]) == 1
+    assert out.startswith("OUTAGE: the cluster doesn't accept writes even before step 1")
+    assert replay(out.splitlines()) == 1
 
 
 def test_servers_are_up_after_a_lost_quorum(mine: str, capsys: Capture) -> None:
@@ -121,7 +135,7 @@ def test_servers_are_up_after_a_lost_quorum(mine: str, capsys: Capture) -> None:
     Path(mine).write_text(f"name: mine\ncluster: {{nodes: {nodes}}}\nsteps: [{{start: c}}]\n")
     assert main(["plan", mine, "-json", "-seeds=1", "-j=1"]) == 1
     found = json.loads(capsys.readouterr().out)
-    assert found["verdict"].endswith("because too few voters are up.")
+    assert found["details"] == ["Quorum is lost (2/4 voters up, 3 required)."]
     assert [(row["working"], row["may_fail"]) for row in found["steps"]] == [(["a", "b"], -1)]
 
 
@@ -131,32 +145,30 @@ def test_zone_failure_is_reported_separately(mine: str, capsys: Capture) -> None
     steps = "[{transfer: a}, {stop: c}]"
     Path(mine).write_text(f"name: mine\ncluster: {{nodes: [{nodes}], leader: e}}\nsteps: {steps}\n")
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == 0
-    assert capsys.readouterr().out.splitlines()[1:3] == [
-        "Safe: any one further failure is survived.",
-        "If the whole zone eu fails at step 2 (stop c), writes stop.",
-    ]
+    assert "If all of zone eu fails after step 2 (stop c), writes stop." in capsys.readouterr().out
     assert main(["plan", mine, "-seeds=1", "-j=1", "-do=transfer a"]) == 0
-    assert "The failure of a whole zone is survived, too." in capsys.readouterr().out
+    assert "The cluster also survives the loss of any one zone." in capsys.readouterr().out
 
 
 def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys: Capture) -> None:
     nodes = "[{id: a}, {id: b, up: unknown}, {id: c, up: unknown}, {id: d, voter: false}]"
     Path(mine).write_text(f"name: mine\ncluster: {{nodes: {nodes}}}\nsteps: [{{stop: d}}]\n")
-    assert main(["plan", mine, "-seeds=1", "-j=1"]) == 0
-    assert "All this holds only if b and c are up, which is not known." in capsys.readouterr().out
-    assert main(["plan", mine, "-seeds=1", "-j=1", "-json"]) == 0
-    assert json.loads(capsys.readouterr().out)["assumed_up"] == ["b", "c"]
+    assert main(["plan", mine, "-seeds=1", "-j=1"]) == 3
+    out = capsys.readouterr().out
+    assert out.startswith("CAN'T TELL: the outcome depends on whether each of b, c is up")
+    assert "\n    raftsim twin -address=" in out
+    assert main(["plan", mine, "-seeds=1", "-j=1", "-json"]) == 3
+    result = json.loads(capsys.readouterr().out)
+    assert (result["assumed_up"], result["outcome"], result["safe"]) == (["b", "c"], "unknown", False)
 
 
 def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
     Path(mine).write_text("name: mine\ncluster: {nodes: 3, product: nomad}\nsteps: [{run: 1s}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook", "-do=add n4; promote n4; remove n3; stop n3"]) == 1
     out = capsys.readouterr().out
-    assert out.startswith(
-        "Not possible at step 3 (remove n3): Nomad re-adds a running server within 60 s; use 'leave n3', or stop it"
-        " first. Safe order: add n4, promote n4, then leave n3."
-    )
-    assert "The runbook of the safe order:" in out
+    assert out.startswith("IMPOSSIBLE: step 3 (remove n3) fails\n\nReason: the leader re-adds a running server")
+    assert "Safe order:\n    add n4; promote n4; leave n3\n" in out
+    assert "Runbook for the safe order:" in out
     assert "remove-peer" not in out
     assert main(["plan", mine, "-seeds=1", "-j=1", "-json", "-runbook", "-do=replace n3 with n4"]) == 0
     assert [entry["step"] for entry in json.loads(capsys.readouterr().out)["runbook"]] == [
@@ -170,7 +182,7 @@ def test_slow_network_is_not_reported_as_too_few_voters(mine: str, capsys: Captu
     )
     assert main(["plan", mine, "-json", "-seeds=1", "-j=1"]) == 1
     found = json.loads(capsys.readouterr().out)
-    assert found["verdict"] == f"Not safe before step 1: {SLOW}"
+    assert (found["outcome"], found["step"], found["details"]) == ("outage", 0, [f"Even if nothing else fails, {SLOW}"])
     assert [(row["working"], row["may_fail"]) for row in found["steps"]] == [(["n1", "n2", "n3"], 0)]
 
 
@@ -180,12 +192,13 @@ def test_failed_check_is_not_reported_as_a_rejected_step(mine: str, tmp_path: Pa
     report = tmp_path / "plan.html"
     assert main(["plan", mine, "-seeds=1", "-j=1", f"-report={report}"]) == 1
     lines = capsys.readouterr().out.splitlines()
-    assert lines[0].startswith("Not possible after step 1 (remove n1): check {voters: 5} does not hold.")
-    assert lines[4].split()[:6] == ["1", "remove", "n1", "4", "4", "1"]
+    assert lines[0] == "IMPOSSIBLE: a check fails after step 1 (remove n1)"
+    assert lines[2].startswith("Reason: check {voters: 5} does not hold.")
+    assert lines[7].split()[:6] == ["1", "remove", "n1", "4", "4", "1"]
     planned, failure, *_ = json.loads(report.with_suffix(".json").read_text())["plan"]
-    assert [step["status"] for step in planned["steps"]] == ["2 may fail", "1 may fail", "not reached"]
+    assert [step["status"] for step in planned["steps"]] == ["tolerates 2", "tolerates 1", "not reached"]
     assert failure["steps"][-1]["status"] == "a check fails"
-    assert main(shlex.split(next(line for line in lines if line.startswith("Replay: ")))[2:]) == 1
+    assert replay(lines) == 1
     assert "check {voters: 5} does not hold" in capsys.readouterr().out
 
 
@@ -195,8 +208,8 @@ def test_verdict_is_printed_without_a_state_directory(
     monkeypatch.setenv("RAFTSIM_HOME", f"{mine}/none")
     assert main(["plan", mine, "-do=stop n1 ; stop n2", "-seeds=1", "-j=1"]) == 1
     out, error = capsys.readouterr()
-    assert out.startswith("Right after step 1 (stop n1) nothing else may fail")
-    assert "Replay" not in out
+    assert out.startswith("OUTAGE: writes stop at step 2 (stop n2)")
+    assert "To reproduce" not in out
     assert f"Can't save the replay to {mine}/none/plans/mine-not-safe.yaml: Not a dir" in error
 
 
@@ -213,14 +226,14 @@ def test_the_plan_is_not_overwritten(mine: str, monkeypatch: pytest.MonkeyPatch,
 @pytest.mark.parametrize(
     ("kind", "working", "consequence"),
     [
-        (DIES, 2, "if n1 dies then, writes stop until it returns."),
-        (DIES, 3, f"if n1 dies then, {SLOW}"),
-        (DISK, 2, f"if n1 loses its disk then, {SLOW}"),
+        (DIES, 2, "If n1 fails now, writes stop until n1 is back up."),
+        (DIES, 3, f"If n1 fails now, {SLOW}"),
+        (DISK, 2, f"If n1 loses its disk now, {SLOW}"),
     ],
 )
 def test_cause_is_only_reported_if_too_few_voters_remain(kind: str, working: int, consequence: str) -> None:
     names = ("n1", "n2", "n3")
-    problem = Problem(0, Failure(0, kind, ("n1",)), mended=True)
+    problem = Problem(0, Failure(0, kind, ("n1",)), recovers=True)
     assert verdict_text.consequence(Row("stop n3", Members(names, names[:working]), (), problem)) == consequence
 
 
@@ -243,4 +256,37 @@ def test_bad_input(mine: str, capsys: Capture, arguments: list[str], message: st
 @pytest.mark.slow
 def test_repeated_do_flags_are_honored(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2", "-do=stop n3", "-seeds=1", "-j=1"]) == 1
-    assert "Right after step 1 (stop n2) nothing else may fail" in capsys.readouterr().out
+    assert "OUTAGE: writes stop at step 2 (stop n3)" in capsys.readouterr().out
+
+
+def test_the_replay_shows_the_outage_rather_than_an_earlier_risk(mine: str, capsys: Capture) -> None:
+    assert main(["plan", mine, "-do=stop n2; stop n3; start n2; start n3", "-seeds=1", "-j=1", "-json"]) == 1
+    result = json.loads(capsys.readouterr().out)
+    assert (result["outcome"], result["step"], result["worst_step"]) == ("outage", 1, 2)
+    scenario = Path(result["scenario"]).read_text()
+    assert ("stop: n3" in scenario, "crash" in scenario) == (True, False)
+
+
+def test_runbook_steps_match_the_printed_runbook(mine: str, capsys: Capture) -> None:
+    nodes = '[{id: a}, {id: b}, {id: c}, {id: d, product_id: "x\\e[2J; y"}]'
+    Path(mine).write_text(f"name: mine\ncluster: {{nodes: {nodes}, product: etcd}}\nsteps: [{{leave: d}}]\n")
+    assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook", "-json"]) == 0
+    result = json.loads(capsys.readouterr().out)
+    assert result["runbook_for"] == "plan"
+    assert [(step["step"], step["action"]) for step in result["runbook_steps"]] == [
+        (0, "verify"), (1, "wait"), (1, "command"), (1, "verify"),
+    ]  # fmt: skip
+    assert shlex.split(result["runbook_steps"][2]["command"]) == ["etcdctl", "member", "remove", "x\x1b[2J; y"]
+    assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook"]) == 0
+    out = capsys.readouterr().out
+    assert "\n       etcdctl member remove 'x" in out
+    assert "\x1b" not in out
+
+
+@pytest.mark.parametrize(
+    ("steps", "code"), [("{stop: n2}, {run: $time}", 3), ("{repeat: $count, steps: [{stop: any}]}", 2)]
+)
+def test_steps_that_vary_are_never_safe(mine: str, steps: str, code: int) -> None:
+    vary = "{time: [1s, 2s]}" if "$time" in steps else "{count: [1, 2]}"
+    Path(mine).write_text(f"name: mine\nvary: {vary}\ncluster: {{nodes: 5}}\nsteps: [{steps}]\n")
+    assert main(["plan", mine, "-seeds=1", "-j=1"]) == code

@@ -123,7 +123,8 @@ class EtcdCluster:
         if len(names) == 1:
             self.member("update", ids[names[0]], f"--peer-urls={self._peers[names[0]]}")
         for name in names:
-            self.kill(name, signal.SIGTERM)
+            if name in self.up:
+                self.kill(name, signal.SIGTERM)
         for name in names:
             self.start(name)
 

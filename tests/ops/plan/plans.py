@@ -5,16 +5,18 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
+from raftsim.ops.plan.expand_steps import expand_steps
 from raftsim.ops.plan.plan import Plan, plan_of
 from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.yaml_output import Document, read
 
 ZONES: Final = {"zones": {"eu-us": {"delay": "40ms"}}}
+VERSIONS: Final = {"nomad": "1.11.3", "consul": "1.7.3", "vault": "2.0.1", "etcd": "3.4.23"}
 
 
 @dataclass(frozen=True)
 class Known:
-    """`spare`: how many more servers may fail, before the first step and after each. `unsafe`: the step; None: safe."""
+    """`spare` is the fault tolerance at the start and after each step. `unsafe` is the first unsafe step, if any."""
 
     nodes: Any
     do: str
@@ -29,8 +31,25 @@ class Known:
 
 
 def plan(head: Document, do: str) -> Plan:
-    """The plan as `raftsim plan -do` reads it."""
+    """Return the plan as `raftsim plan -do` reads it."""
+    return expand_steps(typed_plan(head, do))
+
+
+def typed_plan(head: Document, do: str) -> Plan:
+    """Return the plan before its compound steps are expanded."""
     return plan_of(read(scenario_of(do, Plan(head, ()).scenario(()), planned=True).text))
+
+
+def model(product: str, count: int = 3, version: str = "", **node_keys: dict[str, Any]) -> Document:
+    """Return a model of servers n1, n2, and so on, whose IDs are id-1, id-2, and so on. n1 is the leader."""
+    nodes = [
+        {"id": f"n{number}", "product_id": f"id-{number}", **node_keys.get(f"n{number}", {})}
+        for number in range(1, count + 1)
+    ]
+    cluster = {"product": product, "raft_protocol": 3, "leader": "n1", "election": ["1s", "2s"], "nodes": nodes}
+    if version := version or VERSIONS.get(product, ""):
+        cluster["version"] = version
+    return {"name": "model", "cluster": cluster, "settings": {"fast_failover": False}}
 
 
 def _in_zones(**servers: str) -> list[dict[str, str]]:

@@ -102,7 +102,7 @@ def observe(event):
 
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name != QUICK)) for name in SOME])
 def test_futures_have_the_events_of_a_new_cluster_with_the_same_past(name, monkeypatch) -> None:
-    play, made, played = rehearsal._Futures._play, [], []
+    play, made, played = rehearsal._Simulation._try, [], []
 
     def digested(future, futures):
         digests.append(Digest())
@@ -120,7 +120,7 @@ def test_futures_have_the_events_of_a_new_cluster_with_the_same_past(name, monke
         return rehearse(SOME[name].scenario(SOME[name].steps), 0, 0, 2), [*played]
 
     monkeypatch.setattr(rehearsal, "SimTarget", partial(SimTarget, observers=[observe]))
-    monkeypatch.setattr(rehearsal._Futures, "_play", lambda futures, future: play(futures, partial(digested, future)))
+    monkeypatch.setattr(rehearsal._Simulation, "_try", lambda futures, future: play(futures, partial(digested, future)))
     assert futures_with(counted) == futures_with(lambda _: None)
     assert made
     assert all(made), "the simulator has a new kind of object, which makes plans slow"

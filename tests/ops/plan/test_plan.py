@@ -1,26 +1,18 @@
-"""The words that operators type in a plan, and its runbook with the commands of the product."""
-
-import re
-import shutil
-import time
-from pathlib import Path
+"""The words that operators type in a plan, and the steps that they expand to."""
 
 import pytest
 
 from raftsim.ops.plan.plan import words
-from raftsim.ops.plan.runbook import Entry, NoRunbook, runbook
-from raftsim.ops.plan.safe_order import safe_order
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_output import Document
-from tests.ops.plan.etcd_cluster import SETTLED_S, EtcdCluster
-from tests.ops.plan.plans import plan
+from tests.ops.plan.plans import model, plan, typed_plan
 
 ZONED = [{"id": "n1", "zone": "eu"}, {"id": "n2", "zone": "us"}, {"id": "n3", "up": False}, {"id": "n4"}]
 
 
 def steps(do: str, nodes: object = 3, **cluster: str) -> str:
     head: Document = {"name": "typed", "cluster": {"nodes": nodes, **cluster}}
-    return "; ".join(map(words, plan(head, do).steps))
+    return "; ".join(map(words, typed_plan(head, do).steps))
 
 
 @pytest.mark.parametrize(
@@ -40,13 +32,13 @@ def steps(do: str, nodes: object = 3, **cluster: str) -> str:
         ("stop n2; replace n2 with n6", "stop n2; remove n2; add n6; promote n6"),
         ("leave n2", "leave n2"),
         ("stop n2; leave n2", "stop n2; remove n2"),
-        ("stop n2; wait 10s; start n2", "stop n2; run 10s; start n2"),
+        ("stop n2; wait 10s; start n2", "stop n2; wait 10s; start n2"),
         ("stop n2\nupgrade n1", "stop n2; stop n1; start n1"),
         ("add n4 voter", "add n4 voter"),
         ("add n4 n5 zone eu voter", "add n4 n5 zone eu eu voter"),
     ],
 )
-def test_a_word_stands_for_steps(typed: str, meant: str) -> None:
+def test_shorthand_expands_to_steps(typed: str, meant: str) -> None:
     assert steps(typed) == meant
 
 
@@ -71,92 +63,26 @@ def test_servers_that_are_down_and_zones_are_known() -> None:
         ("upgrade n2, stop n3", "use ';' to separate steps, as in 'stop n2; start n2'"),
     ],
 )
-def test_words_without_steps(typed: str, message: str) -> None:
+def test_invalid_shorthand(typed: str, message: str) -> None:
     with pytest.raises(BadScenario) as bad:
         steps(typed)
     assert message in str(bad.value)
 
 
-NODES = [{"id": f"n{number}", "address": f"10.0.0.{number}:4647"} for number in (1, 2, 3)]
-
-
-def entries(product: str, do: str, nodes: object = 3) -> list[Entry]:
-    protocol = 3 if product == "etcd" else 2
-    return runbook(plan({"name": "x", "cluster": {"product": product, "raft_protocol": protocol, "nodes": nodes}}, do))
-
-
-def test_commands_have_the_ids_that_the_file_knows() -> None:
-    stop, remove = entries("nomad", "stop n2; remove n2", NODES)
-    assert (stop.commands, stop.check) == (("on n2: stop the agent",), "check that writes work")
-    assert remove.commands == ("`nomad operator raft remove-peer -peer-id=10.0.0.2:4647`",)
-    assert remove.check == "wait until `nomad operator raft list-peers` no longer lists n2"
-    assert entries("consul", "stop n2; remove n2")[1].commands == ("`consul operator raft remove-peer -id=ID_OF_n2`",)
-    (moved,) = entries("etcd", "transfer n2", NODES)
-    assert '$4 ~ "//10.0.0.2:4647(,|$)"' in moved.commands[0]
-
-
-def test_a_voter_of_etcd_is_started_after_it_was_added() -> None:
-    add, start = entries("etcd", "add n4 voter; start n4")
-    assert add.commands == ("`etcdctl member add n4 --peer-urls=URL`",)
-    assert add.check == "wait until `etcdctl member list` says 3 started members and 1 unstarted"
-    assert start.commands == ("on n4: start etcd with `--initial-cluster-state=existing`",)
-
-
-def test_a_command_that_etcd_refuses_for_a_while_says_when_it_works() -> None:
-    add, promote = entries("etcd", "add n4; promote n4")
-    assert "'unhealthy cluster' until the members have been connected for 5 s" in add.when
-    assert promote.when.startswith(
-        "first wait until `etcdctl endpoint status --cluster` shows about the same raft index"
-    )
-
-
-def test_the_runbook_waits_for_the_autopilot() -> None:
-    _, _, wait, start = entries("nomad", "stop n4; wait 30s; stop n5; wait 30s; wait 30s; start n4", 5)
-    assert (wait.step, wait.check) == (
-        "run 30s",
-        "wait until `nomad operator raft list-peers` no longer lists n4 and n5",
-    )
-    assert start.check == "wait until on n4, `nomad operator raft list-peers -stale` lists a leader, and n4 with a vote"
-    assert len(entries("vault", "stop n4; wait 60s; start n4", 5)) == 2
-
-
-@pytest.mark.parametrize("product", ["nomad", "consul"])
-def test_no_running_server_is_removed_by_remove_peer(product: str) -> None:
-    with pytest.raises(NoRunbook, match="'remove n2' is not possible"):
-        entries(product, "remove n2; stop n2")
-    typed = plan({"name": "x", "cluster": {"product": product}}, "remove n2; stop n2; add n4; promote n4")
-    order = runbook(safe_order(typed))
-    assert [entry.step for entry in order] == ["add n4", "promote n4", "leave n2"]
-    assert not any("remove-peer" in command for entry in order for command in entry.commands)
-
-
 @pytest.mark.parametrize(
-    ("do", "message"),
+    ("product", "typed", "expanded"),
     [
-        ("crash n2", "etcd has no command for 'crash n2'"),
-        ("stop leader", "it needs steps that name their servers, unlike 'leader'"),
-        ("add n4; add n5", "'add n5' is not possible then"),
+        ("etcd", "readdress n2", "stop n2; readdress n2"),
+        ("etcd", "stop n2; readdress n2", "stop n2; readdress n2"),
+        ("etcd", "readdress n2 n3", "stop n2 n3; readdress n2; readdress n3"),
+        ("etcd", "readdress follower", "stop follower; readdress moved"),
+        ("raftsim", "readdress n2 n3", "stop n2 n3; readdress n2 n3"),
+        ("nomad", "readdress n2; wait 5s", "leave n2; readdress n2; promote n2; wait 5s"),
+        ("consul", "leave n2 n3", "leave n2; leave n3"),
+        ("vault", "add a b zone eu us; promote a b", "add a zone eu; add b zone us; promote a; promote b"),
+        ("etcd", "repeat 2 steps [{stop: n2}, {start: n2}]", "stop n2; start n2; stop n2; start n2"),
+        ("etcd", "repeat 2 steps [{repeat: 2, steps: [{stop: follower}]}]", "; ".join(["stop follower"] * 4)),
     ],
 )
-def test_plans_without_a_runbook(do: str, message: str) -> None:
-    with pytest.raises(NoRunbook, match=message):
-        entries("etcd", do)
-
-
-@pytest.mark.soak
-@pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="etcd is not installed")
-def test_real_servers_take_the_commands_and_pass_the_checks(tmp_path: Path) -> None:
-    with EtcdCluster(tmp_path, 3) as cluster:
-        for entry in entries("etcd", "replace n3 with n4; transfer n2; transfer n4; add n5 voter; start n5"):
-            name = entry.step.split()[1]
-            for command in entry.commands:
-                if command.startswith("on "):
-                    cluster.start(name)
-                else:
-                    cluster.run(re.findall("`(.*)`", command)[0], name)
-            if started := re.search(r"says (\d) started", entry.check):
-                end = time.monotonic() + SETTLED_S
-                while cluster.run("etcdctl member list", name).count(" started,") != int(started[1]):
-                    assert time.monotonic() < end, entry
-                    time.sleep(0.2)
-        assert cluster.writes()
+def test_compound_steps_are_expanded(product: str, typed: str, expanded: str) -> None:
+    assert "; ".join(map(words, plan(model(product, 5), typed).steps)) == expanded

@@ -7,15 +7,15 @@ from multiprocessing.process import BaseProcess
 
 import pytest
 
-from raftsim.ops.plan.forecast import first_forecast
+from raftsim.ops.plan.assessment import Assessment, assess
+from raftsim.ops.plan.forecast import forecast_plan
 from raftsim.ops.plan.plan import LEADER, words
 from raftsim.ops.plan.safe_order import NoOrder, safe_order
 from raftsim.ops.plan.shortest_scenario import shortest_scenario
-from raftsim.ops.plan.step_safety import Assessment, assess
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
-from tests.ops.plan.plans import PLANS, plan
+from tests.ops.plan.plans import PLANS, model, plan, typed_plan
 
 WRITE = [LEADER, {"put": 1, "via": "leader"}]
 UNSAFE = [name for name, known in PLANS.items() if known.unsafe is not None]
@@ -34,20 +34,16 @@ def counterexample(name: str) -> tuple[str, int]:
     assert found.first_problem is not None
     problem = found.rows[found.first_problem].problem
     assert problem is not None
+    assert problem.seed is not None
     return shortest_scenario(found.plan, found.first_problem, problem), problem.seed
 
 
 @pytest.mark.parametrize("name", PLANS)
 def test_the_margins_are_those_of_the_configuration(name: str) -> None:
-    plan = PLANS[name].plan
-    forecast = first_forecast(parse(plan.scenario(plan.steps), "").cluster)
-    spare = [forecast.spare]
-    for step in (plan.steps[number] for number in plan.acts):
-        after = forecast.after(step)
-        assert after is not None
-        forecast = after
-        spare.append(forecast.spare)
-    assert tuple(spare) == PLANS[name].spare
+    forecast = forecast_plan(PLANS[name].plan)
+    tolerances = tuple(prediction.lowest.tolerance for prediction in forecast.predictions)
+    # Only a simulation can show when a disk fault stops a server.
+    assert tolerances == (PLANS[name].spare[:1] if "disk" in name else PLANS[name].spare)
 
 
 @pytest.mark.slow
@@ -55,7 +51,7 @@ def test_the_margins_are_those_of_the_configuration(name: str) -> None:
 def test_the_verdict_is_right(name: str) -> None:
     found, known = assessed(name), PLANS[name]
     assert found.first_problem == known.unsafe
-    assert tuple(row.members.spare for row in found.rows) == known.spare
+    assert tuple(row.members.tolerance for row in found.rows) == known.spare
     assert [row.problem is None for row in found.rows] == [spare > 0 for spare in known.spare]
 
 
@@ -71,7 +67,7 @@ def test_the_answer_does_not_depend_on_the_number_of_processes() -> None:
 @pytest.mark.parametrize("name", PLANS)
 def test_as_many_servers_may_die_as_the_margin_allows(name: str, more: int) -> None:
     plan, members = PLANS[name].plan, assessed(name).rows[-1].members
-    crashes = [{"crash": server} for server in members.working[: members.spare + more]]
+    crashes = [{"crash": server} for server in members.working[: members.tolerance + more]]
     report = play_simulated(parse(plan.scenario(plan.steps, [*crashes, *WRITE]), ""), 0, lambda _: None)
     assert report.verdict == (VIOLATED if more else PASS)
 
@@ -125,9 +121,14 @@ def test_the_same_steps_in_a_safe_order(nodes: object, do: str, order: str) -> N
 )
 def test_printed_steps_can_be_typed(typed: str) -> None:
     head = {"name": "x", "cluster": {"nodes": [{"id": f"n{i}", "zone": "eu"} for i in (1, 2, 3)]}}
-    steps = plan(head, typed).steps
+    steps = typed_plan(head, typed).steps
     assert "; ".join(map(words, steps)) == typed
-    assert plan(head, "; ".join(map(words, steps))).steps == steps
+    assert typed_plan(head, "; ".join(map(words, steps))).steps == steps
+
+
+def test_a_wait_stays_with_the_step_before_it() -> None:
+    unsafe = plan(model("consul", 5), "stop n2; wait 60s; start n2; stop n3; start n3")
+    assert "; ".join(map(words, safe_order(unsafe).steps)) == "stop n3; start n3; stop n2; wait 60s; start n2"
 
 
 def test_new_servers_make_some_plans_safe() -> None:
@@ -139,11 +140,11 @@ def test_new_servers_make_some_plans_safe() -> None:
 
 
 def test_the_reasons_why_there_is_no_order(monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(NoOrder, match="does not survive a failure now"):
+    with pytest.raises(NoOrder, match="no fault tolerance to start with"):
         ordered(2, "add n3; promote n3")
-    with pytest.raises(NoOrder, match="only for steps that name their servers, unlike 'leader'"):
+    with pytest.raises(NoOrder, match="specify servers by name, not as 'leader'"):
         ordered(3, "stop leader")
-    monkeypatch.setattr("raftsim.ops.plan.safe_order.MOST_STATES", 3)
+    monkeypatch.setattr("raftsim.ops.plan.safe_order.MAX_DEAD_ENDS", 3)
     with pytest.raises(NoOrder, match="5 steps have too many orders"):
         ordered(5, "remove n5; stop n4; start n4; stop n3; stop [n1, n2]")
 

@@ -9,8 +9,8 @@ from typing import Final
 
 import pytest
 
+from raftsim.ops.plan.assessment import Assessment, assess
 from raftsim.ops.plan.plan import Plan
-from raftsim.ops.plan.step_safety import Assessment, assess
 from tests.ops.plan.etcd_cluster import EtcdCluster, Refused
 from tests.ops.plan.plans import plan
 
@@ -48,7 +48,14 @@ class Maintenance:
             {"id": name, **({"zone": zones[name]} if zones else {}), **({"up": False} if name == self.down else {})}
             for name in names
         ]
-        cluster = {"product": "etcd", "raft_protocol": 3, "leader": "n1", "election": ["1s", "2s"], "nodes": nodes}
+        cluster = {
+            "product": "etcd",
+            "version": "3.4.23",
+            "raft_protocol": 3,
+            "leader": "n1",
+            "election": ["1s", "2s"],
+            "nodes": nodes,
+        }
         return plan({"name": "etcd", "cluster": cluster, "settings": {"fast_failover": False}}, self.do)
 
 
@@ -62,7 +69,7 @@ MAINTENANCES: Final = {
     "five to three: stop both, then remove": Maintenance(5, "stop n4; stop n5; remove n4; remove n5", (DEATH, 2), 1),
     "three to five with learners": Maintenance(3, "add n4; promote n4; add n5; promote n5", (SURVIVES, 0), 2),
     "stop the leader": Maintenance(3, "stop n1", (DEATH, 1)),
-    "addresses one by one": Maintenance(3, "readdress n1; readdress n2; readdress n3", (SURVIVES, 0), 1),
+    "addresses one by one": Maintenance(3, "readdress n1; readdress n2; readdress n3", (DEATH, 1), 1),
     "all addresses at once": Maintenance(3, "readdress n1 n2 n3", (STOPS, 1)),
     "one stopped, then a zone of two is lost": Maintenance(5, "stop n5", (SURVIVES, 0), 1, lost_zone="eu"),
     "add a voter and forget to start it": Maintenance(3, "add n4 voter", (DEATH, 1)),
@@ -93,7 +100,7 @@ def test_the_verdict_is_what_etcd_does(name: str) -> None:
     maintenance, assessment = MAINTENANCES[name], assessed(name)
     assert verdict(assessment) == maintenance.reality
     last = [row for row in assessment.rows if row.problem is None or not row.problem.refused][-1]
-    assert max(0, last.spare) == maintenance.spare
+    assert max(0, last.tolerance) == maintenance.spare
     zone = last.lost_zone and last.lost_zone.failure and last.lost_zone.failure.zone
     assert (zone or "") == maintenance.lost_zone
 

@@ -72,18 +72,19 @@ def test_measured_pauses_are_in_the_range(
 
 def test_pauses_are_shown_as_ranges(planned: Planned) -> None:
     shown = planned(NOMAD, "stop n1").splitlines()
-    assert shown[0] == "The plan itself works: writes pause for 0.8 to 5 s."
-    assert [" ".join(line.split()) for line in shown[4:6]] == [
-        "0 (now) 3 3 1 none 0.8 to 5 s",
-        "1 stop n1 3 2 0 0.8 to 5 s no end",
+    assert shown[2] == "If nothing else fails, the plan completes with 0.8-5s of write downtime."
+    assert [" ".join(line.split()) for line in shown[7:9]] == [
+        "0 (start) 3 3 1 none 0.8-5s",
+        "1 stop n1 3 2 0 0.8-5s indefinite",
     ]
 
 
 def test_the_autopilot_removes_dead_servers_except_in_vault(planned: Planned) -> None:
     do = "stop n4; stop n5; wait 60s; stop n3"
     shown = planned(f"nodes: 5, {CONSUL}", do)
-    assert shown.startswith("The plan itself works: writes do not pause.\nRight after step 2 (stop n5) nothing else")
-    assert "Step 3 needs the autopilot to have removed n4 and n5" in shown
+    assert shown.startswith("AT RISK: no fault tolerance after step 2 (stop n5)")
+    assert "the plan completes with no write downtime" in shown
+    assert "Before step 3, autopilot has removed n4 and n5" in shown
     assert json.loads(planned(f"nodes: 5, {VAULT}", do, "-json"))["steps"][3]["pause_s"] is None
 
 
@@ -94,7 +95,7 @@ def test_a_removed_server_that_returns_has_no_vote_at_first(wait: str, works: bo
 
 
 def test_a_step_that_the_release_has_no_command_for(planned: Planned) -> None:
-    assert "step 1 (transfer n2): Consul 1.7.3 has no command to transfer" in planned(CONSUL, "transfer n2")
+    assert "step 1 (transfer n2) fails\n\nReason: Consul 1.7.3 has no command" in planned(CONSUL, "transfer n2")
     assert "transfer-leader -id=" in planned(CONSUL.replace("1.7.3", "1.20.1"), "transfer n2", "-runbook")
     for version in ("new", "1.20"):  # a plan writes the number 1.20 as 1.2
         with pytest.raises(BadScenario, match=r"expected a version such as 1\.7\.3"):
@@ -103,12 +104,12 @@ def test_a_step_that_the_release_has_no_command_for(planned: Planned) -> None:
 
 def test_a_twin_of_an_earlier_release_is_played_as_its_product(planned: Planned) -> None:
     assert parse(OLD_TWIN, "").cluster.product.name == "etcd 3.4.23"
-    assert planned(OLD_TWIN, "readdress a b c").startswith("Not safe at step 1")
-    assert planned(f"{OLD_TWIN}  - readdress: [a, b, c]\n", "").startswith("Not safe at step 1")
+    assert planned(OLD_TWIN, "readdress a b c").startswith("OUTAGE: writes stop at step 1")
+    assert planned(f"{OLD_TWIN}  - readdress: [a, b, c]\n", "").startswith("OUTAGE: writes stop at step 1")
 
 
 @pytest.mark.parametrize(("cluster", "step"), [(NOMAD, "leave"), (VAULT, "remove")])
 def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cluster: str, step: str) -> None:
     told = planned(cluster, f"stop n3; wait 3s; {step} n2")
-    assert "the leader would attempt the change, and writes would stop" in told
+    assert told.startswith(f"OUTAGE: writes stop at step 2 ({step} n2)")
     assert "nothing was changed" not in told

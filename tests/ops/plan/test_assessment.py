@@ -1,0 +1,136 @@
+"""A plan is only called safe if every step is verified and no missing fact matters."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from raftsim.ops.plan.assessment import Assessment, assess
+from raftsim.ops.plan.verdict_text import details, verdict
+from raftsim.scenario.language.yaml_output import Document
+from tests.ops.plan.plans import model, plan
+
+UNKNOWN_STATE = {"up": "unknown"}
+NON_VOTER = {"voter": False}
+
+
+def assessed(head: Document, do: str, **cluster: Any) -> Assessment:
+    return assess(plan({**head, "cluster": head["cluster"] | cluster}, do), range(1), 1, lambda _: None)
+
+
+@pytest.mark.parametrize(
+    ("product", "do", "step"),
+    [
+        ("nomad", "stop n2; wipe n2; start n2", "step 3 (start n2)"),
+        ("consul", "demote n2", "step 1 (demote n2)"),
+        ("vault", "readdress n2", "step 2 (readdress n2)"),
+        ("etcd", "change {n2: remove, n3: remove}", "step 1 (change"),
+        ("etcd", "stop minority", "step 1 (stop minority)"),
+        ("nomad", "stop n2; readdress n2", "step 2 (readdress n2)"),
+        ("vault", "pause n2", "step 1 (pause n2)"),
+    ],
+)
+def test_an_unverified_step_has_no_outcome(product: str, do: str, step: str) -> None:
+    assessment = assessed(model(product, 4), do)
+    assert assessment.outcome == "unknown"
+    assert verdict(assessment).startswith(f"CAN'T TELL: {step}")
+
+
+def test_an_outage_before_an_unverified_step_is_proven() -> None:
+    assert verdict(assessed(model("vault"), "stop n2 n3; pause n1")) == "OUTAGE: writes stop at step 1 (stop n2 n3)"
+
+
+@pytest.mark.parametrize(
+    ("product", "do", "advice"),
+    [
+        ("etcd", "stop n2; wipe n2; start n2", "Use 'remove n2; add n2'"),
+        ("etcd", "leave n2; start n2", "Use 'add n2'"),
+        ("vault", "leave n2; start n2", "Use 'add n2'"),
+    ],
+)
+def test_a_server_that_cant_start_makes_the_plan_impossible(product: str, do: str, advice: str) -> None:
+    assessment = assessed(model(product), do)
+    assert assessment.outcome == "impossible"
+    assert advice in next(details(assessment))
+
+
+@pytest.mark.parametrize("product", ["raftsim", "nomad", "etcd"])
+def test_readdress_takes_a_server_out_of_service(product: str) -> None:
+    assessment = assessed(model(product), "readdress n2")
+    assert (assessment.outcome, assessment.worst_step) == ("no-fault-tolerance", 1)
+    assert assessment.rows[-1].tolerance == 1
+
+
+@pytest.mark.parametrize("count", [2, 3])
+def test_repeated_steps_are_all_checked(count: int) -> None:
+    assessment = assessed(model("etcd"), f"repeat {count} steps [{{stop: follower}}]")
+    assert (assessment.outcome, assessment.worst_step) == ("outage", 2)
+
+
+def test_the_worst_point_of_a_step_with_several_servers_is_checked() -> None:
+    assessment = assessed(model("vault", 5, n5={"up": False}), "remove n4 n5")
+    assert [row.tolerance for row in assessment.rows] == [1, 0, 1]
+
+
+def test_a_timing_that_the_simulation_misses_is_still_unsafe() -> None:
+    assessment = assessed(model("vault"), "add x; stop x")
+    assert (assessment.outcome, assessment.rows[2].members.voters) == ("no-fault-tolerance", ("n1", "n2", "n3", "x"))
+
+
+@pytest.mark.slow
+def test_a_non_voter_doesnt_turn_off_autopilot() -> None:
+    assessment = assessed(model("consul", 6, n6=NON_VOTER), "stop n2; wait 60s; start n2; stop n3")
+    assert assessment.outcome == "no-fault-tolerance"
+    assert assessment.worst_problem is not None
+    assert assessment.worst_problem.seed is not None  # the simulated autopilot also removes n2
+    assert "n6" not in assessment.rows[-1].members.voters
+    assert any("existing non-voters: n6" in sentence for sentence in assessment.assumptions)
+
+
+@pytest.mark.slow
+def test_removing_a_server_after_autopilot_did_is_harmless() -> None:
+    assert assessed(model("consul", 5), "stop n2; wait 40s; remove n2").outcome == "safe"
+
+
+def test_a_zone_with_one_running_server_can_be_lost() -> None:
+    zones = {f"n{number}": {"zone": zone} for number, zone in enumerate("xxyyz", 1)}
+    assessment = assessed(model("etcd", 5, "", **zones), "stop n2 n4")
+    assert (assessment.first_lost_zone, assessment.survives_zone_loss) == (1, False)
+
+
+def test_an_alarm_is_an_outage_whatever_else_is_unknown() -> None:
+    assessment = assessed(model("etcd"), "replace n2 with x", alarms=["NOSPACE"], membership="unknown")
+    assert (assessment.outcome, assessment.worst_step) == ("outage", 0)
+    assert "NOSPACE" in next(details(assessment))
+
+
+def test_a_sealed_server_is_down_until_it_is_unsealed() -> None:
+    assert [row.tolerance for row in assessed(model("vault", n3={"sealed": True}), "start n3").rows] == [0, 1]
+    assert assessed(model("vault", n3={"sealed": True}), "stop n2").outcome == "outage"
+
+
+def test_unknown_membership_has_no_outcome() -> None:
+    (unknown,) = assessed(model("etcd", 4), "leave n2", membership="unknown").unknowns
+    assert unknown.command == "etcdctl member list"
+
+
+@pytest.mark.parametrize(
+    ("nodes", "do", "outcome"),
+    [
+        ({"n3": UNKNOWN_STATE}, "leave n2", "unknown"),
+        ({"n3": {"voter": "unknown"}}, "leave n2", "unknown"),
+        ({"n4": NON_VOTER | UNKNOWN_STATE}, "transfer n2", "safe"),
+        ({"n3": UNKNOWN_STATE}, "stop n1 n2", "outage"),
+    ],
+)
+def test_unknown_servers_only_matter_if_they_can_change_the_outcome(
+    nodes: dict[str, dict[str, Any]], do: str, outcome: str
+) -> None:
+    assert assessed(model("vault", 4, "", **nodes), do).outcome == outcome
+
+
+def test_a_step_that_older_releases_lack_requires_a_version() -> None:
+    head = model("consul")
+    del head["cluster"]["version"]
+    assert verdict(assessed(head, "transfer n2")) == "CAN'T TELL: the outcome depends on the Consul version"

@@ -1,0 +1,165 @@
+"""A runbook has the product's commands with real IDs, and a check after each step."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from raftsim.ops.plan.runbook import NoRunbook, RunbookStep, runbook, runbook_steps
+from raftsim.ops.plan.safe_order import safe_order
+from raftsim.products.registry import PRODUCTS
+from raftsim.scenario.language.yaml_output import Document
+from tests.agent.processes import wait_until
+from tests.ops.plan.etcd_cluster import EtcdCluster
+from tests.ops.plan.plans import model, plan
+
+HOSTILE_ID = "Vault_C.example.com; $(echo 'x') {id}"
+MEMBER_TABLES = {
+    "nomad": "x1.eu wrong 10.0.0.22:1 leader true 3\nx.eu right 10.0.0.2:1 follower true 3",
+    "consul": "x1 wrong 10.0.0.22:1 leader true 3\nx right 10.0.0.2:1 follower true 3",
+    "etcd": "wrong, started, x1, http://10.0.0.2:11, -, false\nright, started, x, http://10.0.0.2:1, -, false",
+}
+
+
+def steps_of(head: Document, do: str) -> list[RunbookStep]:
+    return [step for step in runbook_steps(plan(head, do)) if step.step]
+
+
+def actions(head: Document, do: str) -> str:
+    return " ".join(step.action for step in steps_of(head, do))
+
+
+def without_ids(product: str, protocol: int = 3, **node: Any) -> Document:
+    nodes = [{"id": "n1"}, {"id": "n2", **node}, {"id": "n3"}]
+    return {"name": "x", "cluster": {"product": product, "raft_protocol": protocol, "nodes": nodes}}
+
+
+def removal(head: Document, do: str = "stop n2; remove n2") -> RunbookStep:
+    return next(step for step in steps_of(head, do) if "remove" in step.command)
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_commands_and_checks_have_the_real_id(product: str) -> None:
+    *_, command, check = steps_of(model(product, n2={"product_id": HOSTILE_ID}), "stop n2; remove n2")
+    assert shlex.split(command.command)[-1].endswith(HOSTILE_ID)
+    assert HOSTILE_ID in check.description
+    assert check.expect == {"absent": ["n2"], "leader": "any"}
+    assert shlex.split(PRODUCTS[product].remove(HOSTILE_ID))[-1].endswith(HOSTILE_ID)
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_a_name_in_the_model_is_never_an_id(product: str) -> None:
+    step = removal(without_ids(product))
+    assert (step.action, step.command.endswith("ID_OF_n2")) == ("manual", True)
+
+
+def test_an_address_is_the_id_in_protocol_2() -> None:
+    step = removal(without_ids("nomad", 2, address="10.0.0.2:4647"))
+    assert step.command == "nomad operator raft remove-peer -peer-address=10.0.0.2:4647"
+
+
+@pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
+@pytest.mark.parametrize("product", MEMBER_TABLES)
+@pytest.mark.parametrize(
+    ("node", "do"),
+    [
+        ({"address": "10.0.0.2:1"}, "stop n2; remove n2"),
+        ({"product_name": "x"}, "stop n2; remove n2"),
+        ({}, "add x; stop x; remove x"),
+    ],
+)
+def test_a_missing_id_is_looked_up(product: str, node: dict[str, str], do: str) -> None:
+    command = removal(without_ids(product, **node), do).command
+    stand_in = f'case "$*" in *list*) echo {shlex.quote(MEMBER_TABLES[product])};; *) echo "$@";; esac'
+    script = f"{command.split()[0]}() {{ {stand_in}; }}; {command}"
+    output = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True).stdout
+    assert output.replace("=", " ").split()[-2:] in (["-peer-id", "right"], ["-id", "right"], ["remove", "right"])
+
+
+def test_an_etcd_voter_starts_after_it_is_added() -> None:
+    _, add, check, start, _ = steps_of(model("etcd"), "add n4 voter; start n4")
+    assert (add.command, check.expect) == ("etcdctl member add n4 --peer-urls=URL", {"voters": ["n4"]})
+    assert (start.action, start.server) == ("provision", "n4")
+
+
+def test_etcd_gets_time_to_accept_a_change() -> None:
+    assert actions(model("etcd"), "add n4; promote n4") == "wait command provision verify wait command verify"
+
+
+def test_an_active_vault_server_steps_down_before_it_is_removed() -> None:
+    step_down, _, remove, stop, _ = steps_of(model("vault"), "leave n1")
+    assert step_down.command.endswith("= id-1 ]; then vault operator step-down; fi")
+    assert (remove.command, remove.server, stop.action) == ("vault operator raft remove-peer id-1", "n2", "stop")
+
+
+def test_a_sealed_server_is_only_unsealed() -> None:
+    assert actions(model("vault", n3={"sealed": True}), "start n3") == "unseal verify"
+
+
+def test_a_former_member_is_wiped_before_it_rejoins() -> None:
+    assert actions(model("vault", 5), "remove n2; add n2").endswith("verify stop wipe provision unseal verify")
+
+
+def test_the_runbook_waits_for_autopilot() -> None:
+    sections = runbook(plan(model("nomad", 5), "stop n4; wait 30s; stop n5; wait 30s; wait 30s; start n4; promote n4"))
+    assert [step.seconds or step.expect for step in sections[2].steps[2:]] == [
+        60,
+        {"absent": ["n4"]},
+        {"absent": ["n5"]},
+    ]
+    assert sections[4].steps[0].expect == {"voters": ["n4"]}
+    assert actions(model("vault", 5), "stop n4; wait 60s; start n4") == "stop verify wait start unseal verify"
+
+
+def test_a_restarted_voter_must_have_its_vote() -> None:
+    assert steps_of(model("consul", 5), "restart n2")[-1].expect == {"up": ["n2"], "voters": ["n2"], "leader": "any"}
+
+
+@pytest.mark.parametrize("product", ["nomad", "consul"])
+def test_a_running_server_leaves_instead_of_being_removed(product: str) -> None:
+    with pytest.raises(NoRunbook, match="'remove n2' can't be carried out"):
+        steps_of(model(product), "remove n2; stop n2")
+    sections = runbook(safe_order(plan(model(product), "remove n2; stop n2; add n4; promote n4")))
+    assert [section.title for section in sections[1:]] == ["add n4", "promote n4", "leave n2"]
+    assert not any("remove-peer" in step.command for section in sections for step in section.steps)
+
+
+@pytest.mark.parametrize(
+    ("product", "do", "message"),
+    [
+        ("raftsim", "demote n2", "raftsim has no command for 'demote n2'"),
+        ("etcd", "stop follower", "'stop follower' doesn't specify its servers by name"),
+        ("etcd", "add n4; add n5", "'add n5' can't be carried out"),
+    ],
+)
+def test_plans_without_a_runbook(product: str, do: str, message: str) -> None:
+    with pytest.raises(NoRunbook, match=message):
+        steps_of(model(product), do)
+
+
+@pytest.mark.soak
+@pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="etcd isn't installed")
+def test_real_servers_accept_the_commands_and_pass_the_checks(tmp_path: Path) -> None:
+    head = without_ids("etcd")
+    head["cluster"]["nodes"] = [{"id": name, "product_name": name} for name in ("n1", "n2", "n3")]
+    with EtcdCluster(tmp_path, 3) as cluster:
+
+        def holds(step: RunbookStep) -> bool:
+            members = cluster.run("etcdctl member list", "")
+            expect = step.expect or {}
+            are_started = all(f" started, {name}," in members for name in expect.get("up", ()))
+            return are_started and not any(f" {name}," in members for name in expect.get("absent", ()))
+
+        for step in steps_of(head, "replace n3 with n4; transfer n2; transfer n4; add n5 voter; start n5"):
+            if step.action == "provision":
+                cluster.start(step.server)
+            elif step.action == "command":
+                cluster.run(step.command, step.subject)
+            elif step.action == "verify":
+                wait_until(lambda step=step: holds(step))
+        assert cluster.writes()
