@@ -1,0 +1,36 @@
+"""Replay what `raftsim why` observed on real servers, and grade the current rules against the measured truth."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.trials.cluster_spec import PRODUCTS
+from tests.trials.outages import violations
+from tests.trials.outages.recordings import RECORDINGS, load, replay
+
+PATHS = sorted(RECORDINGS.glob("*.json.gz"))
+
+KNOWN_VIOLATIONS = {
+    "consul-port-blocked+quorum-down-2008": "the dead servers aren't named if the survivor's Raft port is blocked",
+    "vault-own-cluster+moved-2075": "a leader at a new address is diagnosed as a network fault",
+    "etcd-leader-isolated+wiped-2289": "a server that waits for quorum at startup is diagnosed as paused",
+}
+
+
+def as_parameter(path: Path) -> object:
+    name = path.name.removesuffix(".json.gz")
+    marks = [pytest.mark.xfail(reason=KNOWN_VIOLATIONS[name])] if name in KNOWN_VIOLATIONS else []
+    return pytest.param(path, id=name, marks=marks)
+
+
+@pytest.mark.parametrize("path", [as_parameter(path) for path in PATHS])
+def test_recorded_trial_has_no_violation(path: Path) -> None:
+    assert violations(replay(load(path))) == []
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_recordings_include_working_and_failing_clusters(product: str) -> None:
+    recordings = [load(path) for path in PATHS if path.name.startswith(product)]
+    assert {recording["after"]["writable"] for recording in recordings} == {True, False}
