@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, Final
+from typing import Final
 
 from raftsim.local_cluster.cluster import SELECTORS
 from raftsim.local_cluster.cluster_spec import ClusterSpec
@@ -23,7 +23,6 @@ PEER_URL: Final = "URL"  # a runbook's placeholder for the address that a server
 LEADER_URL: Final = "LEADER_ADDRESS"  # a runbook's placeholder for the leader's API address
 PLACEHOLDER: Final = re.compile(rf"\b(?:{PEER_URL}|{LEADER_URL})\b")
 _PLAIN_WORD: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")  # can't be a flag, a path, or shell syntax
-_STATE_KEYS: Final = ("id", "zone", "voter", "up", "sealed")  # the keys of a server that never contain free text
 _OWN_NAME_SUFFIX: Final = ".global"
 
 
@@ -115,21 +114,28 @@ def _is_plain(text: str) -> bool:
 
 def local_plan(plan: Plan, identities: Mapping[str, LocalIdentity]) -> Plan:
     """Return the plan for the local servers. It specifies an ID, a name, or an address only where the model does."""
-    section = plan.head.get("cluster", {})
-    if not isinstance(section.get("nodes"), list):
-        return plan
     model = plan.cluster
-    nodes = [_local_node(node, model, identities[node["id"]]) for node in section["nodes"]]
-    return replace(plan, head={**plan.head, "cluster": {**section, "nodes": nodes}})
+    nodes = [_local_node(name, model, identities[name]) for name in model.names]
+    return with_cluster_keys(plan, nodes=nodes)
 
 
-def _local_node(node: Mapping[str, Any], model: ScenarioCluster, identity: LocalIdentity) -> dict[str, Any]:
-    local = {key: node[key] for key in _STATE_KEYS if key in node}
-    if real_id := model.real_id(node["id"]):
-        is_address = real_id == node.get("address") and bool(model.product.remove_by_address)
-        local["product_id"] = identity.address if is_address else identity.id
-    if "product_name" in node:
-        local["product_name"] = identity.name
-    if "address" in node:
-        local["address"] = identity.address
-    return local
+def with_cluster_keys(plan: Plan, **keys: object) -> Plan:
+    """Return the plan with these keys replaced in its `cluster` section."""
+    return replace(plan, head={**plan.head, "cluster": {**plan.head.get("cluster", {}), **keys}})
+
+
+def _local_node(name: str, model: ScenarioCluster, identity: LocalIdentity) -> dict[str, object]:
+    """Describe a server from scratch, so that no free text in the model can be carried over."""
+    node: dict[str, object] = {"id": name, "voter": name not in model.non_voters}
+    node |= {"sealed": True} if name in model.sealed else {"up": name not in model.down}
+    address = model.identities[name].address if name in model.identities else ""
+    if name in model.zone_of:
+        node["zone"] = model.zone_of[name]
+    if real_id := model.real_id(name):
+        is_address = real_id == address and bool(model.product.remove_by_address)
+        node["product_id"] = identity.address if is_address else identity.id
+    if name in model.product_names:
+        node["product_name"] = identity.name
+    if address:
+        node["address"] = identity.address
+    return node

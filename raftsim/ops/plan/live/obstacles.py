@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
+from raftsim.ops.plan.live.local_model import with_cluster_keys
 from raftsim.ops.plan.live.programs import Programs
 from raftsim.ops.plan.plan import Plan
 from raftsim.ops.plan.runbook import NoRunbook, RunbookStep, runbook_steps
@@ -38,9 +38,8 @@ def _version_matters(plan: Plan, steps: Sequence[RunbookStep], programs: Program
     modeled, installed = plan.cluster.product, programs.product
     if modeled.pre_vote != installed.pre_vote and not installed.has_pre_vote_setting:
         return True
-    section = {**plan.head.get("cluster", {}), "version": installed.version}
     try:
-        return runbook_steps(replace(plan, head={**plan.head, "cluster": section})) != list(steps)
+        return runbook_steps(with_cluster_keys(plan, version=installed.version)) != list(steps)
     except NoRunbook:
         return True
 
