@@ -42,6 +42,7 @@ class Instruction:
     action: Action
     text: str
     command: str = ""
+    short_command: str = ""  # the command without the shell code that finds its target, if it has any
     on_server: bool = False  # it's carried out on the server itself, rather than on any member
     seconds: float = 0.0  # the length of a wait
     leaves: bool = False  # a stop during which the server leaves the cluster
@@ -50,7 +51,7 @@ class Instruction:
     @property
     def summary(self) -> str:
         """The instruction as a short phrase, with its command in backticks."""
-        phrase = f"`{self.command}`" if self.command else self.text
+        phrase = f"`{self.short_command or self.command}`" if self.command else self.text
         return ON_SERVER + phrase if self.on_server else phrase
 
 

@@ -19,10 +19,8 @@ _STATUSES: Final = "etcdctl endpoint status --cluster"
 _REMOVE: Final = "etcdctl member remove {id}"
 _PROMOTE: Final = "etcdctl member promote {id}"
 # `move-leader` only works on the leader, whose status row has "is leader" just before "is learner" in every release.
-_MOVE_LEADER: Final = (
-    "ETCDCTL_ENDPOINTS=$(etcdctl endpoint status --cluster | awk -F', ' '/, true, false, / {{print $1}}')"
-    " etcdctl move-leader {id}"
-)
+_AT_LEADER: Final = f"ETCDCTL_ENDPOINTS=$({_STATUSES}" + " | awk -F', ' '/, true, false, / {{print $1}}') "
+_MOVE_LEADER: Final = "etcdctl move-leader {id}"
 
 _AWAIT_CONNECTIONS: Final = Instruction(
     "wait", "let the members reconnect, or etcd responds with 'unhealthy cluster'", seconds=6.0
@@ -101,7 +99,9 @@ FACTS: Final = Product(
         ),
         "promote": _PROMOTION,
         "promote existing": _PROMOTION,
-        "transfer": Procedure((Instruction("command", "transfer leadership to {name}", _MOVE_LEADER),)),
+        "transfer": Procedure(
+            (Instruction("command", "transfer leadership to {name}", _AT_LEADER + _MOVE_LEADER, _MOVE_LEADER),)
+        ),
         "leave": _REMOVE_RUNNING,
         "remove": Procedure((_REMOVAL,)),
         "remove running": _REMOVE_RUNNING,

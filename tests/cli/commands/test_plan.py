@@ -287,6 +287,6 @@ def test_runbook_steps_match_the_printed_runbook(mine: str, capsys: Capture) -> 
     ("steps", "code"), [("{stop: n2}, {run: $time}", 3), ("{repeat: $count, steps: [{stop: any}]}", 2)]
 )
 def test_steps_that_vary_are_never_safe(mine: str, steps: str, code: int) -> None:
-    vary = "{time: [1s, 2s]}" if "$time" in steps else "{count: [1, 2]}"
+    vary = "{time: {choose: [1s, 2s]}}" if "$time" in steps else "{count: {choose: [1, 2]}}"
     Path(mine).write_text(f"name: mine\nvary: {vary}\ncluster: {{nodes: 5}}\nsteps: [{steps}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == code
