@@ -177,11 +177,19 @@ def summarize(records: list[Json]) -> tuple[list[str], bool]:
         *(f"{title}: {_count(some)}" for title, some in failed.items()),
         f"Plans that proved safe and were called safe: {_share_called_safe(proved_safe)}",
         f"  with a full member list: {_share_called_safe(with_member_list)}",
+        *(f"  modeled from {method}: {_share_called_safe(some)}" for method, some in _by_method(proved_safe).items()),
         f"Plans called safe on a false assumption that the runbook's first check caught: {_count(excused)}",
         f"Commands that only worked when repeated: {len(retried)}",
     ]
     recognized = len(proved_safe) - len(_not_called_safe(proved_safe))
     return lines, not any(failed.values()) and recognized >= _MIN_SHARE_CALLED_SAFE * len(proved_safe)
+
+
+def _by_method(records: list[Json]) -> dict[str, list[Json]]:
+    groups: dict[str, list[Json]] = {}
+    for record in records:
+        groups.setdefault(record["case"]["source"]["method"], []).append(record)
+    return dict(sorted(groups.items()))
 
 
 def _not_called_safe(records: list[Json]) -> list[Json]:

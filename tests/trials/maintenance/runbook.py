@@ -22,7 +22,7 @@ _OUTPUT_CHARACTERS = 600
 def runbook_of(report: Json) -> list[Json]:
     """Return the runbook's steps, or an empty list unless they're for the plan as written and can all be automated."""
     steps = report.get("runbook_steps") or []
-    is_for_another_order = bool(report.get("safe_order"))
+    is_for_another_order = report.get("runbook_for") != "plan"
     return [] if is_for_another_order or any(step["action"] == "manual" for step in steps) else steps
 
 

@@ -170,5 +170,5 @@ def test_failed_plan_has_not_proved_safe() -> None:
 
 def test_runbook_for_another_order_is_not_followed() -> None:
     steps = [{"action": "stop"}]
-    assert runbook_of({"runbook_steps": steps, "safe_order": None}) == steps
-    assert runbook_of({"runbook_steps": steps, "safe_order": ["add f", "stop e"]}) == []
+    assert runbook_of({"runbook_steps": steps, "runbook_for": "plan"}) == steps
+    assert runbook_of({"runbook_steps": steps, "runbook_for": "safe_order"}) == []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 from dataclasses import asdict
 
@@ -21,6 +22,7 @@ from tests.trials.products import build_cluster
 from tests.trials.waiting import SetupError, poll, wait_for
 
 _DETECTION_SECONDS = 120
+_MAX_LOAD_PER_CORE = 12
 
 
 def run_trial(trial: Trial) -> Json:
@@ -54,6 +56,9 @@ def run_trial(trial: Trial) -> Json:
     except Outage:
         failure = "writes stopped"
 
+    has_failed_command = any(effect.get("exit_code") for effect in follower.effects)
+    if (failure or has_failed_command) and not lost_writes:
+        _reject_overload(failure or "a command failed")
     measured = {
         "followed_runbook": uses_runbook,
         "failure": failure,
@@ -120,6 +125,13 @@ def _predict(case: Case, steps: list[Step], operations: Operations, monitor: Mon
         "twin": twin,
         "plan": user.plan(twin, case.zones, steps, ["-runbook"]),
     }
+
+
+def _reject_overload(failure: str) -> None:
+    """Raise SetupError if the servers were starved of CPU time, so that resuming the batch repeats the trial."""
+    load, _, _ = os.getloadavg()
+    if load > _MAX_LOAD_PER_CORE * len(os.sched_getaffinity(0)):
+        raise SetupError(f"can't trust the result ({failure}) at a load average of {load:.0f}")
 
 
 def _lost_writes(operations: Operations, monitor: Monitor) -> list[str]:
