@@ -49,6 +49,7 @@ class ClusterSpec:
     config: Mapping[str, Any] = field(default_factory=dict)  # extra settings for every agent, by dotted key
     program: str = ""  # another product's server to run instead of raftsim's (see products/)
     pre_vote: bool = True  # only applies to `program`
+    relays: bool = True  # whether the peer traffic of `program` passes through relays, which can inject link faults
     ids: Mapping[str, str] = field(default_factory=dict)  # server IDs by name; the rest are generated
 
     @property

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeVar
 
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
-from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePlan
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_atomically
@@ -187,6 +187,11 @@ class ProductNode(ClusterNode, ABC):
         return self.directory / "faults.json"
 
     @property
+    def peer_host(self) -> str:
+        """The address on which the server listens for its peers."""
+        return BACKEND_HOST if self.spec.relays else LOOPBACK
+
+    @property
     def is_initial(self) -> bool:
         """Whether this is one of the servers that bootstrap the cluster."""
         return [*self._nodes()].index(self) < self.spec.nodes
@@ -205,7 +210,7 @@ class ProductNode(ClusterNode, ABC):
         (self.directory / BLOCKED).unlink(missing_ok=True)
         self.wait(0)
         self._first_seen = {}
-        relay = Relay(self, self._nodes)
+        relay = Relay(self, self._nodes) if self.spec.relays else None
         command = [self.spec.program, *self.arguments, str(self.directory / "agent.json")]
         with self.log_path.open("ab") as log:
             self._log_start = log.tell()
@@ -219,7 +224,8 @@ class ProductNode(ClusterNode, ABC):
             )
         write_atomically(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")
         self.relay = relay
-        relay.start()
+        if relay is not None:
+            relay.start()
 
     def await_ready(self, deadline: float) -> None:
         self.retry(self.prepare, "didn't become ready", deadline - time.monotonic())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from base64 import b64decode, b64encode
 from typing import Any, Final
 
-from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
+from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.product_node import REQUEST_S, RaftState, Response
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.consul.endpoints import KV, TRANSACTION, TRANSFER_LEADER
@@ -31,7 +31,7 @@ class Consul(GossipNode):
             "node_name": plan.name,
             "server": True,
             "bootstrap_expect": self.bootstrap_expect,
-            "bind_addr": BACKEND_HOST,
+            "bind_addr": self.peer_host,
             "advertise_addr": LOOPBACK,
             "client_addr": LOOPBACK,
             "ports": {"http": plan.http_port, "server": plan.rpc_port, "serf_lan": plan.gossip_port, **unused},

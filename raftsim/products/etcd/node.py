@@ -8,7 +8,6 @@ from contextlib import suppress
 from typing import Any, Final
 
 from raftsim.agent.process import RUNNING
-from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Member, ProductNode, RaftState, Response
 from raftsim.products.etcd import endpoints
@@ -49,7 +48,7 @@ class Etcd(RegisteredNode):
         return {
             "name": plan.name,
             "data-dir": plan.data_dir,
-            "listen-peer-urls": f"http://{BACKEND_HOST}:{plan.rpc_port}",
+            "listen-peer-urls": f"http://{self.peer_host}:{plan.rpc_port}",
             "initial-advertise-peer-urls": f"http://{plan.rpc_address}",
             "listen-client-urls": f"http://{plan.http_address}",
             "advertise-client-urls": f"http://{plan.http_address}",

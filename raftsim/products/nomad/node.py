@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.local_cluster.cluster_spec import BACKEND_HOST, NodePlan
+from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.product_node import REQUEST_S, RaftState, Response
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.hashicorp.endpoints import AGENT_JOIN, AGENT_SELF
@@ -26,7 +26,7 @@ class Nomad(GossipNode):
         return self.shared_configuration() | {
             "name": plan.name,
             "leave_on_interrupt": True,  # SIGINT makes the server leave the cluster, and SIGTERM only stops it.
-            "bind_addr": BACKEND_HOST,
+            "bind_addr": self.peer_host,
             "addresses": {"http": LOOPBACK},
             "advertise": dict.fromkeys(("http", "rpc", "serf"), LOOPBACK),
             "ports": {"http": plan.http_port, "rpc": plan.rpc_port, "serf": plan.gossip_port},

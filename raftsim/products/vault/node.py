@@ -18,7 +18,6 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from raftsim.agent.process import ProcessId
-from raftsim.local_cluster.cluster_spec import BACKEND_HOST
 from raftsim.local_cluster.credentials import read_secret, write_secret
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
 from raftsim.local_cluster.product_node import REQUEST_S, Member, RaftState, Response, decoded
@@ -55,7 +54,7 @@ class Vault(RegisteredNode):
         is_first = not self._keys() and not any(node.process() for node in self.peers)
         listener = {
             "address": plan.http_address,
-            "cluster_address": f"{BACKEND_HOST}:{plan.rpc_port}",
+            "cluster_address": f"{self.peer_host}:{plan.rpc_port}",
             "tls_disable": True,
         }
         storage = {

@@ -85,6 +85,7 @@ def local_spec(plan: Plan, names: Mapping[str, str], new_servers: Collection[str
     return replace(
         spec,
         program=programs.server,
+        relays=False,  # No link is cut, and a busy relay would cause elections.
         raft_protocol=3,
         pre_vote=settings.pre_vote and model.product.pre_vote,
         autopilot=removes_dead_servers,

@@ -14,7 +14,7 @@ from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.live import compare, initial_state, local_model, obstacles
 from raftsim.ops.plan.live.predictions import predictions
 from raftsim.ops.plan.live.programs import Programs
-from raftsim.ops.plan.live.results import Difference, Expected, Measurement, Rehearsal
+from raftsim.ops.plan.live.results import Difference, Expected, Measurement, Observation, Rehearsal
 from raftsim.ops.plan.live.runbook_operator import Operator
 from raftsim.ops.plan.live.servers import local_servers
 from raftsim.ops.plan.live.writer import INTERVAL_S, Writer
@@ -90,7 +90,7 @@ def _measurements(
                 operator.carry_out(_steps_of(number, steps), _steps_of(number, local_steps))
                 show(f"{position}: measuring")
                 is_writable = _await_write(writer, settle_s if operator.has_failed else within_s)
-                observation = servers.await_observation(partial(compare.is_predicted, prediction), settle_s)
+                observation = servers.await_observation(partial(_has_settled, prediction), settle_s)
                 downtime_s = writer.take_downtime_s()
                 yield Measurement(
                     number, observation, downtime_s, is_writable, tuple(operator.commands), tuple(operator.failures)
@@ -107,6 +107,10 @@ def _new_servers(steps: Sequence[RunbookStep], modeled: Sequence[str]) -> list[s
 
 def _steps_of(number: int, steps: Sequence[RunbookStep]) -> list[RunbookStep]:
     return [step for step in steps if step.step == number]
+
+
+def _has_settled(prediction: Expected, seen: Observation) -> bool:
+    return bool(seen.leader) and compare.is_predicted(prediction, seen)
 
 
 def _show_at(show: Show, position: str, activity: str) -> None:
