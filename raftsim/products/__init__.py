@@ -7,13 +7,13 @@ with these files:
 - `endpoints.py` lists the API paths that the other files use.
 - `node.py` defines `NODE`, the class that runs a server in a local cluster (see `registered_node.py`).
 - `find.py` defines `FINDER`, which recognizes a server and reads its CLI's environment variables (see `finder.py`).
-- `query.py` defines `ask_cluster`, which reads the members and their states from a running cluster.
+- `observe.py` defines `OBSERVER`, which queries one running server (see `observer.py`).
 - `output.py` defines `READER`, which parses saved output (see `output_reader.py`).
 - `logs.toml` contains log message patterns and the advice that goes with them (see `log_tables.py`).
 
 `hashicorp/` contains code that several products share. `raftsim/` describes raftsim's own servers, which only need
-facts, a query, and a reader.
+facts, an observer, and a reader.
 
-The entry points for other packages are `registry.py`, `programs.py`, `find_cluster.py`, `query.py`, `read_output.py`,
-and `log_tables.py`. Queries and readers return the types defined in `observed_cluster.py`.
+The entry points for other packages are `registry.py`, `programs.py`, `find_cluster.py`, `survey.py`, `read_output.py`,
+and `log_tables.py`. Observers return the types in `observation.py`, and readers those in `observed_cluster.py`.
 """

@@ -40,11 +40,8 @@ class Member:
     name: str = ""
     voter: bool | None = None
     api_address: str = ""
-
-    @property
-    def key(self) -> str:
-        """The most reliable identifier that's known."""
-        return self.id or self.address or self.api_address
+    version: str = ""
+    zone: str = ""  # its redundancy zone
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,7 +20,7 @@ REAL_PRODUCTS: Final = (
 )
 
 
-def load(key: str, part: Literal["facts", "node", "find", "observe", "query", "output"]) -> ModuleType:
+def load(key: str, part: Literal["facts", "node", "find", "observe", "output"]) -> ModuleType:
     """Import one of a product's modules. The package docstring lists what each module must define."""
     return import_module(f"raftsim.products.{key}.{part}")
 

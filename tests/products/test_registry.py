@@ -18,13 +18,13 @@ def test_a_product_has_all_its_parts(key: str) -> None:
     assert facts.key == key
     assert adapter_of(f"/opt/{facts.program}-1.2").product == key
     assert load(key, "find").FINDER is not None or facts is FALLBACK
-    assert callable(load(key, "query").ask_cluster)
+    assert load(key, "observe").OBSERVER.repairs.permissions
     assert load(key, "output").READER.facts is facts
     assert log_tables()[key]["signature"]
 
 
 def test_the_entry_points_load_only_facts() -> None:
-    code = "import sys; from raftsim.products import find_cluster, programs, query; print(*sys.modules)"
+    code = "import sys; from raftsim.products import find_cluster, programs, survey; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60, check=True)
     prefixes = tuple(f"raftsim.products.{key}." for key in REAL_PRODUCTS)
     loaded = {name for name in done.stdout.split() if name.startswith(prefixes)}

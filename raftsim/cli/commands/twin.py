@@ -20,9 +20,9 @@ from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.ops.twin.measured_delay import with_measured_delay
 from raftsim.ops.twin.twin_scenario import summary, twin_of
+from raftsim.ops.why.ask_cluster import ask_cluster
 from raftsim.products.find_cluster import identified
 from raftsim.products.observed_cluster import Observed, Unreadable, merge
-from raftsim.products.query import ask_cluster
 from raftsim.products.read_output import decode, read_output
 from raftsim.products.registry import any_title
 

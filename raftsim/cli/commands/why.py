@@ -19,8 +19,8 @@ from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import is_terminal, show_hint
 from raftsim.cli.printing.why_output import format_diagnosis, format_lines
 from raftsim.ops.why.diagnosis import Diagnosis, Health
-from raftsim.ops.why.report import diagnosis_json
-from raftsim.ops.why.subjects import LEADER, describe_server, explain_status, unreachable_error
+from raftsim.ops.why.report import diagnosis_json, unreachable_error
+from raftsim.ops.why.subjects import LEADER, describe_server, explain_status
 from raftsim.ops.why.watch import watch
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.find_cluster import identified

@@ -35,7 +35,4 @@ def _finding_lines(finding: Finding) -> list[str]:
 
 
 def _step_lines(step: Step) -> list[str]:
-    text = step.description
-    if step.condition:
-        text = f"Only if {step.condition}, {text[0].lower()}{text[1:]}"
-    return [f"{text}:", _INDENT + step.command] if step.command else [f"{text}."]
+    return [f"{step.instruction}:", _INDENT + step.command] if step.command else [step.as_line()]

@@ -54,6 +54,16 @@ class Step:
         if self.destructive and not self.condition:
             raise ValueError(f"a destructive step needs a condition: {self.description}")
 
+    @property
+    def instruction(self) -> str:
+        """The description, preceded by the condition if there is one."""
+        if not self.condition:
+            return self.description
+        return f"Only if {self.condition}, {self.description[0].lower()}{self.description[1:]}"
+
+    def as_line(self) -> str:
+        return f"{self.instruction}: {self.command}" if self.command else f"{self.instruction}."
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:

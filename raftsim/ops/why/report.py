@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, Final
 
+from raftsim.api_client.client import ApiError
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis, Health
@@ -12,7 +14,7 @@ from raftsim.ops.why.names import listed
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State
 from raftsim.ops.why.status_rules import commit_is_stuck, statuses
-from raftsim.products.observation import Reach
+from raftsim.products.observation import Observation, Reach, Source
 from raftsim.server.status_types import ServerStatus
 
 _WRITABLE: Final = {True: "yes", False: "no", None: "unknown"}
@@ -65,7 +67,6 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
     """Return the JSON document. `address` is what the user specified."""
     status, leader = reporting_status(diagnosis), diagnosis.case.cluster.leader
     summaries = [finding.summary for finding in diagnosis.findings]
-    remark_lines = [f"{step.description}{f': {step.command}' if step.command else '.'}" for step in remarks(diagnosis)]
     servers = [_server_json(server, diagnosis.case.cluster.state(server)) for server in diagnosis.case.cluster.servers]
     known_addresses = {server["APIAddress"] for server in servers}
     for other in diagnosis.other_cases:
@@ -75,7 +76,7 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
         "Server": status_reasons.label(status, status["id"]) if status else address,
         "Subject": subject,
         "Verdict": " ".join([f"{headline(diagnosis)}.", *summaries]),
-        "Reasons": reasons(diagnosis) + remark_lines,
+        "Reasons": reasons(diagnosis) + [step.as_line() for step in remarks(diagnosis)],
         "Health": diagnosis.health.value,
         "Writable": _WRITABLE[diagnosis.writable],
         "Leader": (leader.member.id or None) if leader and diagnosis.writable is not None else None,
@@ -84,6 +85,12 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
         "Servers": servers,
         "Findings": [finding_json(finding) for finding in diagnosis.findings],
     }
+
+
+def unreachable_error(observations: Sequence[Observation]) -> ApiError:
+    """Return the error to report when no server responded."""
+    given = [observation for observation in observations if observation.source is Source.GIVEN]
+    return ApiError("; ".join(observation.error for observation in given), hint=given[0].hint)
 
 
 def _server_json(server: Server, state: State) -> dict[str, Any]:

@@ -112,7 +112,7 @@ def _descriptions(observations: Sequence[Observation]) -> list[Member]:
 
 
 def _with_details(member: Member, observations: Sequence[Observation]) -> Member:
-    """Fill in a missing name or API address from what the other servers reported."""
+    """Fill in a missing name, API address, or version from what the other servers reported."""
     same = [
         other
         for other in _descriptions(observations)
@@ -122,6 +122,7 @@ def _with_details(member: Member, observations: Sequence[Observation]) -> Member
         member,
         name=member.name or next((other.name for other in same if other.name), ""),
         api_address=member.api_address or next((other.api_address for other in same if other.api_address), ""),
+        version=member.version or next((other.version for other in same if other.version), ""),
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, Final, cast
 
 from raftsim.api_client.client import ApiError
@@ -10,10 +10,11 @@ from raftsim.base.errors import Failure
 from raftsim.http.go_values import quote
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.diagnosis import Diagnosis
+from raftsim.ops.why.report import unreachable_error
 from raftsim.ops.why.server_state import State
 from raftsim.ops.why.watch import TIME_LIMIT_S, add_local_servers
 from raftsim.products.facts import RAFTSIM
-from raftsim.products.observation import Observation, Source
+from raftsim.products.observation import Observation
 from raftsim.products.servers import Servers
 from raftsim.products.survey import MALFORMED, Surveyor
 from raftsim.server.status_types import ServerStatus
@@ -63,12 +64,6 @@ def describe_server(diagnosis: Diagnosis, subject: str) -> list[str]:
         State.LEADERLESS: f"is a running {role} without a proven leader",
     }
     return [f"{case.name(server)} {descriptions.get(case.cluster.state(server), f'is a {role} in an unknown state')}."]
-
-
-def unreachable_error(observations: Sequence[Observation]) -> ApiError:
-    """Return the error to report when no server responded."""
-    given = [observation for observation in observations if observation.source is Source.GIVEN]
-    return ApiError("; ".join(observation.error for observation in given), hint=given[0].hint)
 
 
 def _observe(servers: Servers) -> Observation:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from http import HTTPStatus
 from typing import Final
 
-from raftsim.products.consul.endpoints import SERVER_CATALOG
-from raftsim.products.hashicorp.observe import AgentObserver
-from raftsim.products.observer import Repairs, Visit
+from raftsim.products.consul.endpoints import AUTOPILOT_STATE, SERVER_CATALOG
+from raftsim.products.hashicorp.observe import AgentObserver, with_autopilot_details
+from raftsim.products.observation import LeaderReport
+from raftsim.products.observer import Repairs, Visit, document_of
 
 
 class ConsulObserver(AgentObserver):
@@ -17,6 +19,10 @@ class ConsulObserver(AgentObserver):
     def confirm_read(self, visit: Visit) -> bool | None:
         response = visit.ask(SERVER_CATALOG, consistent="true")
         return True if response and response.status == HTTPStatus.OK else None
+
+    def with_zones(self, report: LeaderReport, visit: Visit) -> LeaderReport:
+        state = document_of(visit.ask(AUTOPILOT_STATE), (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS))
+        return replace(report, members=with_autopilot_details(report.members, state.get("Servers") or {}))
 
 
 OBSERVER: Final = ConsulObserver()

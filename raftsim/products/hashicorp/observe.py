@@ -46,19 +46,30 @@ class AgentObserver(Observer):
     def observe(self, visit: Visit) -> Observation:
         response = visit.greet(STATUS_LEADER, stale="true")
         leader = response.document()
-        if not isinstance(leader, str) and "No cluster leader" not in response.text:
-            raise NotThisProduct(f"didn't report its leader: {describe_response(response)}")
-        observation = Observation(address=visit.client.address, leader=text_of(leader))
+        if not isinstance(leader, str):
+            leader = "" if "No cluster leader" in response.text else None
+        mismatch = NotThisProduct(f"didn't report its leader: {describe_response(response)}")
+        if leader is None and not visit.given:
+            raise mismatch
+        observation = Observation(address=visit.client.address, leader=leader)
         observation = _with_own_state(observation, visit, self.stats_key)
         if not observation.members and observation.initialized:
             observation = _with_stale_members(observation, visit)
         if visit.given:
             observation = replace(observation, neighbors=_read_neighbors(visit))
-        if observation.leader and (visit.given or observation.is_leader):
+        if observation.leader != "" and (visit.given or observation.is_leader):
+            report = _read_report(observation, visit)
+            confirmed = self.confirm_read(visit)
             observation = replace(
-                observation, report=_read_report(observation, visit), read_confirmed=self.confirm_read(visit)
+                observation, report=report and self.with_zones(report, visit), read_confirmed=confirmed
             )
+        if leader is None and not (observation.known_members or observation.denied):
+            raise mismatch
         return observation
+
+    def with_zones(self, report: LeaderReport, _visit: Visit) -> LeaderReport:
+        """Add the members' redundancy zones, if the health report doesn't include them."""
+        return report
 
     def confirm_read(self, _visit: Visit) -> bool | None:
         """Return True if a quorum confirmed a read, or None if that's unknown."""
@@ -84,7 +95,7 @@ def _with_own_state(observation: Observation, visit: Visit, stats_key: str) -> O
         id=own.address if uses_address_as_id else own.id,
         name=own.name,
         raft_address=own.address,
-        version=text_of(agent["member"]["Tags"].get("build")).partition(":")[0],
+        version=own.version,
         initialized=bool(members),
         is_leader=raft["state"] == "Leader",
         leader=text_of(agent["stats"].get(stats_key, {}).get("leader_addr", observation.leader)),
@@ -123,12 +134,29 @@ def _read_report(observation: Observation, visit: Visit) -> LeaderReport | None:
     members = _members_in(listing)
     if not configuration and observation.is_leader and observation.id:  # its own configuration is more recent
         members = observation.members
+    members = with_autopilot_details(members, {server["ID"]: server for server in _servers_in(health)})
     followers = tuple(
         FollowerReport(id=text_of(server["ID"]), contact_s=_last_contact_s(server))
         for server in _servers_in(health)
         if server["ID"] != leaders[0]
     )
     return LeaderReport(leader=leaders[0], members=members, followers=followers, age_s=REPORT_INTERVAL_S)
+
+
+def with_autopilot_details(members: tuple[Member, ...], records: dict[str, Any]) -> tuple[Member, ...]:
+    """Add the versions and zones from autopilot's records, which are keyed by ID."""
+
+    def detail(member: Member, key: str) -> str:
+        return text_of(records.get(member.id, {}).get(key))
+
+    return tuple(
+        replace(
+            member,
+            version=member.version or detail(member, "Version"),
+            zone=member.zone or detail(member, "RedundancyZone"),
+        )
+        for member in members
+    )
 
 
 def _last_contact_s(server: dict[str, Any]) -> float | None:
@@ -182,4 +210,5 @@ def _is_in_region(entry: dict[str, Any], region: str) -> bool:
 def _gossip_member(entry: dict[str, Any]) -> Member:
     tags = entry["Tags"]
     address = join_address(text_of(tags.get("rpc_addr") or entry["Addr"]), int(tags["port"]))
-    return Member(id=text_of(tags.get("id")), address=address, name=text_of(entry.get("Name")))
+    version = text_of(tags.get("build")).partition(":")[0]
+    return Member(id=text_of(tags.get("id")), address=address, name=text_of(entry.get("Name")), version=version)

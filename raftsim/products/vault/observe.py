@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import urlsplit
 
@@ -59,7 +58,7 @@ class VaultObserver(Observer):
         if observation.sealed:
             return observation
         observation = _with_leader(observation, visit)
-        if observation.is_leader or visit.given:
+        if observation.is_leader or visit.given or observation.leader is None:
             observation = _with_report(observation, visit)
         return observation
 
@@ -94,7 +93,7 @@ def _with_report(observation: Observation, visit: Visit) -> Observation:
     leaders = [text_of(server["node_id"]) for server in servers if server.get("leader")]
     if not leaders:
         return replace(observation, denied=denial(response))
-    states = _data_in(document_of(visit.ask(AUTOPILOT_STATE), (HTTPStatus.OK,))).get("servers") or {}
+    states = _data_in(document_of(visit.ask(AUTOPILOT_STATE))).get("servers") or {}
     nodes = (_data_in(document_of(visit.ask(HA_STATUS))).get("nodes") or [])[:MAX_MEMBERS]
     api_addresses = {_raft_address(node["cluster_address"]): text_of(node["api_address"]) for node in nodes}
     members = tuple(
@@ -104,6 +103,8 @@ def _with_report(observation: Observation, visit: Visit) -> Observation:
             address=text_of(server["address"]),
             voter=bool(server["voter"]),
             api_address=api_addresses.get(server["address"], ""),
+            version=text_of(states.get(server["node_id"], {}).get("version")),
+            zone=text_of(states.get(server["node_id"], {}).get("redundancy_zone")),
         )
         for server in servers
     )
