@@ -15,7 +15,6 @@ from raftsim.api_client import client as api_client
 from raftsim.api_client import http_connection, log_stream
 from raftsim.api_client.client import ApiError, Client
 from raftsim.cli.main import main
-from raftsim.ops.why import collect_status
 from tests.api_client.test_http_connection import OK
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run, run_on_terminal
@@ -130,8 +129,7 @@ def test_a_command_times_out_even_if_bytes_trickle_in(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     """Regression test: each byte must not restart the 30-second timeout."""
-    for module in (api_client, collect_status):
-        monkeypatch.setattr(module, "TIMEOUT_S", 0.2)
+    monkeypatch.setattr(api_client, "TIMEOUT_S", 0.2)
     with dripping(begin, drip) as address:
         assert main([*command.split(), f"-address={address}"]) == 1
     assert capsys.readouterr().err.endswith(f"no response from {address} within 0.2 s\n")

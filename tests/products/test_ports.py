@@ -7,19 +7,20 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from raftsim.products.hashicorp import raft_ports
+from raftsim.products import ports
+from raftsim.products.observation import Reach
 
 
 def test_probing_dead_running_and_paused_servers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(raft_ports, "_PROBE_TIMEOUT_S", 60)
+    monkeypatch.setattr(ports, "_TIMEOUT_S", 60)
     with socket.socket() as port, ThreadPoolExecutor() as pool:
         port.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{port.getsockname()[1]}"
-        assert raft_ports.port_answers(address) is False
+        assert ports.probe_port(address) is Reach.REFUSED
         port.listen()
-        answer = pool.submit(raft_ports.port_answers, address)
+        answer = pool.submit(ports.probe_port, address)
         with port.accept()[0] as connection:
             assert connection.recv(1) == b""
-        assert answer.result() is True
-        monkeypatch.setattr(raft_ports, "_PROBE_TIMEOUT_S", 0.1)
-        assert not raft_ports.port_answers(address)
+        assert answer.result() is Reach.OK
+        monkeypatch.setattr(ports, "_TIMEOUT_S", 0.1)
+        assert ports.probe_port(address) is Reach.SILENT

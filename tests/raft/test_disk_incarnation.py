@@ -6,8 +6,6 @@ from functools import partial
 from random import Random
 
 import pytest
-from raftsim.ops.why.status_facts import Facts
-from raftsim.ops.why.status_verdict import verdict
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
@@ -24,6 +22,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, NOT_A_VOTER, OK, REFUSED, TIMED_OUT, UNKNOWN, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.events import MEMORY
+from tests.ops.why.simulated import diagnosed
 from tests.sim.scenes import change, changes, follower
 
 
@@ -343,8 +342,8 @@ def test_only_peers_json_recovers_if_the_leader_also_crashes() -> None:
     assert world.leader() is None
     status = world.status(leader)
     assert status is not None
-    assert "an operator must decide (peers.json)" in status_reasons.leader(status)[-1]
-    assert "without a vote. Write a peers.json: raftsim guide lost-quorum" in verdict(Facts(status)).text
+    assert "recover the cluster with peers.json" in status_reasons.leader(status)[-1]
+    assert diagnosed(world, leader, "given", rounds=1).findings[0].steps[-1].command == "raftsim guide lost-quorum"
     for name in world.names:
         world.stop(name)
     world.write_peers_json(leader, {leader: True})

@@ -17,6 +17,7 @@ from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import PASS
 from tests.cli.stub import Stub
 from tests.products import samples
+from tests.products.offline import go_offline
 
 Capture = pytest.CaptureFixture[str]
 SECRET = "5ec2e700-0000-4000-8000-000000000000"
@@ -25,10 +26,7 @@ CONFIGURATION = "/v1/operator/raft/configuration"
 
 @pytest.fixture
 def stub(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> Stub:
-    monkeypatch.setattr(
-        "raftsim.products.hashicorp.raft_ports.port_answers", lambda _: None
-    )  # the samples name other hosts
-    monkeypatch.setattr("raftsim.products.hashicorp.query.NEXT_REPORT_S", 0)
+    go_offline(monkeypatch)
     stub.raftsim = False
     return stub
 
