@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from typing import Final
@@ -66,15 +67,17 @@ def identified(servers: Servers, options: GivenOptions) -> Servers:
     If no server is reachable, all tokens are removed.
     """
     matches: list[Servers] = []
+    trusted: list[Servers] = []  # not identified yet, but they accept a product's certificates
 
     def probe(owner: str, client: Client, clients: Sequence[Client]) -> None:
-        try:
-            product = _probe(client.without_nomad({}).within(_PROBE_TIMEOUT_S))
-        except ApiError:
-            return
-        if owner in ("", product):
-            others = [other for other in clients if other is not client]
-            matches.append(replace(servers, product=product, clients=[client, *others]))
+        anonymous = client.without_nomad({}).within(_PROBE_TIMEOUT_S)
+        reordered = replace(servers, clients=[client, *(other for other in clients if other is not client)])
+        with suppress(ApiError):
+            for product in _probe(anonymous):
+                if product is None and owner:
+                    trusted.append(replace(reordered, product=owner))
+                elif product and owner in ("", product):
+                    matches.append(replace(reordered, product=product))
 
     def has_certain_match() -> bool:
         return any(match.product != FALLBACK.key for match in matches)
@@ -84,7 +87,8 @@ def identified(servers: Servers, options: GivenOptions) -> Servers:
     for owner, clients in _with_certificates(servers.clients, options):
         for client in clients:
             tasks.start(client, partial(probe, owner, client, clients))
-    tasks.wait(time.monotonic() + _PROBE_TIMEOUT_S, lambda: bool(matches))
+    if not tasks.wait(time.monotonic() + _PROBE_TIMEOUT_S, lambda: bool(matches)):
+        matches += trusted[:1]
     # Any web server passes for the fallback product, so give the other addresses a moment to show a better match.
     tasks.wait(time.monotonic() + (_BETTER_MATCH_S if matches else 0), has_certain_match)
     if not matches:
@@ -115,17 +119,17 @@ def _with_certificates(clients: Sequence[Client], options: GivenOptions) -> Iter
             yield product, [Client(client.address, token=client.headers.get(TOKEN, ""), tls=tls) for client in clients]
 
 
-def _probe(client: Client) -> str:
-    """Identify a server's product using unauthenticated requests. Raises ApiError."""
+def _probe(client: Client) -> Iterator[str | None]:
+    """Yield None for each response that doesn't identify the server, and finally its product. Raises ApiError."""
     finders = _finders()
     for product in sorted(finders, key=lambda key: finders[key].probe_order):
         for path in finders[product].probe_paths:
             response = client.ask(path)
-            if response.raftsim:
-                return RAFTSIM
-            if finders[product].recognizes(response.document()):
-                return product
-    return FALLBACK.key
+            if response.raftsim or finders[product].recognizes(response.document()):
+                yield RAFTSIM if response.raftsim else product
+                return
+            yield None
+    yield FALLBACK.key
 
 
 def _with_token(servers: Servers, options: GivenOptions) -> Servers:

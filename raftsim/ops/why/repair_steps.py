@@ -13,7 +13,7 @@ from raftsim.products.observation import LocalProcess
 def start(server: Server, case: Case) -> Step:
     if server.process:
         return Step(f"Start {case.name(server)}", _node_command("restart", server.process))
-    return Step(f"Check {case.name(server)}'s log for why it exited, then start it with its existing data")
+    return Step(f"Start {case.name(server)} with its existing data. If it exits again, check its log")
 
 
 def resume(server: Server, case: Case) -> Step:

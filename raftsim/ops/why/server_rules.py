@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import combinations
 from shlex import quote
 from typing import Final, NamedTuple
 
@@ -152,11 +153,26 @@ def _other_problem(server: Server, case: Case) -> _Problem | None:
     if api and api.source is Source.GIVEN and not api.responded and api.reach is not Reach.TLS:
         step = Step(f"Check the address and {case.name(server)}'s API listener")
         return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"isn't responding at {api.address}", (step,))
-    other_ports_respond = any(other.port is Reach.OK for other in cluster.servers)
-    if server.response and server.port is Reach.UNREACHABLE and other_ports_respond and not cluster.has_quorum:
-        step = repair_steps.check_network(f"{case.name(server)} and the other servers", case)
-        return _Problem(Cause.NETWORK, Confidence.SYMPTOM, "is running, but its Raft port isn't reachable", (step,))
+    if cluster.has_quorum or not server.response:
+        return None
+    steps = (repair_steps.check_network(f"{case.name(server)} and the other servers", case),)
+    if server.port is Reach.UNREACHABLE and any(other.port is Reach.OK for other in cluster.servers):
+        return _Problem(Cause.NETWORK, Confidence.SYMPTOM, "is running, but its Raft port isn't reachable", steps)
+    if _is_isolated(server, case):
+        return _Problem(Cause.NETWORK, Confidence.LIKELY, "is running but can't reach the other servers", steps)
     return None
+
+
+def _is_isolated(server: Server, case: Case) -> bool:
+    """Return whether a server has lost all running servers, while two of those still reach each other."""
+    others = [other for other in case.cluster.members if other.response and other is not server]
+    has_lost_all = all(_reaches(server, other) is False for other in others)
+    return has_lost_all and any(_reaches(a, b) and _reaches(b, a) for a, b in combinations(others, 2))
+
+
+def _reaches(server: Server, other: Server) -> bool | None:
+    neighbors = server.response.neighbors if server.response else ()
+    return next((peer.alive for peer in neighbors if other.is_called(peer.member.id or peer.member.address)), None)
 
 
 _RULES: Final[dict[State, Callable[[Server, Case], _Problem | None]]] = {

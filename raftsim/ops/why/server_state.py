@@ -146,7 +146,8 @@ def _state_of_silent_member(server: Server, context: Context) -> State:
     if server.foreign and not (in_contact and is_firsthand):
         return State.FOREIGN
     if context.trusts_ports and server.port in _STATE_BY_REACH and not (in_contact and is_firsthand):
-        return _STATE_BY_REACH[server.port]
+        # If it keeps contacting the leader while nothing listens at its address, it's running somewhere else.
+        return State.MOVED if in_contact and server.port is Reach.REFUSED else _STATE_BY_REACH[server.port]
     if claim and in_contact:
         if report and report.index is not None and report.index < claim.expected_index:
             return State.LAGGING if claim.earlier else State.UNKNOWN

@@ -20,7 +20,14 @@ _CHECK_AGAIN: Final = Step("Fix that, then check again", "raftsim why")
 
 
 def status_findings(case: Case) -> Iterator[Finding]:
-    for rule in (_rejected_connections, _lost_data, _missing_initial_servers, _failed_elections, _stuck_commit):
+    for rule in (
+        _rejected_connections,
+        _lost_data,
+        _missing_initial_servers,
+        _failed_elections,
+        _unanswered_votes,
+        _stuck_commit,
+    ):
         yield from rule(case)
 
 
@@ -134,7 +141,7 @@ def _missing_initial_servers(case: Case) -> Iterator[Finding]:
     for status in statuses(case):
         memory, reason = status["why"]["memory"], status["why"].get("waits_for")
         if memory and reason and not status["leader"] and not case.cluster.has_quorum:
-            missing = [server for server in _servers(case, memory["not_met"]) if not server.response]
+            missing = [server for server in case.cluster.members if server.key not in _alive(status)]
             yield Finding(
                 cause=Cause.NO_LEADER,
                 servers=keys_of(missing),
@@ -154,8 +161,6 @@ def _failed_elections(case: Case) -> Iterator[Finding]:
         name = case.name_of(status["id"])
         in_contact = _servers(case, _rejecting(status, HEARS_LEADER))
         ahead = _servers(case, _rejecting(status, HAS_NEWER_LOG))
-        alive = {server["id"] for server in status["configuration"]["servers"] if server.get("alive")}
-        stuck = _servers(case, [id for id in election["silent"] if id in alive])
         if in_contact and case.cluster.has_quorum is None:
             yield Finding(
                 cause=Cause.NETWORK,
@@ -164,21 +169,31 @@ def _failed_elections(case: Case) -> Iterator[Finding]:
                 confidence=Confidence.SYMPTOM,
                 steps=(repair_steps.check_network(f"{name} and the leader", case),),
             )
-        elif ahead and len(ahead) == len(election["refused"]) and len(alive) >= case.cluster.quorum:
+        elif ahead and len(ahead) == len(election["refused"]) and len(_alive(status)) >= case.cluster.quorum:
             yield Finding(
                 cause=Cause.NO_LEADER,
                 summary=f"{name} can't win an election, because it's missing entries from {case.names(ahead)}.",
                 confidence=Confidence.SYMPTOM,
                 steps=(repair_steps.check_network(f"{case.names(ahead)} and the other servers", case),),
             )
-        elif stuck and not case.cluster.in_state(CANNOT_VOTE, stuck):
+
+
+def _unanswered_votes(case: Case) -> Iterator[Finding]:
+    """Report vote requests that connected servers ignore. Either side's disk can cause that, so no server is listed."""
+    for status in statuses(case):
+        election = status["why"]["last_election"]
+        if status["leader"] or not election or case.cluster.has_quorum is not False:
+            continue
+        silent = _servers(case, [id for id in election["silent"] if id in _alive(status)])
+        if silent and not case.cluster.in_state(CANNOT_VOTE, silent):
+            name = case.name_of(status["id"])
             yield Finding(
                 cause=Cause.DISK,
-                servers=keys_of(stuck),
-                summary=f"{name}'s vote requests to {case.names(stuck)} got no response. A disk may be stuck.",
+                summary=f"{name}'s vote requests to {case.names(silent)} got no response. A disk may be stuck.",
                 confidence=Confidence.SYMPTOM,
                 steps=(Step("Show the last election", "raftsim why leader"),),
             )
+            return
 
 
 def _stuck_commit(case: Case) -> Iterator[Finding]:
@@ -194,6 +209,10 @@ def _stuck_commit(case: Case) -> Iterator[Finding]:
         confidence=Confidence.SYMPTOM,
         steps=(Step("Show the uncommitted entries", "raftsim why commit"),),
     )
+
+
+def _alive(status: ServerStatus) -> list[str]:
+    return [server["id"] for server in status["configuration"]["servers"] if server.get("alive")]
 
 
 def _returning(status: ServerStatus) -> list[str]:

@@ -9,8 +9,8 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from raftsim.api_client.client import Response
-from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, RANGE, STATUS, VERSION
-from raftsim.products.observation import Alarm, Member, Observation
+from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, METRICS, RANGE, STATUS, VERSION
+from raftsim.products.observation import Alarm, Member, Neighbor, Observation
 from raftsim.products.observer import (
     MAX_MEMBERS,
     NotThisProduct,
@@ -24,6 +24,7 @@ from raftsim.products.observer import (
 )
 
 _ALARM: Final = re.compile(r"memberID:(\d+) +alarm:(\w+)")
+_ACTIVE_PEER: Final = re.compile(r'^etcd_network_active_peers\{.*Remote="(\w+)"\} (\d)', re.MULTILINE)
 _REJECTIONS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
 _HEALTH_READ: Final = {"key": "aGVhbHRo", "count_only": True}  # the key "health", which etcdctl also reads
 # etcd checks permissions only after a quorum has confirmed the read.
@@ -74,6 +75,7 @@ class EtcdObserver(Observer):
             alarms=_alarms(status),
             is_leader=leader == own_id != "",
             leader=leader,
+            neighbors=() if leader else _read_neighbors(visit, members),
             term=number_of(status.get("raftTerm")),
             commit_index=number_of(status.get("raftIndex")),
             read_confirmed=confirmed,
@@ -114,6 +116,15 @@ def _confirm_read(visit: Visit) -> bool | None:
     if response.status == HTTPStatus.OK or any(reason in response.text for reason in _CONFIRMED_BUT_DENIED):
         return True
     return None
+
+
+def _read_neighbors(visit: Visit, members: tuple[Member, ...]) -> tuple[Neighbor, ...]:
+    """Read which peers the member is connected to. It only reports the peers that it has ever been connected to."""
+    response = visit.ask(METRICS)
+    connections = dict(_ACTIVE_PEER.findall(response.text)) if response else {}
+    return tuple(
+        Neighbor(member=member, alive=connections[member.id] == "1") for member in members if member.id in connections
+    )
 
 
 def _alarms(status: dict[str, Any]) -> tuple[Alarm, ...]:

@@ -55,7 +55,7 @@ class AgentObserver(Observer):
         observation = _with_own_state(observation, visit, self.stats_key)
         if not observation.members and observation.initialized:
             observation = _with_stale_members(observation, visit)
-        if visit.given:
+        if visit.given or not observation.leader:
             observation = replace(observation, neighbors=_read_neighbors(visit))
         if observation.leader != "" and (visit.given or observation.is_leader):
             report = _read_report(observation, visit)

@@ -32,7 +32,7 @@ GUIDE = "raftsim guide lost-quorum"
 
 
 def served(nodes: int) -> World:
-    """A cluster that n1 leads."""
+    """Return a cluster whose leader is n1."""
     world = World(nodes, seed=1)
     world.start_pings()
     assert elected(world) == "n1"
@@ -69,7 +69,7 @@ def cut_from_the_leader(world: World) -> None:
 
 
 def hang(*names: str) -> Callable[[World], None]:
-    """The disks of these servers hang, and all get something to write."""
+    """Stall these servers' disks, and submit a write."""
 
     def act(world: World) -> None:
         for name in names:
@@ -155,7 +155,7 @@ OUTAGES: dict[str, tuple[int, Callable[[World], object], str, str, list[str], st
     "a disk hangs": (
         3, hang("n2"), "n1", "Degraded: leader n1, 3/3 servers up, no fault tolerance", ["disk n2"], "may be stuck",
     ),
-    "two disks hang": (3, hang("n2", "n3"), "n1", LEADERLESS, ["disk n2 n3", "no-leader"], "raftsim why leader"),
+    "two disks hang": (3, hang("n2", "n3"), "n1", LEADERLESS, ["disk", "no-leader"], "raftsim why leader"),
     "removed": (
         3, remove, "n2", "Degraded: leader n1, 2/2 servers up, no fault tolerance", ["not-a-member n2"],
         "raftsim operator raft add-peer -peer-address=127.0.0.1:4657",
@@ -266,6 +266,7 @@ def test_a_server_that_autopilot_will_promote() -> None:
     world.start_pings()
     assert elected(world) == "n1"
     add_without_vote(world)
+    world.run(3)
     for given in ("n4", "n1"):
         diagnosis = diagnosed(world, given, rounds=4)
         assert diagnosis.health is Health.HEALTHY
