@@ -242,7 +242,7 @@ def test_corrected_list_takes_effect_before_bootstrap(tmp_path: Path, stack: Exi
     first = start(1, 3)
     first.wait_for(f"waiting to bootstrap the cluster: found 1 of 2 servers; {machines.rpc[2]} is missing")
     told = raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
-    assert f"belongs to no cluster yet: found 1 of 2 servers; {machines.rpc[2]} is missing." in told
+    assert f"doesn't belong to a cluster yet: found 1 of 2 servers; {machines.rpc[2]} is missing." in told
     first.end(signal.SIGTERM)
     start(1, 2)
     start(2, 1)

@@ -34,7 +34,7 @@ def test_a_stale_server_is_rejected_until_its_data_is_removed(site: Site) -> Non
     assert site.agents[2].output.count("closed the connection with") < 5, "retries aren't logged"
     for number in (1, 3):
         why = raftsim("why", f"-address=http://{site.machines.http[number - 1]}")
-        assert "Nothing is wrong" not in why.stdout
+        assert "Healthy" not in why.stdout
         assert CAUSE in " ".join(why.stdout.split())
 
     site.kill(3)

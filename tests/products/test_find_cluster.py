@@ -5,6 +5,7 @@ Every address is that of a server of the test, the default address too.
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
 import socket
@@ -15,16 +16,18 @@ import pytest
 from raftsim.cli.commands.twin import twin
 from raftsim.cli.commands.why import why
 from raftsim.cli.main import main
-from raftsim.products.hashicorp import query, raft_ports
+from raftsim.ops.why import watch
+from raftsim.products.observation import Reach
 from raftsim.products.registry import PRODUCTS
 from tests.cli.stub import Stub
 from tests.products import samples
+from tests.products.offline import go_offline
 from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
 
 Capture = pytest.CaptureFixture[str]
 OF_VAULT = "/v1/sys/storage/raft/configuration"
 CONFIGURATION, HEALTH = "/v1/operator/raft/configuration", "/v1/operator/autopilot/health"
-LATE = "This machine does not reach the Raft ports, so a failure of the last minute may be missing.\n"
+HEALTHY = "3/3 servers up, tolerates 1 failure\n"
 MEMBERS = "/v3/cluster/member/list"
 TOKENS = {
     "NOMAD_TOKEN": "for-nomad",
@@ -50,13 +53,8 @@ def servers() -> Iterator[Callable[[], Stub]]:
 
 
 @pytest.fixture(autouse=True)
-def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, bool]:
-    """The answers of the Raft ports by the last digit of their hosts. No test connects to the hosts of the samples."""
-    answers: dict[str, bool] = {}
-    monkeypatch.setattr(raft_ports, "port_answers", lambda address: answers.get(address.partition(":")[0][-1]))
-    monkeypatch.setattr(query, "NEXT_REPORT_S", 0)
-    monkeypatch.setattr("raftsim.ops.why.diagnose.PATIENCE_S", 0)
-    return answers
+def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, Reach]:
+    return go_offline(monkeypatch)
 
 
 @pytest.fixture(autouse=True)
@@ -81,6 +79,7 @@ def _play(server: Stub, product: str) -> Stub:
     """Answer as a server of this product."""
     if product == VAULT:
         server.on("GET", "/v1/raftsim/status", {"errors": ["permission denied"]}, status=403)
+        server.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": False})
         server.on("GET", OF_VAULT, samples.VAULT_PEERS)
     elif product == ETCD:
         server.on("GET", "/version", {"etcdserver": "3.5.17", "etcdcluster": "3.5.0"})
@@ -150,6 +149,7 @@ def test_a_raftsim_server_at_the_default_address_comes_first(
 ) -> None:
     default, vault = _play(servers(), NOMAD), servers()
     default.raftsim = True
+    default.on("GET", "/v1/raftsim/status", samples.RAFTSIM_STATUS)
     _set_default(monkeypatch, default.address)
     monkeypatch.setenv("VAULT_ADDR", vault.address)
     assert main(["twin"]) == 0
@@ -162,12 +162,10 @@ def test_the_token_follows_a_redirect_to_the_leader_of_vault_only(servers: Calla
     standby.on("GET", "/v1/sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": f"{active.address}/"})
     standby.on("GET", "/v1/raftsim/status", status=307, Location=f"{active.address}/v1/raftsim/status")
     standby.on("GET", "/v1/sys/seal-status", {"type": "shamir", "initialized": True, "sealed": False})
-    for target in (other.address, "file:///etc"):
+    for target in (other.address, "file:///etc", active.address):
         standby.on("GET", OF_VAULT, status=307, Location=f"{target}{OF_VAULT}")
-        assert main(["twin", f"-address={standby.address}"]) == 1
-        assert "which it does not name as its leader" in capsys.readouterr().err
-    standby.on("GET", OF_VAULT, status=307, Location=active.address + OF_VAULT)
-    assert main(["twin", f"-address={standby.address}"]) == 0
+        assert main(["twin", f"-address={standby.address}"]) == 0
+        assert " Vault cluster" in capsys.readouterr().out
     assert _sent(active) == {"X-Vault-Token: for-vault"}
     assert not other.requests
 
@@ -176,9 +174,9 @@ def test_a_sealed_vault_says_so(servers: Callable[[], Stub], capsys: Capture) ->
     vault = _play(servers(), VAULT)
     vault.on("GET", OF_VAULT, {"errors": ["Vault is sealed"]}, status=503)
     for state, advice in (
-        ({}, "is sealed, so it does not tell its peers. Unseal it: vault operator unseal"),
-        ({"removed_from_cluster": True}, "cannot be unsealed. To add it again, stop it, empty its data folder"),
-        ({"initialized": False}, "belongs to no cluster yet. To add it to one: vault operator raft join"),
+        ({}, f"Unseal {vault.address}: vault operator unseal -address={vault.address}"),
+        ({"removed_from_cluster": True}, "move its data directory aside"),
+        ({"initialized": False}, "to the cluster: vault operator raft join"),
     ):
         vault.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": True} | state)
         assert main(["twin", f"-address={vault.address}"]) == 1
@@ -239,69 +237,6 @@ def _gossip(product: str, *, failed: tuple[int, ...]) -> object:
     return {"Members": members} if product == NOMAD else members
 
 
-def test_why_reads_nomad(servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    server = _play(servers(), NOMAD)
-    server.on("GET", "/v1/operator/autopilot/health", samples.NOMAD_HEALTH, status=429)
-    monkeypatch.setenv("NOMAD_ADDR", server.address)
-    assert main(["why"]) == 0
-    assert capsys.readouterr().out == (
-        "oslo-2 leads without a majority: 1 of 2 voters answers, 2 needed. oslo-1 does not answer; without it, writes"
-        f" stop. Bring it back\n{LATE}"
-    )
-    assert main(["why", "oslo-1"]) == 0
-    assert capsys.readouterr().out == "oslo-1 has a vote and does not answer.\n"
-    assert main(["why", "commit"]) == 1
-    assert 'No server of Nomad, or more than one, is called "commit"' in capsys.readouterr().err
-    assert {request.method for request in server.requests} == {"GET"}
-
-
-@pytest.mark.parametrize(("product", "look"), [(NOMAD, "nomad server members"), (CONSUL, "consul members")])
-def test_why_counts_the_servers_that_gossip_knows(
-    product: str, look: str, servers: Callable[[], Stub], capsys: Capture
-) -> None:
-    server = _play(servers(), product)
-    configuration = json.loads(samples.NOMAD_CONFIGURATION if product == NOMAD else samples.CONSUL_CONFIGURATION)
-    for one in configuration["Servers"]:
-        one |= {"Leader": False, "Voter": True}
-    server.on("GET", "/v1/operator/raft/configuration", "No cluster leader", status=500)
-    server.on("GET", "/v1/operator/raft/configuration?stale=true", configuration)
-    assert main(["why", f"-address={server.address}"]) == 0
-    assert re.match(rf"No leader\. Whether .* are up is not known\. See: {look}\n", capsys.readouterr().out)
-    server.on("GET", "/v1/agent/members", _gossip(product, failed=(1, 2)))
-    assert main(["why", f"-address={server.address}"]) == 0
-    shown = capsys.readouterr().out
-    assert re.match(rf"No leader: 1 of 3 answers, 2 needed\. Bring back \w+-?1 or \w+-?2, then see: {look}; ", shown)
-
-
-def test_why_reads_vault(servers: Callable[[], Stub], capsys: Capture) -> None:
-    server = _play(servers(), VAULT)
-    assert main(["why", f"-address={server.address}"]) == 0
-    assert capsys.readouterr().out == "Safe_3 leads. Whether Safe_1 and Safe_2 are up is not known. See: vault status\n"
-    server.on("GET", "/v1/sys/storage/raft/autopilot/state", samples.VAULT_STATE)
-    assert main(["why", f"-address={server.address}"]) == 0
-    assert capsys.readouterr().out == f"Safe_3 leads, 3 of 3 run. Nothing is wrong; 1 more may fail.\n{LATE}"
-    server.on("GET", OF_VAULT, {"errors": ["local node not active but active cluster node not found"]}, status=500)
-    assert main(["why", f"-address={server.address}"]) == 1
-    assert "No leader: " in capsys.readouterr().err
-
-
-def test_why_compares_the_leaders_that_servers_name(servers: Callable[[], Stub], capsys: Capture) -> None:
-    first, second = _play(servers(), CONSUL), _play(servers(), CONSUL)
-    first.on("GET", "/v1/operator/autopilot/state", samples.CONSUL_STATE)
-    first.on("GET", "/v1/status/leader", json.dumps("10.2.0.1:8300"))
-    addresses = f"-address={first.address},{second.address}"
-    for leader, named in (("10.2.0.2:8300", "rome2 as the leader"), ("", "no leader")):
-        second.on("GET", "/v1/status/leader", json.dumps(leader))
-        assert main(["why", addresses]) == 0
-        shown = capsys.readouterr().out
-        assert shown.startswith("The servers disagree: ")
-        assert f"{first.address} names rome1 as the leader" in shown
-        assert f"{second.address} names {named}" in shown
-    second.on("GET", "/v1/status/leader", json.dumps("10.2.0.1:8300"))
-    assert main(["why", addresses]) == 0
-    assert capsys.readouterr().out == f"rome1 leads, 3 of 3 run. Nothing is wrong; 1 more may fail.\n{LATE}"
-
-
 def _nomad(server: Stub, contacts: tuple[str, ...] = ("0s", "11.5ms", "12.5ms")) -> Stub:
     """Answer as a Nomad whose reports call the leader n1 and two followers healthy."""
     members = [
@@ -314,80 +249,171 @@ def _nomad(server: Stub, contacts: tuple[str, ...] = ("0s", "11.5ms", "12.5ms"))
     server.on("GET", f"{CONFIGURATION}?stale=true", {"Servers": members})
     server.on("GET", HEALTH, {"Servers": reports})
     server.on("GET", "/v1/agent/members", _gossip(NOMAD, failed=()))
+    server.on("GET", "/v1/status/leader", json.dumps("10.1.0.1:4647"))
     return server
 
 
-def _why(server: Stub, capsys: Capture) -> str:
-    assert main(["why", f"-address={server.address}"]) == 0
+def _why(capsys: Capture, *servers: Stub) -> str:
+    assert main(["why", f"-address={','.join(server.address for server in servers)}"]) == 0
     return capsys.readouterr().out
 
 
-@pytest.mark.parametrize("third", [{"3": False}, {}], ids=["refused or frozen", "host is down"])
-def test_a_server_that_the_reports_call_healthy_is_asked_itself(
-    third: dict[str, bool], servers: Callable[[], Stub], ports: dict[str, bool], capsys: Capture
+def _changing(server: Stub, monkeypatch: pytest.MonkeyPatch, *, stuck: bool = False) -> Stub:
+    """Respond like a Nomad whose report changes after each round, except for n3 if it's `stuck`."""
+    sleep, numbers = watch.time.sleep, itertools.count(1)
+
+    def update(seconds: float) -> None:
+        sleep(seconds)
+        contact = f"{next(numbers)}ms"
+        _nomad(server, ("0s", contact, "12.5ms" if stuck else contact))
+
+    monkeypatch.setattr(watch.time, "sleep", update)
+    return _nomad(server)
+
+
+def test_why_reads_nomad(servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+    server = _play(servers(), NOMAD)
+    server.on("GET", HEALTH, samples.NOMAD_HEALTH, status=429)
+    monkeypatch.setenv("NOMAD_ADDR", server.address)
+    assert main(["why", "-check"]) != 0
+    assert "\noslo-1 isn't responding.\n" in capsys.readouterr().out
+    assert main(["why", "oslo-1"]) == 0
+    assert capsys.readouterr().out.startswith("oslo-1 isn't responding.\n")
+    assert main(["why", "commit"]) == 1
+    assert '"commit" doesn\'t match exactly one server' in capsys.readouterr().err
+    assert {request.method for request in server.requests} == {"GET"}
+
+
+@pytest.mark.parametrize("product", [NOMAD, CONSUL])
+def test_why_reports_the_servers_that_failed_in_gossip(
+    product: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
-    ports |= {"1": True, "2": True} | third
-    assert _why(_nomad(servers()), capsys) == (
-        "n1 leads, 2 of 3 answer. n3 does not answer this machine; without it, the next failure stops the cluster."
-        f" Bring it back; if it is gone for good: nomad operator raft remove-peer -peer-id={samples.IDS[2]}\n"
+    server = _play(servers(), product)
+    configuration = json.loads(samples.NOMAD_CONFIGURATION if product == NOMAD else samples.CONSUL_CONFIGURATION)
+    for member in configuration["Servers"]:
+        member |= {"Leader": False, "Voter": True}
+    server.on("GET", "/v1/status/leader", json.dumps(""))
+    server.on("GET", f"{CONFIGURATION}?stale=true", configuration)
+    assert _why(capsys, server).startswith(f"Unknown, as seen from {server.address}\n")
+    server.on("GET", "/v1/agent/members", _gossip(product, failed=(1, 2)))
+    shown = _why(capsys, server)
+    assert shown.startswith("Unknown, as seen from ")  # the others may have a leader behind a partition
+    assert re.findall(r"(\d) isn't responding", shown) == ["1", "2"]
+    ports |= {"1": Reach.REFUSED, "2": Reach.REFUSED, "3": Reach.OK}
+    assert _why(capsys, server).startswith("No leader: quorum lost (1/3 servers up, 2 required)\n")
+
+
+def test_why_does_not_trust_a_report_that_never_changes(servers: Callable[[], Stub], capsys: Capture) -> None:
+    server = _play(servers(), VAULT)
+    expected = (
+        f"Unknown, as seen from {server.address}: leader Safe_3, writes commit\n\nThe state of Safe_1 and Safe_2 "
     )
+    assert _why(capsys, server).startswith(expected)
+    server.on("GET", "/v1/sys/storage/raft/autopilot/state", samples.VAULT_STATE)
+    assert _why(capsys, server).startswith(expected)
 
 
-def test_a_twin_only_assumes_that_a_silent_port_is_down(
-    servers: Callable[[], Stub], ports: dict[str, bool], capsys: Capture
+def test_why_quotes_and_escapes_what_servers_report(
+    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
-    ports |= {"1": True, "2": True}
+    server = _play(servers(), VAULT)
+    ids = ("a", "b", "c; echo \x1b[2J")
+    peers = [
+        {"node_id": id, "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n, id in enumerate(ids, 1)
+    ]
+    server.on("GET", OF_VAULT, {"data": {"config": {"servers": peers}}})
+    ports |= {"1": Reach.OK, "2": Reach.OK, "3": Reach.REFUSED}
+    shown = _why(capsys, server)
+    assert "\x1b" not in shown
+    assert "    vault operator raft remove-peer 'c; echo \\x1b[2J'\n" in shown
+
+
+def test_why_compares_the_leaders_that_servers_report(
+    servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    first, second = _changing(servers(), monkeypatch), _nomad(servers())
+    second.on("GET", CONFIGURATION, "No cluster leader", status=500)
+    for leader in ("10.1.0.2:4647", ""):
+        second.on("GET", "/v1/status/leader", json.dumps(leader))
+        assert f"{second.address} is running but isn't in contact with the leader" in _why(capsys, first, second)
+    second.on("GET", "/v1/status/leader", json.dumps("10.1.0.1:4647"))
+    assert _why(capsys, first, second) == f"Healthy: leader n1, {HEALTHY}"
+
+
+@pytest.mark.parametrize(
+    ("port", "problem"),
+    [(Reach.REFUSED, "is down"), (Reach.SILENT, "is paused or hung"), (Reach.UNREACHABLE, "isn't responding")],
+)
+def test_a_port_overrules_a_report_that_lags(
+    port: Reach, problem: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+) -> None:
+    ports |= {"1": Reach.OK, "2": Reach.OK, "3": port}
+    shown = _why(capsys, _nomad(servers()))
+    assert shown.startswith("Degraded: leader n1, 2/3 servers ")
+    assert f"\nn3 {problem}.\n" in shown
+    assert (f"nomad operator raft remove-peer -peer-id={samples.IDS[2]}\n" in shown) == (port is not Reach.SILENT)
+
+
+def test_a_twin_only_assumes_that_an_unreachable_server_is_down(
+    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+) -> None:
+    ports |= {"1": Reach.OK, "2": Reach.OK}
     assert main(["twin", f"-address={_nomad(servers()).address}"]) == 0
-    assert "n1 leads.\nAssumed: n3 is down (it does not answer this machine);" in capsys.readouterr().err
+    assert re.search("Assum.* n3 is down", capsys.readouterr().err)
 
 
-@pytest.mark.parametrize("others", [{}, {"1": False, "3": False}], ids=["dropped", "rejected"])
-def test_a_firewall_before_the_leader_kills_no_server(
-    others: dict[str, bool], servers: Callable[[], Stub], ports: dict[str, bool], capsys: Capture
+@pytest.mark.parametrize("others", [Reach.UNREACHABLE, Reach.REFUSED])
+def test_a_firewall_in_front_of_the_raft_ports_blames_no_server(
+    others: Reach,
+    servers: Callable[[], Stub],
+    ports: dict[str, Reach],
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: Capture,
 ) -> None:
-    ports |= {"2": True} | others  # the command runs on n2
-    assert _why(_nomad(servers()), capsys) == f"n1 leads, 3 of 3 run. Nothing is wrong; 1 more may fail.\n{LATE}"
+    ports |= {"1": others, "2": Reach.OK, "3": others}  # the command runs on n2
+    assert _why(capsys, _changing(servers(), monkeypatch)) == f"Healthy: leader n1, {HEALTHY}"
 
 
-def test_a_last_contact_that_stays_the_same_is_no_answer(
-    servers: Callable[[], Stub], ports: dict[str, bool], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+def test_a_last_contact_that_stays_the_same_is_no_contact(
+    servers: Callable[[], Stub], ports: dict[str, Reach], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
-    server = _nomad(servers())
-    monkeypatch.setattr(query, "NEXT_REPORT_S", 60)
-    monkeypatch.setattr(query.time, "sleep", lambda _: _nomad(server, ("0s", "7.5ms", "12.5ms")))
-    shown = _why(server, capsys)
-    assert shown.startswith("n1 leads, 2 of 3 answer. n3 does not answer;")
-    assert LATE not in shown
-    ports |= dict.fromkeys("123", True)
-    assert re.search("n3 does not answer the leader;.* reaches n3: look at the network", _why(_nomad(server), capsys))
+    server = _changing(servers(), monkeypatch, stuck=True)
+    degraded = "Degraded: leader n1, 2/3 servers reachable, no fault tolerance\n\n"
+    assert _why(capsys, server).startswith(f"{degraded}n3 isn't responding.")
+    ports |= dict.fromkeys("123", Reach.OK)
+    assert _why(capsys, server).startswith(f"{degraded}n3 is running but isn't in contact with the leader.")
 
 
-def test_a_dead_leader_that_is_still_named_does_not_lead(
-    servers: Callable[[], Stub], ports: dict[str, bool], capsys: Capture
+def test_a_dead_leader_that_is_still_reported_is_not_the_leader(
+    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
     server = _nomad(servers())
     server.on("GET", CONFIGURATION, "rpc error: connection refused", status=500)
-    ports |= {"1": False, "2": True, "3": True}
-    election = "With the default timeouts an election takes 0.8 to 5 s"
-    assert _why(server, capsys).startswith(f"No leader yet, 2 of 3 answer. n1 does not answer this machine. {election}")
-    ports["2"] = False
-    assert _why(server, capsys).startswith("No leader: 1 of 3 answers, 2 needed. Bring back n1 or n2,")
+    server.on("GET", HEALTH, "rpc error: connection refused", status=500)
+    ports |= {"1": Reach.REFUSED, "2": Reach.OK, "3": Reach.OK}
+    assert _why(capsys, server).startswith(f"Unknown, as seen from {server.address}\n\nn1 is down.")
+    ports["2"] = Reach.REFUSED
+    assert _why(capsys, server).startswith("No leader: quorum lost (1/3 servers up, 2 required)")
 
 
-def test_a_new_leader_has_no_report(servers: Callable[[], Stub], ports: dict[str, bool], capsys: Capture) -> None:
+def test_open_ports_do_not_prove_health(servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture) -> None:
     server = _nomad(servers())
-    server.on("GET", HEALTH, {"Healthy": False, "Servers": None}, status=429)
-    ports |= dict.fromkeys("123", True)
-    assert _why(server, capsys) == "n1 leads, 3 of 3 run. Nothing is wrong; 1 more may fail.\n"
+    server.on("GET", HEALTH, {"Healthy": False, "Servers": None}, status=429)  # a new leader has no report
+    ports |= dict.fromkeys("123", Reach.OK)
+    assert _why(capsys, server).startswith(f"Unknown, as seen from {server.address}: leader n1, writes commit\n")
 
 
-def test_nomad_needs_no_management_token(servers: Callable[[], Stub], ports: dict[str, bool], capsys: Capture) -> None:
-    server = _nomad(servers())
+def test_nomad_works_without_a_management_token(
+    servers: Callable[[], Stub], ports: dict[str, Reach], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    server = _changing(servers(), monkeypatch)
+    respond = server.on
     for target in (CONFIGURATION, f"{CONFIGURATION}?stale=true", "/v1/agent/members"):
-        server.on("GET", target, "Permission denied", status=403)
-    ports |= dict.fromkeys("123", True)
-    assert _why(server, capsys) == "n1 leads, 3 of 3 run. Nothing is wrong; 1 more may fail.\n"
-    server.on("GET", CONFIGURATION, "No cluster leader", status=500)
-    server.on("GET", "/v1/status/peers", [f"10.1.0.{n}:4647" for n in (1, 2, 3)])
-    ports |= {"1": False, "2": False}
-    assert _why(server, capsys).startswith("No leader: 1 of 3 answers, 2 needed. Bring back 10.1.0.1:4647 or ")
+        respond("GET", target, "Permission denied", status=403)
+    monkeypatch.setattr(server, "on", lambda method, path, body: path == HEALTH and respond(method, path, body))
+    ports |= dict.fromkeys("123", Reach.OK)
+    assert _why(capsys, server) == f"Healthy: leader n1, {HEALTHY}"
+    respond("GET", "/v1/status/leader", json.dumps(""))
+    respond("GET", "/v1/status/peers", [f"10.1.0.{n}:4647" for n in (1, 2, 3)])
+    ports |= {"1": Reach.REFUSED, "2": Reach.REFUSED}
+    assert "\n10.1.0.1:4647 is down.\n" in _why(capsys, server)

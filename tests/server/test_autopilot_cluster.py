@@ -67,10 +67,10 @@ def test_three_healthy_servers_can_lose_one() -> None:
     found = seen(world)
     assert (found["healthy"], found["failure_tolerance"], len(found["servers"])) == (True, 1, 3)
     assert found["voters"][0] == world.ids[leader]
-    assert told(world) == ["All 3 servers are healthy; the cluster can lose 1."]
+    assert told(world) == ["All 3 servers are healthy. Failure tolerance: 1."]
     assert all(world.status(name)["autopilot"] is None for name in followers(world))  # type: ignore[index]
     assert status_reasons.autopilot(world.status(followers(world)[0]) or {}) == [
-        f"Only the leader knows what the autopilot would do: ask {leader}.global."
+        f"Only the leader knows what autopilot plans to do. Query {leader}.global."
     ]
 
 
@@ -118,7 +118,7 @@ def test_a_non_voter_is_promoted_when_it_was_healthy_for_the_stabilization_time(
     assert voters(world) == {"n1", "n2", "n3"}
     (promise,) = (wish for wish in seen(world)["wishes"])
     assert (promise["does"], promise["held_back"][:24]) == ("promote", "it has been healthy for ")
-    assert told(world)[-1].startswith("The autopilot would give a vote to n4.global, but not now: it has been healthy ")
+    assert told(world)[-1].startswith("Autopilot plans to promote n4.global, but not yet: it has been healthy ")
     world.run(3 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3", "n4"}
     settle(world)
@@ -205,7 +205,7 @@ def test_two_dead_of_three_are_not_removed() -> None:
     assert leading(world).config_index == 1
     held = "2/3 voters are dead, but at most 1 can be removed."
     assert told(world)[-2:] == [
-        f"The autopilot would remove {name}.global, but not now: {held}" for name in sorted((one, other))
+        f"Autopilot plans to remove {name}.global, but not yet: {held}" for name in sorted((one, other))
     ]
     world.restart(one)
     assert world.run_until(lambda: converged(world) or world.leader() != leader, 5)
@@ -293,8 +293,8 @@ def test_membership_does_not_change_without_autopilot() -> None:
     world.run(2 * SOON_S)
     assert members(world) == ["n1", "n2", "n3"]
     assert told(world)[-2:] == [
-        f"The autopilot would remove {gone}.global.",
-        "It does nothing by itself: this server was started without it.",
+        f"Autopilot plans to remove {gone}.global.",
+        "Autopilot is disabled on this server, so it won't make these changes.",
     ]
 
 

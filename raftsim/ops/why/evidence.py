@@ -46,6 +46,8 @@ def _sentences(server: Server, case: Case) -> Iterator[str]:
         yield f"Its Raft port at {server.member.address} {_FAILURES[server.port]}."
     elif server.port is Reach.OK and not server.response:
         yield f"Its Raft port at {server.member.address} responds to this machine."
+    if server.failed_in_gossip:
+        yield "The other servers report that they've lost contact with it."
     report = follower_report(server, claim)
     if report and report.contact_s is None:
         yield "The leader has no response from it."

@@ -18,6 +18,7 @@ class Server:
     foreign: Observation | None = None  # from a server of another cluster that has this server's address
     port: Reach | None = None  # the state of its Raft port
     process: LocalProcess | None = None
+    failed_in_gossip: bool = False  # every server that reports on it has lost contact with it
 
     @property
     def key(self) -> str:
@@ -61,7 +62,13 @@ def build_roster(
             outsiders.setdefault(observation.raft_address or observation.address, observation)
     foreign = {_match(observation, members): observation for observation in others}
     servers = [
-        Server(member=member, listed=True, observation=observed.get(member), foreign=foreign.get(member))
+        Server(
+            member=member,
+            listed=True,
+            observation=observed.get(member),
+            foreign=foreign.get(member),
+            failed_in_gossip=_failed_in_gossip(member, own),
+        )
         for member in members
     ]
     servers += [Server(member=_identity(seen, own), listed=False, observation=seen) for seen in outsiders.values()]
@@ -70,6 +77,11 @@ def build_roster(
         replace(server, port=ports.get(server.member.address), process=_process_of(server, survey.processes))
         for server in servers
     ]
+
+
+def _failed_in_gossip(member: Member, observations: Sequence[Observation]) -> bool:
+    neighbors = [neighbor for observation in observations for neighbor in observation.neighbors]
+    return {neighbor.alive for neighbor in neighbors if neighbor.member.address == member.address} == {False}
 
 
 def _preference(observation: Observation) -> tuple[bool, bool, bool]:

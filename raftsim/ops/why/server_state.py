@@ -163,9 +163,8 @@ def _state_of_silent_member(server: Server, context: Context) -> State:
     if server.port is Reach.OK:
         return State.UNKNOWN
     is_cut_off = context.trusts_timeouts and server.port is Reach.UNREACHABLE
-    is_unlisted = not server.member.name and not server.member.api_address and report is None and claim is not None
     api_failed = api is not None and api.reach is not Reach.TLS
-    return State.UNREACHABLE if is_cut_off or api_failed or (is_unlisted and server.member.id) else State.UNKNOWN
+    return State.UNREACHABLE if is_cut_off or api_failed or server.failed_in_gossip else State.UNKNOWN
 
 
 def _is_recent(contact_s: float | None, at_s: float, context: Context) -> bool | None:

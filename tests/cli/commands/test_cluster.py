@@ -178,7 +178,7 @@ def test_add_promote_demote_and_replace_with_a_fourth_server(home: Path, raft_pr
     waiting = nodes()[3]
     new = waiting["rpc_address"]
     told = why(waiting["http_address"])
-    assert "belongs to no cluster yet" in told
+    assert "doesn't belong to a cluster yet" in told
     assert "n4.global" not in members(address)
     assert "must be added as a non-voter first" in peers(address, "promote-peer", f"-peer-id={waiting['id']}").stderr
 

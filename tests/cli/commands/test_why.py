@@ -1,9 +1,10 @@
-"""`raftsim why` against a scripted server: streams and exit codes. test_explain_status.py checks the sentences."""
+"""Test the output streams and exit codes of `raftsim why`. tests/ops/why checks the diagnoses."""
 
 from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -11,88 +12,167 @@ from urllib.parse import urlsplit
 import pytest
 
 from raftsim.agent.startup_text import STOPPING_PREFIX
+from raftsim.cli.main import main
+from raftsim.cli.printing.why_output import format_diagnosis
+from raftsim.ops.why.diagnosis import diagnose
+from raftsim.products.survey_json import load_survey
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
-from tests.ops.why.test_status_reasons import N2, status
+from tests.ops.why.test_status_reasons import N1, N2, N3, N4, status
+from tests.products.offline import go_offline
 
 PATH = "/v1/raftsim/status"
+Why = Callable[..., tuple[int, str]]
 
 
-def answers(stub: Stub, found: dict[str, Any]) -> None:
-    """Let the server give this status. All members have its address, since the command may ask them, too."""
-    for server in found["configuration"]["servers"]:
+def serve(stub: Stub, document: dict[str, Any]) -> None:
+    """Respond with this status. All members get the stub's address, because the command may contact them."""
+    for server in document["configuration"]["servers"]:
         server["address"] = urlsplit(stub.address).netloc
-    stub.on("GET", PATH, found)
+    stub.on("GET", PATH, document)
 
 
-def test_nothing_is_wrong(stub: Stub) -> None:
-    answers(stub, status())
-    told = "n1 leads, 3 of 3 voters run. Nothing is wrong; 1 more may fail.\n"
-    assert run("why", NOMAD_ADDR=stub.address) == (0, told, "")
+def leading(n2_contact_s: float = 0.0, **reasons: Any) -> dict[str, Any]:
+    """Return the status of a leader that's in contact with all followers, except possibly n2."""
+    contacts = {N2: n2_contact_s, N3: 0.0, N4: 0.0}
+    document = status(**reasons)
+    document["configuration"]["servers"][1]["alive"] = n2_contact_s < 1
+    followers = [{"id": id, "match_index": 7, "last_contact_s": contact_s} for id, contact_s in contacts.items()]
+    return document | {"followers": followers}
 
 
-def test_a_voter_that_was_not_heard_since_the_call_is_waited_for(stub: Stub) -> None:
-    for heard_s, once in ((0.0, True), (0.3, False)):
-        answers(stub, status() | {"followers": [{"id": N2, "match_index": 7, "last_contact_s": heard_s}]})
+@pytest.fixture
+def why(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Why:
+    """Run the command against the stub without waiting, and return its exit code and output."""
+    go_offline(monkeypatch)
+
+    def run_why(*flags: str) -> tuple[int, str]:
+        return main(["why", f"-address={stub.address}", *flags]), capsys.readouterr().out
+
+    return run_why
+
+
+def test_a_healthy_cluster(stub: Stub) -> None:
+    serve(stub, leading())
+    expected = "Healthy: leader n1, 3/3 voters up, tolerates 1 failure\n"
+    assert run("why", "-check", NOMAD_ADDR=stub.address) == (0, expected, "")
+
+
+def test_it_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
+    for contact_s, needs_another_round in ((0.0, False), (0.9, True)):
+        serve(stub, leading(contact_s))
         stub.requests.clear()
-        assert run("why", NOMAD_ADDR=stub.address).code == 0
-        assert (len(stub.requests) == 1) == once
+        assert why("-check")[0] == 0
+        assert (sum(request.target == PATH for request in stub.requests) > 1) == needs_another_round
 
 
-def test_the_verdict_comes_before_the_reasons(stub: Stub) -> None:
-    found = status(cannot_lead={N2: "it was last heard 9.0 s ago"})
-    found["configuration"]["servers"][1]["alive"] = False
-    answers(stub, found)
-    code, out, err = run("why", NOMAD_ADDR=stub.address)
-    first, *rest = out.splitlines()
-    assert (code, err) == (0, "")
-    state = "n1 leads, 2 of 3 voters answer. Without n2, the next failure stops the cluster."
-    assert first.startswith(f"{state} Start n2; ")
-    assert rest == ["n2.global could not be elected: it was last heard 9.0 s ago."]
-    told = json.loads(run("why", "-json", NOMAD_ADDR=stub.address).out)
-    assert told == {"Server": "n1.global", "Subject": "", "Verdict": first, "Reasons": rest}
+def test_the_verdict_comes_first(stub: Stub, why: Why) -> None:
+    serve(stub, leading(9.0, cannot_lead={N2: "it was last heard from 9.0 s ago"}))
+    verdict = "Degraded: leader n1, 2/3 voters reachable, no fault tolerance"
+    reason = "n2.global can't be elected: it was last heard from 9.0 s ago."
+    code, out = why()
+    assert code == 0
+    assert out.startswith(f"{verdict}\n\nn2 isn't responding.\n")
+    assert out.endswith(f"As reported by n1.global:\n    {reason}\n")
+
+    code, out = why("-json", "-check")
+    document = json.loads(out)
+    (finding,) = document.pop("Findings")
+    assert [server["State"] for server in document.pop("Servers")] == ["leader", "unreachable", "follower", "follower"]
+    assert (code, finding["Class"], finding["Servers"], finding["Confidence"]) == (1, "unreachable", [N2], "symptom")
+    assert [(step["Destructive"], bool(step["Condition"])) for step in finding["Steps"]] == [
+        (False, False),
+        (True, True),
+    ]
+    assert document == {
+        "Server": "n1.global",
+        "Subject": "",
+        "Verdict": f"{verdict}. n2 isn't responding.",
+        "Reasons": [reason],
+        "Health": "degraded",
+        "Writable": "yes",
+        "Leader": N1,
+        "Tolerance": 0,
+        "SeenFrom": [stub.address],
+    }
 
 
-@pytest.mark.slow
-def test_a_follower_does_not_say_that_all_is_well_when_its_leader_gives_no_answer(stub: Stub) -> None:
-    answers(stub, status("follower", N2))
-    told = "n2 leads, 3 of 3 voters run. n2 gave no answer, so only the view of n1 is known. Look again: raftsim why\n"
-    assert run("why", NOMAD_ADDR=stub.address).out.startswith(told)
+def test_a_follower_alone_cannot_prove_health(stub: Stub, why: Why) -> None:
+    serve(stub, status("follower", N2))
+    code, out = why("-check")
+    assert (code, out.splitlines()[0]) == (3, f"Unknown, as seen from {stub.address}")
+
+
+def test_check_exits_with_2_in_an_outage(stub: Stub, why: Why) -> None:
+    serve(stub, leading(uncommitted={"first": 8, "last": 8, "missing": [N2, N3]}) | {"last_log_index": 8})
+    assert why("-check")[0] == 2
+
+
+def test_check_never_exits_with_1_for_an_error(stub: Stub, why: Why) -> None:
+    stub.on("GET", PATH, "broken", status=500)
+    assert (why()[0], why("-check")[0], why("-check", "leader")[0]) == (1, 3, 3)
+    code, out = why("-json")
+    assert (code, json.loads(out)["Health"]) == (1, "unknown")
+
+
+def test_a_status_from_another_region_is_rejected(stub: Stub, why: Why) -> None:
+    serve(stub, leading())
+    assert why("-region=global")[0] == 0
+    assert why("-region=west") == (1, "")
+
+
+def test_the_observations_can_be_recorded(
+    stub: Stub, why: Why, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    serve(stub, leading())
+    monkeypatch.setenv("RAFTSIM_WHY_RECORD", str(tmp_path / "survey.json"))
+    _, out = why("-token=secret")
+    recorded = (tmp_path / "survey.json").read_text()
+    assert "secret" not in recorded
+    assert format_diagnosis(diagnose(load_survey(recorded))) + "\n" == out
 
 
 def test_the_status_of_the_leader_is_fetched(stub: Stub) -> None:
-    answers(stub, status("follower", N2))
+    serve(stub, status("follower", N2))
     stub.on("GET", f"{PATH}?leader=true", status())
-    told = "Nothing waits: every entry up to 7 is committed.\n"
+    told = "All entries up to 7 are committed.\n"
     assert run("why", "commit", NOMAD_ADDR=stub.address) == (0, told, "")
-    assert [entry.target for entry in stub.requests] == [PATH, f"{PATH}?leader=true"]
+    assert [entry.target for entry in stub.requests[1:]] == [PATH, f"{PATH}?leader=true"]
 
 
 @pytest.mark.parametrize(
     ("subject", "told"),
     [
-        ("leader", "n1.global leads in term 3."),
-        ("commit", "Nothing waits: every entry up to 7 is committed."),
-        ("change", "No membership change has to wait."),
-        ("n2", "n2.global could be elected."),
-        ("autopilot", "All 2 servers are healthy; the cluster can lose 0."),
+        ("leader", "n1.global is the leader in term 3."),
+        ("commit", "All entries up to 7 are committed."),
+        ("change", "Nothing is blocking membership changes."),
+        ("n2", "n2.global can be elected."),
+        ("autopilot", "All 2 servers are healthy. Failure tolerance: 0."),
     ],
 )
 def test_subjects(stub: Stub, subject: str, told: str) -> None:
-    answers(stub, status())
+    serve(stub, status())
     assert run("why", subject, NOMAD_ADDR=stub.address) == (0, f"{told}\n", "")
 
 
 def test_json(stub: Stub) -> None:
-    answers(stub, status())
+    serve(stub, status())
     code, out, err = run("why", "-json", "leader", NOMAD_ADDR=stub.address)
     assert (code, err) == (0, "")
-    assert json.loads(out) == {"Server": "n1.global", "Subject": "leader", "Reasons": ["n1.global leads in term 3."]}
+    assert json.loads(out) == {
+        "Server": "n1.global",
+        "Subject": "leader",
+        "Reasons": ["n1.global is the leader in term 3."],
+    }
 
 
 def test_an_unknown_member(stub: Stub) -> None:
-    answers(stub, status())
-    assert run("why", "n9", NOMAD_ADDR=stub.address) == (1, "", 'No member, or more than one, is called "n9"\n')
+    serve(stub, status())
+    assert run("why", "n9", NOMAD_ADDR=stub.address) == (
+        1,
+        "",
+        "\"n9\" doesn't match exactly one server's name, ID, or address\n",
+    )
 
 
 @pytest.mark.parametrize("answer", [{}, {"id": "x"}, {"id": "x", "configuration": 3}])
@@ -100,7 +180,7 @@ def test_an_answer_that_is_no_status(stub: Stub, answer: object) -> None:
     stub.on("GET", PATH, answer)
     code, out, err = run("why", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
-    assert err.startswith("Error reading the status: the answer is not the status of a raftsim server: ")
+    assert err.startswith(f"Error reading the status: {stub.address} sent a malformed response: ")
 
 
 @pytest.mark.slow
@@ -113,11 +193,10 @@ def test_a_local_cluster_of_which_no_member_answers(tmp_path: Path) -> None:
         address = started.out.rpartition("NOMAD_ADDR=")[2].strip()
         assert run("cluster", "node", "add", **home).code == 0  # it waits for a member, and is none
         assert run("cluster", "node", "kill", "n1", **home).code == 0
-        told = "No member of the cluster answers: n1 is dead. To bring it back: raftsim cluster start -name=c\n"
-        assert run("why", NOMAD_ADDR=address, **home) == (1, "", told)
+        assert "n1 is down.\n" in run("why", NOMAD_ADDR=address, **home).out
         with (tmp_path / "clusters" / "c" / "n1" / "agent.log").open("a") as log:
             log.write(f"{STOPPING_PREFIX}No space left on device\n")
-        assert "n1 is dead. n1 stopped: No space left on device. To bring" in run("why", NOMAD_ADDR=address, **home).err
+        assert "n1 stopped: No space left on device." in run("why", NOMAD_ADDR=address, **home).out
     finally:
         run("cluster", "destroy", "-name=c", **home)
 
@@ -134,6 +213,6 @@ def test_the_others_of_a_local_cluster_answer_for_a_server_that_is_down_or_cut_o
         assert "raftsim cluster heal" in run("why", **home).out
         assert run("cluster", "heal", **home).code == 0
         assert run("cluster", "node", "kill", asked, **home).code == 0
-        assert re.search(r"n[23].* leads in term ", run("why", "leader", **home).out)
+        assert re.search(r"n[23].* is the leader in term ", run("why", "leader", **home).out)
     finally:
         run("cluster", "destroy", "-name=c", **home)

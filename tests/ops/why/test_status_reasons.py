@@ -68,9 +68,9 @@ def test_all_that_is_wrong_is_told_at_once() -> None:
         )
     )
     assert found == [
-        "Entries 8 to 9 are not committed yet: no durable copy of entry 8 is known on n2.global, n3.global.",
-        "A membership change has to wait: the configuration at index 8 is not committed yet.",
-        "n2.global could not be elected: it was last heard 9.0 s ago.",
+        "Entries 8 to 9 aren't committed yet. Entry 8 hasn't been acknowledged by n2.global, n3.global.",
+        "Membership changes are blocked: the configuration at index 8 is not committed yet.",
+        "n2.global can't be elected: it was last heard 9.0 s ago.",
     ]
 
 
@@ -84,11 +84,11 @@ def test_an_election_that_failed() -> None:
     }
     lost = status("follower", None, last_election=election)
     told = [
-        "n1.global knows of no leader in term 3.",
-        "The last pre-vote it stood for was for term 4.",
-        "It has the votes of n1.global.",
-        "n2.global refused: it has a newer log.",
-        "No answer came from n3.global.",
+        "n1.global has no leader in term 3.",
+        "Its last pre-vote was for term 4.",
+        "Granted by n1.global.",
+        "Rejected by n2.global, which has a newer log.",
+        "No response from n3.global.",
     ]
     assert status_reasons.leader(lost) == status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == told
 
@@ -97,11 +97,14 @@ def test_an_election_that_no_candidate_can_win() -> None:
     refused = dict.fromkeys([N2, N3], LOST_DISK)
     election = {"term": 4, "pre_vote": True, "granted": [N1], "refused": refused, "silent": []}
     told = status_reasons.leader(status("follower", None, last_election=election))
-    assert told[-1] == "Too few voters have their data to elect a leader, so an operator must decide (peers.json)."
+    assert (
+        told[-1]
+        == "Too few voters have their data, so no leader can be elected until you recover the cluster with peers.json."
+    )
 
 
 def test_a_server_that_never_stood() -> None:
-    assert status_reasons.leader(status("follower", None))[1:] == ["It has not stood for election since it started."]
+    assert status_reasons.leader(status("follower", None))[1:] == ["It hasn't campaigned since it started."]
 
 
 def test_a_server_that_lost_its_data() -> None:
@@ -114,16 +117,16 @@ def test_a_server_that_lost_its_data() -> None:
     ]
     assert status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == told
     leaderless = status("follower", None, memory={"not_met": [], "lost_since_met_by": [N2]})
-    assert status_reasons.leader(leaderless) == ["n1.global knows of no leader in term 3.", *told]
+    assert status_reasons.leader(leaderless) == ["n1.global has no leader in term 3.", *told]
 
 
 def test_the_leader_names_servers_that_lost_their_disks() -> None:
     back = "it came back without its data, and has no vote until it has caught up"
     of_leader = status(cannot_lead={N2: back})
-    assert status_reasons.troubles(of_leader) == [f"n2.global could not be elected: {back}."]
+    assert status_reasons.troubles(of_leader) == [f"n2.global can't be elected: {back}."]
     servers = of_leader["configuration"]["servers"]
     servers[1] |= {"voter": False, "returning": True}
-    assert status_reasons.troubles(of_leader) == [f"n2.global could not be elected: {back}."]
+    assert status_reasons.troubles(of_leader) == [f"n2.global can't be elected: {back}."]
 
 
 def test_a_first_server_that_waits_for_the_others() -> None:
@@ -136,7 +139,7 @@ def test_a_server_that_waits_to_be_added() -> None:
     alone = status("follower", None)
     alone["configuration"]["servers"] = []
     assert status_reasons.troubles(alone) == [
-        "n1.global belongs to no cluster yet: it waits until it is joined ('raftsim server join')."
+        "n1.global doesn't belong to a cluster yet: it's waiting for 'raftsim server join'."
     ]
 
 
@@ -147,46 +150,44 @@ def test_a_member_that_was_never_met_is_named_by_its_address() -> None:
 
 
 def test_the_leader_is_named() -> None:
-    assert status_reasons.leader(status()) == ["n1.global leads in term 3."]
+    assert status_reasons.leader(status()) == ["n1.global is the leader in term 3."]
     assert status_reasons.leader(status("follower", N2)) == [
-        "n2.global leads in term 3, and n1.global heard from it 0.0 s ago."
+        "n2.global is the leader in term 3. n1.global last heard from it 0.0 s ago."
     ]
 
 
 def test_nothing_waits() -> None:
-    assert status_reasons.commit(status()) == ["Nothing waits: every entry up to 7 is committed."]
-    assert status_reasons.change(status()) == ["No membership change has to wait."]
+    assert status_reasons.commit(status()) == ["All entries up to 7 are committed."]
+    assert status_reasons.change(status()) == ["Nothing is blocking membership changes."]
 
 
 def test_one_entry_waits_for_the_disk_of_others() -> None:
     one = status(uncommitted={"first": 8, "last": 8, "missing": [N2]})
-    assert status_reasons.commit(one) == [
-        "Entry 8 is not committed yet: no durable copy of entry 8 is known on n2.global."
-    ]
+    assert status_reasons.commit(one) == ["Entry 8 isn't committed yet. Entry 8 hasn't been acknowledged by n2.global."]
 
 
 def test_a_follower_does_not_guess_the_knowledge_of_the_leader() -> None:
     follower, lost = status("follower", N2), status("follower", None)
     assert status_reasons.commit(follower) == [
-        "Only the leader knows which acknowledgements are missing: ask n2.global."
+        "Only the leader knows which acknowledgments are missing. Query n2.global."
     ]
     assert status_reasons.change(lost) == [
-        "Only a leader knows why a membership change waits, and n1.global knows of none."
+        "Only a leader knows what's blocking membership changes, and n1.global has no leader."
     ]
     assert status_reasons.node(follower, "n3") == [
-        "Only the leader knows whether n3.global could be elected: ask n2.global."
+        "Only the leader knows whether n3.global can be elected. Query n2.global."
     ]
 
 
 def test_a_member_by_name_id_or_address() -> None:
     for name in ("n2", "n2.global", N2):
-        assert status_reasons.node(status(), name) == ["n2.global could be elected."]
-    assert status_reasons.node(status(), N4) == [f"{N4} could not be elected: it has no vote."]
-    assert status_reasons.node(status(), "n1") == ["n1.global leads in term 3."]
+        assert status_reasons.node(status(), name) == ["n2.global can be elected."]
+    assert status_reasons.node(status(), N4) == [f"{N4} can't be elected: it has no vote."]
+    assert status_reasons.node(status(), "n1") == ["n1.global is the leader in term 3."]
     assert status_reasons.node(status(), "n9") is None
     dotted = status()
     dotted["configuration"]["servers"][1]["name"] = "db.1.example.global"
-    assert status_reasons.node(dotted, "db.1.example") == ["db.1.example.global could be elected."]
+    assert status_reasons.node(dotted, "db.1.example") == ["db.1.example.global can be elected."]
 
 
 def test_an_isolated_leader_explains_its_state_before_and_after_it_resigns() -> None:
@@ -203,8 +204,8 @@ def test_an_isolated_leader_explains_its_state_before_and_after_it_resigns() -> 
     assert all(f"{other}.global" in entry for other in others)
     assert world.run_until(lambda: bool((of(world, name)["why"]["last_election"] or {}).get("pre_vote")), 10)
     found = status_reasons.troubles(of(world, name))
-    assert found[0].startswith(f"{name}.global knows of no leader in term ")
-    assert found[-1] == f"No answer came from {others[0]}.global, {others[1]}.global."
+    assert found[0].startswith(f"{name}.global has no leader in term ")
+    assert found[-1] == f"No response from {others[0]}.global, {others[1]}.global."
 
 
 def of(world: World, name: str) -> dict[str, Any]:
@@ -220,17 +221,17 @@ def test_intended_changes_of_the_autopilot_and_why_they_wait() -> None:
         wishes=((N2, "promote", ""), (N3, "remove", "MinQuorum is 3, but only 2 would remain")),
     )
     told = [
-        "n3.global is not healthy: it was last heard 61.0 s ago.",
-        "The autopilot would give a vote to n2.global.",
-        "The autopilot would remove n3.global, but not now: MinQuorum is 3, but only 2 would remain.",
+        "n3.global is unhealthy: it was last heard 61.0 s ago.",
+        "Autopilot plans to promote n2.global.",
+        "Autopilot plans to remove n3.global, but not yet: MinQuorum is 3, but only 2 would remain.",
     ]
     assert status_reasons.autopilot({**status(), "autopilot": sick}) == told
-    idle = "It does nothing by itself: this server was started without it."
+    idle = "Autopilot is disabled on this server, so it won't make these changes."
     assert status_reasons.autopilot({**status(), "autopilot": {**sick, "acts": False}}) == [*told, idle]
 
 
 def test_an_autopilot_that_has_not_looked_and_one_that_only_the_leader_knows() -> None:
-    new = "n1.global has just begun to lead: its autopilot has not looked yet."
+    new = "n1.global was just elected, so autopilot hasn't checked the servers yet."
     assert status_reasons.autopilot({**status(), "autopilot": autopilot()}) == [new]
-    told = "Only the leader knows what the autopilot would do: ask n2.global."
+    told = "Only the leader knows what autopilot plans to do. Query n2.global."
     assert status_reasons.autopilot(status("follower", N2)) == [told]
