@@ -20,6 +20,7 @@ from raftsim.ops.why import watch
 from raftsim.products.observation import Reach
 from raftsim.products.registry import PRODUCTS
 from tests.cli.stub import Stub
+from tests.ops.why.test_status_reasons import status as raftsim_status
 from tests.products import samples
 from tests.products.offline import go_offline
 from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
@@ -29,6 +30,7 @@ OF_VAULT = "/v1/sys/storage/raft/configuration"
 CONFIGURATION, HEALTH = "/v1/operator/raft/configuration", "/v1/operator/autopilot/health"
 HEALTHY = "3/3 servers up, tolerates 1 failure\n"
 MEMBERS = "/v3/cluster/member/list"
+MEASURED = {"measured": json.loads(samples.RAFTSIM_STATUS)["measured"]}
 TOKENS = {
     "NOMAD_TOKEN": "for-nomad",
     "CONSUL_HTTP_TOKEN": "for-consul",
@@ -149,7 +151,7 @@ def test_a_raftsim_server_at_the_default_address_comes_first(
 ) -> None:
     default, vault = _play(servers(), NOMAD), servers()
     default.raftsim = True
-    default.on("GET", "/v1/raftsim/status", samples.RAFTSIM_STATUS)
+    default.on("GET", "/v1/raftsim/status", raftsim_status() | MEASURED)
     _set_default(monkeypatch, default.address)
     monkeypatch.setenv("VAULT_ADDR", vault.address)
     assert main(["twin"]) == 0
@@ -215,12 +217,7 @@ def test_etcd_gets_the_password_only_if_it_asks_for_it(servers: Callable[[], Stu
 def test_a_raftsim_cluster_without_a_leader_is_no_nomad(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = _play(servers(), NOMAD)
     server.raftsim = True
-    status = json.loads(samples.RAFTSIM_STATUS) | {"leader": None}
-    addresses = [one["address"] for one in status["configuration"]["servers"]]
-    configuration = [{"ID": one, "Address": one, "Leader": False, "Voter": True} for one in addresses]
-    server.on("GET", "/v1/operator/raft/configuration", "No cluster leader", status=500)
-    server.on("GET", "/v1/operator/raft/configuration?stale=true", {"Servers": configuration})
-    server.on("GET", "/v1/raftsim/status", status)
+    server.on("GET", "/v1/raftsim/status", raftsim_status("follower", None) | MEASURED)
     server.on("GET", "/v1/raftsim/status?leader=true", "No cluster leader", status=500)
     assert main(["twin", f"-address={server.address}"]) == 0
     assert "a raftsim cluster" in capsys.readouterr().out

@@ -34,7 +34,7 @@ def describe_cluster(diagnosis: Diagnosis) -> Observed:
         raise unreachable_error(diagnosis.observations)
     is_denied = any(finding.cause is Cause.PERMISSION for finding in diagnosis.findings)
     if not cluster.members or (is_denied and cluster.has_quorum is not False):
-        raise ApiError(" ".join(["Can't list the members.", *_explanation(diagnosis)]))
+        raise ApiError(" ".join(["can't list the members.", *_explanation(diagnosis)]))
     return Observed(
         case.product.title,
         tuple(_describe_server(server, case) for server in cluster.members),
@@ -55,6 +55,9 @@ def _describe_server(server: Server, case: Case) -> observed_cluster.Server:
     member, own, state = server.member, server.response, case.cluster.state(server)
     report = follower_report(server, case.cluster.claim)
     contact_s = report.contact_s if report else None
+    is_reported_down = server.failed_in_gossip or (
+        report is not None and (contact_s is None or report.connected is False)
+    )
     return observed_cluster.Server(
         member.id or member.address,
         has_real_id=bool(member.id),
@@ -64,7 +67,7 @@ def _describe_server(server: Server, case: Case) -> observed_cluster.Server:
         voter=member.voter,
         leader=None if case.cluster.has_quorum is None else state is State.LEADER,
         up=None if state is State.UNKNOWN else state in _UP,
-        assumption=NO_ANSWER if state is State.UNREACHABLE and report is None else "",
+        assumption=NO_ANSWER if state is State.UNREACHABLE and not is_reported_down else "",
         sealed=True if state is State.SEALED else None,
         zone=member.zone,
         version=(own.version if own else "") or member.version,

@@ -107,7 +107,7 @@ def _missing_permission(case: Case) -> Iterator[Finding]:
     if denied and not (cluster.voters and any(seen.leader is not None for seen in cluster.observations)):
         yield Finding(
             cause=Cause.PERMISSION,
-            summary="The state of the members can't be read with these credentials.",
+            summary="The cluster rejected these credentials.",
             evidence=tuple(f"{observation.address} responded with {observation.denied}." for observation in denied),
             confidence=Confidence.PROVEN,
             steps=(Step(f"{case.repairs.permissions}, or pass -token"),),

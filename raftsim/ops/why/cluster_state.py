@@ -121,8 +121,7 @@ def _voters(servers: Sequence[Server]) -> list[Server]:
 
 
 def _context(servers: Sequence[Server], claim: Claim | None, silence_s: float) -> Context:
-    leader_keys = claim.keys if claim else frozenset()
-    leader_port = next((server.port for server in servers if server.member.address in leader_keys), None)
+    leader_port = next((server.port for server in servers if claim and claim.is_by(server.member)), None)
     trusts_ports = leader_port is not Reach.REFUSED and any(server.port is Reach.OK for server in servers)
     return Context(
         claim=claim,

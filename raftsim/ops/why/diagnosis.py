@@ -23,6 +23,7 @@ from raftsim.products.observer import observer_of
 from raftsim.products.registry import PRODUCTS
 
 ACCESS_PROBLEMS: Final = (Cause.PERMISSION, Cause.TLS)  # these are about this machine, not about the cluster
+_UNIDENTIFIED: Final = (State.DOWN, State.PAUSED, State.UNREACHABLE, State.SEALED, State.UNINITIALIZED)
 
 
 class Health(StrEnum):
@@ -117,11 +118,12 @@ def _writable(case: Case, other_cases: Sequence[Case]) -> bool | None:
     cluster = case.cluster
     if cluster.writable and commit_is_stuck(case):
         return False
-    # If most given addresses aren't in this cluster, it may not be the one that the user means.
-    given = [seen for other in other_cases for seen in other.cluster.observations if seen.source is Source.GIVEN]
-    strangers = len(given) + sum(not server.listed and not server.response for server in cluster.servers)
-    size = len(cluster.members) or sum(server.response is not None for server in cluster.servers)
-    return None if cluster.writable and strangers > size else cluster.writable
+    # Unless most of the servers are in this cluster, it may not be the one that the user means.
+    outsiders = [server for server in cluster.servers if not server.listed]
+    unidentified = len(cluster.in_state(_UNIDENTIFIED, outsiders))
+    foreign = sum(seen.source is Source.GIVEN for other in other_cases for seen in other.cluster.observations)
+    size = len(cluster.members) or len(outsiders) - unidentified
+    return None if cluster.writable and unidentified + foreign >= size else cluster.writable
 
 
 def _several_clusters(main: Case, other_cases: Sequence[Case]) -> Iterator[Finding]:

@@ -19,6 +19,13 @@ class Claim:
     keys: frozenset[str]  # the leader's ID and Raft address, as far as they're known
     history: tuple[tuple[Observation, ...], ...]  # the evidence in each round since it has led, oldest first
 
+    def is_by(self, member: Member) -> bool:
+        """Return whether this member is the claimant. Addresses only count if an ID is missing."""
+        ids = {seen.report.leader if seen.report else seen.id for seen in self.current if seen.report or seen.is_leader}
+        if member.id and ids - {""}:
+            return member.id in ids
+        return bool(self.keys & {member.id, member.address})
+
     @property
     def current(self) -> tuple[Observation, ...]:
         return self.history[-1]

@@ -77,7 +77,7 @@ def _state_of_responding(server: Server, own: Observation, context: Context) -> 
         return State.UNINITIALIZED
     if own.sealed:
         return State.SEALED
-    if claim and claim.keys & {member.id, member.address}:
+    if claim and claim.is_by(member):
         return State.LEADER
     if not server.listed and context.knows_members and (own.id or own.raft_address):
         return _state_of_outsider(own, claim)
@@ -133,7 +133,7 @@ def _replication_state(server: Server, own: Observation, claim: Claim, context: 
 def _state_of_silent_member(server: Server, context: Context) -> State:
     """Return the state of a member whose API didn't respond, or whose API address is unknown."""
     claim, process = context.claim, server.process
-    if claim and claim.keys & {server.member.id, server.member.address}:
+    if claim and claim.is_by(server.member):
         return State.LEADER
     if process and not process.running:
         return State.DOWN

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from raftsim.api_client.client import Response
-from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, METRICS, RANGE, STATUS, VERSION
+from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, METRICS, PEER_MEMBERS, RANGE, STATUS, VERSION
 from raftsim.products.observation import Alarm, Member, Neighbor, Observation
 from raftsim.products.observer import (
     MAX_MEMBERS,
@@ -25,6 +25,8 @@ from raftsim.products.observer import (
 
 _ALARM: Final = re.compile(r"memberID:(\d+) +alarm:(\w+)")
 _ACTIVE_PEER: Final = re.compile(r'^etcd_network_active_peers\{.*Remote="(\w+)"\} (\d)', re.MULTILINE)
+_CLIENT_PORT: Final = "2379"
+_PEER_PORT: Final = "2380"
 _REJECTIONS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
 _HEALTH_READ: Final = {"key": "aGVhbHRo", "count_only": True}  # the key "health", which etcdctl also reads
 # etcd checks permissions only after a quorum has confirmed the read.
@@ -51,15 +53,17 @@ class EtcdObserver(Observer):
             raise NotThisProduct(f"didn't report an etcd version: {describe_response(response)}")
         status_response = _ask_as_user(visit, STATUS)
         status = document_of(status_response)
-        is_learner = bool(status.get("isLearner"))  # a learner serves neither the member list nor linearizable reads
-        members_response = None if is_learner else _ask_as_user(visit, MEMBER_LIST)
+        is_learner = bool(status.get("isLearner"))  # a learner doesn't serve linearizable reads
+        members_response = _ask_as_user(visit, MEMBER_LIST)
         listing = document_of(members_response)
         header = status.get("header") or listing.get("header") or {}
         members = tuple(_member(member) for member in listing.get("members", [])[:MAX_MEMBERS])
         own_id = _id(header.get("member_id"))
+        if is_learner and not members and visit.given:
+            members = _members_from_peer_port(visit, own_id)
         observation = Observation(
             address=visit.client.address,
-            denied=_denial(members_response) or _denial(status_response),
+            denied="" if is_learner else _denial(members_response) or _denial(status_response),
             id=own_id,
             name=next((member.name for member in members if member.id == own_id), ""),
             cluster_id=_id(header.get("cluster_id")),
@@ -116,6 +120,20 @@ def _confirm_read(visit: Visit) -> bool | None:
     if response.status == HTTPStatus.OK or any(reason in response.text for reason in _CONFIRMED_BUT_DENIED):
         return True
     return None
+
+
+def _members_from_peer_port(visit: Visit, own_id: str) -> tuple[Member, ...]:
+    """Read the members from a learner that uses the default ports. Its client port doesn't list them."""
+    origin, _, port = visit.client.address.rstrip("/").rpartition(":")
+    if port != _CLIENT_PORT:
+        return ()
+    peer_client = visit.client.at(f"{origin}:{_PEER_PORT}").without_nomad({})
+    response = Visit(peer_client, "", given=False).ask(PEER_MEMBERS)
+    listing = response.document() if response else None
+    if not isinstance(listing, list):
+        return ()
+    members = tuple(_member(member | {"ID": member["id"]}) for member in listing[:MAX_MEMBERS])
+    return members if any(member.id == own_id for member in members) else ()
 
 
 def _read_neighbors(visit: Visit, members: tuple[Member, ...]) -> tuple[Neighbor, ...]:

@@ -34,6 +34,7 @@ from raftsim.products.observer import (
 REPORT_INTERVAL_S: Final = 2.0  # how often autopilot updates its report
 _PEER: Final = re.compile(r"\{Suffrage:(\w+) ID:(\S+) Address:([^\s}]+)\}")
 _ALIVE: Final = ("alive", 1)  # Consul reports Serf's statuses as numbers
+_GONE: Final = ("failed", "left")
 _FAILED: Final = ("failed", 4)
 
 
@@ -136,7 +137,11 @@ def _read_report(observation: Observation, visit: Visit) -> LeaderReport | None:
         members = observation.members
     members = with_autopilot_details(members, {server["ID"]: server for server in _servers_in(health)})
     followers = tuple(
-        FollowerReport(id=text_of(server["ID"]), contact_s=_last_contact_s(server))
+        FollowerReport(
+            id=text_of(server["ID"]),
+            contact_s=_last_contact_s(server),
+            connected=False if server.get("SerfStatus") in _GONE else None,
+        )
         for server in _servers_in(health)
         if server["ID"] != leaders[0]
     )

@@ -48,6 +48,7 @@ def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_p
 
 
 def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) -> None:
+    stub.on("GET", "/v1/catalog/datacenters", ["rome"])
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
     stub.on("GET", f"{CONFIGURATION}?stale=true", samples.CONSUL_CONFIGURATION)
     assert main(["twin", f"-address={stub.address}"]) == 0
@@ -55,13 +56,15 @@ def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) 
 
 
 def test_vault_server(stub: Stub, capsys: Capture) -> None:
-    stub.on("GET", "/v1/raftsim/status", {"errors": []}, status=404)
+    stub.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": False})
     stub.on("GET", "/v1/sys/storage/raft/configuration", samples.VAULT_PEERS)
     stub.on("GET", "/v1/sys/storage/raft/autopilot/state", samples.VAULT_STATE)
     assert main(["twin", f"-address={stub.address}", f"-token={SECRET}"]) == 0
     assert "version 1.18.1" in capsys.readouterr().out
-    seal, product, *others = stub.requests
-    assert SECRET not in (*seal.headers.values(), *product.headers.values())
+    probes = [request for request in stub.requests if request.target == "/v1/sys/seal-status"]
+    others = [request for request in stub.requests if request not in probes]
+    assert stub.requests[0] in probes
+    assert not any(SECRET in probe.headers.values() for probe in probes)
     assert {(request.method, request.headers["X-Vault-Token"]) for request in others} == {("GET", SECRET)}
     assert not any("X-Nomad-Token" in request.headers for request in stub.requests)
 
@@ -71,12 +74,13 @@ def test_server_errors(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", "/v1/operator/autopilot/health", "Permission denied", status=403)
     assert main(["twin", f"-address={stub.address}", f"-token={SECRET}"]) == 1
     assert capsys.readouterr().err == (
-        "Error reading the cluster: Unexpected response code: 403 (Permission denied)."
-        " Nomad needs a token with operator:read: set NOMAD_TOKEN, or -token\n"
+        "Error reading the cluster: can't list the members. The cluster rejected these credentials."
+        f" {stub.address} responded with 403 (Permission denied)."
+        " Nomad needs a token with operator:read: set NOMAD_TOKEN, or pass -token.\n"
     )
     stub.on("GET", CONFIGURATION, ["a"])
     assert main(["twin", f"-address={stub.address}"]) == 1
-    assert f"The response from {stub.address} is no output that raftsim knows" in capsys.readouterr().err
+    assert f"{stub.address} didn't report its leader: 404" in capsys.readouterr().err
 
 
 def test_saved_files_are_read_without_any_request(stub: Stub, tmp_path: Path, capsys: Capture) -> None:

@@ -50,8 +50,8 @@ def server(id: str, trouble: str = "") -> dict[str, Any]:
 
 def autopilot(*servers: dict[str, Any], wishes: tuple[tuple[str, str, str], ...] = (), acts: bool = True) -> Any:
     """The autopilot's part of the status. `wishes`: (server, change, reason to wait)."""
-    told = [{"id": id, "does": does, "held_back": held_back} for id, does, held_back in wishes]
-    return {"acts": acts, "failure_tolerance": 0, "servers": list(servers), "wishes": told}
+    expected = [{"id": id, "does": does, "held_back": held_back} for id, does, held_back in wishes]
+    return {"acts": acts, "failure_tolerance": 0, "servers": list(servers), "wishes": expected}
 
 
 def test_nothing_is_wrong_although_a_non_voter_cannot_lead() -> None:
@@ -83,22 +83,22 @@ def test_an_election_that_failed() -> None:
         "silent": [N3],
     }
     lost = status("follower", None, last_election=election)
-    told = [
+    expected = [
         "n1.global has no leader in term 3.",
         "Its last pre-vote was for term 4.",
         "Granted by n1.global.",
         "Rejected by n2.global, which has a newer log.",
         "No response from n3.global.",
     ]
-    assert status_reasons.leader(lost) == status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == told
+    assert status_reasons.leader(lost) == status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == expected
 
 
 def test_an_election_that_no_candidate_can_win() -> None:
     refused = dict.fromkeys([N2, N3], LOST_DISK)
     election = {"term": 4, "pre_vote": True, "granted": [N1], "refused": refused, "silent": []}
-    told = status_reasons.leader(status("follower", None, last_election=election))
+    expected = status_reasons.leader(status("follower", None, last_election=election))
     assert (
-        told[-1]
+        expected[-1]
         == "Too few voters have their data, so no leader can be elected until you recover the cluster with peers.json."
     )
 
@@ -109,15 +109,15 @@ def test_a_server_that_never_stood() -> None:
 
 def test_a_server_that_lost_its_data() -> None:
     lost = status("follower", N2, memory={"not_met": [N3], "lost_since_met_by": [N2]})
-    past = "n2.global had begun before it, so it may have voted and acknowledged what it does not know any more"
-    back = "It gets its vote back when a leader has brought it up to date"
-    told = [
-        f"n1.global has lost its data: {past}.",
-        f"{back}. If a majority has lost its data, no leader can be elected, and an operator must decide (peers.json).",
+    recovery = "no leader can be elected until you recover the cluster with peers.json"
+    expected = [
+        "n1.global has lost its data since it first contacted n2.global, including its votes and log.",
+        "It can vote again once a leader brings it up to date.",
+        f"If a majority of the voters lost their data, {recovery}.",
     ]
-    assert status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == told
+    assert status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == expected
     leaderless = status("follower", None, memory={"not_met": [], "lost_since_met_by": [N2]})
-    assert status_reasons.leader(leaderless) == ["n1.global has no leader in term 3.", *told]
+    assert status_reasons.leader(leaderless) == ["n1.global has no leader in term 3.", *expected]
 
 
 def test_the_leader_names_servers_that_lost_their_disks() -> None:
@@ -131,8 +131,8 @@ def test_the_leader_names_servers_that_lost_their_disks() -> None:
 
 def test_a_first_server_that_waits_for_the_others() -> None:
     waiting = status("follower", None, memory={"not_met": [N2, N3], "lost_since_met_by": []})
-    told = "n1.global has an empty disk and waits to meet n2.global, n3.global"
-    assert status_reasons.leader(waiting)[1:] == [f"{told}: the first servers of a cluster begin together."]
+    expected = "n1.global has an empty disk and is waiting for n2.global, n3.global"
+    assert status_reasons.leader(waiting)[1:] == [f"{expected}, because all initial servers start together."]
 
 
 def test_a_server_that_waits_to_be_added() -> None:
@@ -146,7 +146,7 @@ def test_a_server_that_waits_to_be_added() -> None:
 def test_a_member_that_was_never_met_is_named_by_its_address() -> None:
     waiting = status("follower", None, memory={"not_met": ["a-uuid"], "lost_since_met_by": []})
     waiting["configuration"]["servers"][3]["id"] = "a-uuid"
-    assert f"waits to meet {N4}: " in status_reasons.leader(waiting)[1]
+    assert f"is waiting for {N4}, " in status_reasons.leader(waiting)[1]
 
 
 def test_the_leader_is_named() -> None:
@@ -172,7 +172,7 @@ def test_a_follower_does_not_guess_the_knowledge_of_the_leader() -> None:
         "Only the leader knows which acknowledgments are missing. Query n2.global."
     ]
     assert status_reasons.change(lost) == [
-        "Only a leader knows what's blocking membership changes, and n1.global has no leader."
+        "Only the leader knows what's blocking membership changes, and n1.global has no leader."
     ]
     assert status_reasons.node(follower, "n3") == [
         "Only the leader knows whether n3.global can be elected. Query n2.global."
@@ -220,18 +220,18 @@ def test_intended_changes_of_the_autopilot_and_why_they_wait() -> None:
         server(N3, "it was last heard 61.0 s ago"),
         wishes=((N2, "promote", ""), (N3, "remove", "MinQuorum is 3, but only 2 would remain")),
     )
-    told = [
+    expected = [
         "n3.global is unhealthy: it was last heard 61.0 s ago.",
         "Autopilot plans to promote n2.global.",
         "Autopilot plans to remove n3.global, but not yet: MinQuorum is 3, but only 2 would remain.",
     ]
-    assert status_reasons.autopilot({**status(), "autopilot": sick}) == told
+    assert status_reasons.autopilot({**status(), "autopilot": sick}) == expected
     idle = "Autopilot is disabled on this server, so it won't make these changes."
-    assert status_reasons.autopilot({**status(), "autopilot": {**sick, "acts": False}}) == [*told, idle]
+    assert status_reasons.autopilot({**status(), "autopilot": {**sick, "acts": False}}) == [*expected, idle]
 
 
 def test_an_autopilot_that_has_not_looked_and_one_that_only_the_leader_knows() -> None:
     new = "n1.global was just elected, so autopilot hasn't checked the servers yet."
     assert status_reasons.autopilot({**status(), "autopilot": autopilot()}) == [new]
-    told = "Only the leader knows what autopilot plans to do. Query n2.global."
-    assert status_reasons.autopilot(status("follower", N2)) == [told]
+    expected = "Only the leader knows what autopilot plans to do. Query n2.global."
+    assert status_reasons.autopilot(status("follower", N2)) == [expected]
