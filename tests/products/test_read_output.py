@@ -1,7 +1,4 @@
-"""Saved output of Nomad, Consul, Vault and etcd becomes the cluster that it describes.
-
-Damaged outputs become a valid scenario, or an error that names the cause.
-"""
+"""Saved output becomes the cluster that it describes. Damaged output yields a valid scenario or a specific error."""
 
 from __future__ import annotations
 
@@ -13,12 +10,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.ops.twin.twin_scenario import twin_of
-from raftsim.products.observed_cluster import Observed, Unreadable, merge
-from raftsim.products.output_reader import KNOWN
-from raftsim.products.read_output import decode, read_document, read_output
+from raftsim.products.merge_outputs import merge
+from raftsim.products.observed_cluster import Assumption, Observed, Unreadable
+from raftsim.products.read_output import UNKNOWN_FORMAT, decode, read_document, read_outputs
 from raftsim.scenario.language.load import parse
 from tests.products import samples
+from tests.products.saved import model_of, read, scenario_of, summary_of
 from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
 
 OUTPUTS = {
@@ -34,30 +31,30 @@ OUTPUTS = {
 }
 
 
-def leader(found: Observed) -> str:
-    (name,) = [server.name for server in found.servers if server.leader]
+def leader(observed: Observed) -> str:
+    (name,) = [server.name for server in observed.servers if server.leader]
     return name
 
 
-@pytest.mark.parametrize(("text", "product", "leads"), OUTPUTS.values(), ids=OUTPUTS)
-def test_each_output_is_recognized_by_its_content(text: str, product: str, leads: str) -> None:
-    found = read_output(text)
-    assert (found.product, leader(found), len(found.servers)) == (product, leads, 3)
-    assert [server.voter for server in found.servers] == [True, True, product != NOMAD]
-    assert all(server.address.startswith("10.") for server in found.servers)
+@pytest.mark.parametrize(("text", "product", "leader_name"), OUTPUTS.values(), ids=OUTPUTS)
+def test_format_is_detected_from_the_content(text: str, product: str, leader_name: str) -> None:
+    observed = read(text)
+    assert (observed.product, leader(observed), len(observed.servers)) == (product, leader_name, 3)
+    assert [server.voter for server in observed.servers] == [True, True, product != NOMAD]
+    assert all(server.address.startswith("10.") for server in observed.servers)
 
 
-@pytest.mark.parametrize(("text", "product", "leads"), OUTPUTS.values(), ids=OUTPUTS)
-def test_files_are_read_as_people_save_them(text: str, product: str, leads: str) -> None:
+@pytest.mark.parametrize(("text", "product", "leader_name"), OUTPUTS.values(), ids=OUTPUTS)
+def test_prompts_line_endings_and_encodings_are_accepted(text: str, product: str, leader_name: str) -> None:
     pasted = f"ann@ops-1:~$ tool operator raft list-peers\n{text}ann@ops-1:~$ \n"
     windows = pasted.replace("\n", "  \r\n")
     for data in (text.encode("utf-8-sig"), windows.encode(), windows.encode("utf-16")):
-        assert read_output(decode(data)) == read_output(text)
-    assert (read_output(pasted).product, leader(read_output(pasted))) == (product, leads)
+        assert read(decode(data)) == read(text)
+    assert (read(pasted).product, leader(read(pasted))) == (product, leader_name)
 
 
 def test_several_outputs_complete_each_other() -> None:
-    first, second, third = merge([read_output(samples.NOMAD_HEALTH), read_output(samples.NOMAD_TABLE)]).servers
+    first, second, third = read(samples.NOMAD_HEALTH, samples.NOMAD_TABLE).servers
     assert (first.up, second.up, third.voter, second.version, third.last_contact) == (
         False,
         True,
@@ -65,20 +62,20 @@ def test_several_outputs_complete_each_other() -> None:
         "1.9.3",
         "30ms",
     )
-    etcd = merge([read_output(samples.ETCD_STATUS), read_output(samples.ETCD_MEMBERS)])
+    etcd = read(samples.ETCD_STATUS, samples.ETCD_MEMBERS)
     assert etcd.product == ETCD
-    assert [(one.name, one.id, one.address) for one in etcd.servers] == [
+    assert [(server.name, server.id, server.address) for server in etcd.servers] == [
         ("lima1", "11", "10.4.0.1:2380"),
         ("lima2", "f" * 16, "10.4.0.2:2380"),
         ("lima3", "13", "10.4.0.3:2380"),
     ]
-    assert [(one.leader, one.voter, one.up, one.version) for one in etcd.servers] == [
+    assert [(server.leader, server.voter, server.up, server.version) for server in etcd.servers] == [
         (True, True, True, "3.5.17"),
         (False, True, True, "3.5.17"),
         (None, False, False, ""),
     ]
     with pytest.raises(Unreadable, match="no server in common"):
-        merge([read_output(samples.NOMAD_TABLE), read_output(samples.VAULT_TABLE)])
+        read(samples.NOMAD_TABLE, samples.VAULT_TABLE)
 
 
 @pytest.mark.parametrize(
@@ -92,7 +89,7 @@ def test_several_outputs_complete_each_other() -> None:
         (True, "43.2s", True, True),
     ],
 )
-def test_an_unhealthy_server_that_is_silent_is_down(
+def test_unhealthy_server_with_stale_contact_is_down(
     healthy: bool, contact: str, up_in_nomad: bool, up_in_vault: bool
 ) -> None:
     record = {"ID": "a", "Name": "a", "Healthy": healthy, "LastContact": contact}
@@ -102,7 +99,7 @@ def test_an_unhealthy_server_that_is_silent_is_down(
 
 
 def test_a_server_is_down_if_one_output_says_so() -> None:
-    status = read_output(samples.RAFTSIM_STATUS)
+    status = read(samples.RAFTSIM_STATUS)
     late = replace(status, servers=tuple(replace(server, up=True) for server in status.servers))
     for outputs in ([late, status], [status, late]):
         assert [server.up for server in merge(outputs).servers] == [True, True, False]
@@ -111,23 +108,33 @@ def test_a_server_is_down_if_one_output_says_so() -> None:
 @pytest.mark.parametrize(
     ("text", "cause"),
     {
-        "": "is empty",
-        "No route to host": KNOWN,
-        '{"Servers": [': "is not JSON: Expecting value",
+        "No route to host": UNKNOWN_FORMAT,
+        "Error: context deadline exceeded": "contains only an error message: 'Error: context",
+        '[{"tags":1,"status":"alive"}]': UNKNOWN_FORMAT,
+        '{"members": [{"ID": 1.3e19}]}': "has an invalid ID",
+        '{"members": [{"ID": 13195394291058370000}]}': "has rounded IDs",
+        '{"Servers": [{"ID": "a"}], "Voters": ["a", "b"]}': "is incomplete: it lists the member 'b'",
+        samples.VAULT_TABLE + "...": "line 6 can't be parsed: '...'",
+        samples.VAULT_TABLE + "\nSafe_4": "line 7 can't be parsed: 'Safe_4'",
+        "1. " + samples.ETCD_MEMBERS_SIMPLE: "line 1 can't be parsed: '1. 11, started",
+        "$ etcdctl member list " + samples.ETCD_MEMBERS_SIMPLE: "line 1 can't be parsed",
+        samples.ETCD_STATUS_SIMPLE[:-5]: "line 2 can't be parsed",
+        samples.as_table("ID, STATUS", "1, started").rsplit("\n", 2)[0]: "line 1 starts a truncated table",
+        '{"Servers": [': "line 1 starts invalid or truncated JSON: Expecting value",
         '{"Servers": null}': "lists no servers",
-        '{"Servers": [{"Node": "a"}]}': "has no id for server 1",
+        '{"Servers": [{"Node": "a"}]}': "has no ID for server 1",
         '{"members": [7]}': "has no ID for member 1",
         '[{"Status": {}}]': "has no status with a member_id for endpoint 1",
-        '{"members": [{"ID": "x"}]}': "has the id 'x', which is no number",
-        '{"configuration": {}, "followers": 1}': "is not the status of a raftsim server",
-        "[" * 100_000: "is not JSON",
-        samples.NOMAD_TABLE.replace("10.1.0.2:4647", "10.1.0.2"): "line 3: this is no row of the table: 'oslo-2.north",
-        samples.NOMAD_TABLE.splitlines()[0]: "has a table without servers",
+        '{"members": [{"ID": "x"}]}': "has an invalid ID: 'x'",
+        '{"configuration": {}, "followers": 1}': "isn't a valid raftsim status",
+        "[" * 100_000: "line 1 starts invalid or truncated JSON",
+        samples.NOMAD_TABLE.replace("10.1.0.2:4647", "10.1.0.2"): "line 3 can't be parsed: 'oslo-2.north",
+        samples.NOMAD_TABLE.splitlines()[0]: "line 1 starts a table that has no rows",
     }.items(),
 )
-def test_an_error_names_the_cause(text: str, cause: str) -> None:
+def test_error_reports_the_cause(text: str, cause: str) -> None:
     with pytest.raises(Unreadable) as error:
-        read_output(text)
+        read(text)
     assert str(error.value).startswith(cause)
 
 
@@ -135,7 +142,7 @@ def _etcd(*asked: int, leader: int) -> Observed:
     """Five members, of which those `asked` answered."""
     members = [{"ID": id, "name": f"e{id}", "peerURLs": [f"http://10.4.0.{id}:2380"]} for id in range(1, 6)]
     statuses = [{"Status": {"header": {"member_id": id}, **({"leader": leader} if leader else {})}} for id in asked]
-    return merge([read_output(json.dumps({"members": members})), read_output(json.dumps(statuses))])
+    return read(json.dumps({"members": members}), json.dumps(statuses))
 
 
 @pytest.mark.parametrize(
@@ -146,16 +153,16 @@ def _etcd(*asked: int, leader: int) -> Observed:
         ((4, 5), 0, [False, False, False, True, True]),
     ],
 )
-def test_a_member_that_did_not_answer_is_never_simply_up(asked: tuple[int, ...], leader: int, up: list[bool]) -> None:
+def test_unresponsive_member_is_never_known_to_be_up(asked: tuple[int, ...], leader: int, up: list[bool]) -> None:
     assert [server.up for server in _etcd(*asked, leader=leader).servers] == up
 
 
-def test_hexadecimal_ids_are_those_of_the_statuses() -> None:
+def test_hexadecimal_ids_match_decimal_ids() -> None:
     members = samples.ETCD_MEMBERS.replace('"ID": 17,', '"ID": "11",')
-    assert merge([read_output(members), read_output(samples.ETCD_STATUS)]).servers[0].leader is True
+    assert read(members, samples.ETCD_STATUS).servers[0].leader is True
 
 
-def test_gossip_tells_which_servers_failed_when_there_is_no_leader() -> None:
+def test_gossip_shows_which_servers_failed_when_there_is_no_leader() -> None:
     leaderless = samples.NOMAD_TABLE.replace("leader  ", "follower")
     tags = [
         {"id": id, "rpc_addr": f"10.1.0.{n}", "port": "4647", "build": "1.9.3"} for n, id in enumerate(samples.IDS, 1)
@@ -165,29 +172,41 @@ def test_gossip_tells_which_servers_failed_when_there_is_no_leader() -> None:
         | {"Tags": tag}
         for n, tag in enumerate(tags, 1)
     ]
-    merged = merge([read_output(leaderless), read_output(json.dumps({"ServerRegion": "north", "Members": nomad}))])
+    merged = read(leaderless, json.dumps({"ServerRegion": "north", "Members": nomad}))
     assert [(server.up, server.assumption) for server in merged.servers] == [(False, ""), (False, ""), (True, "")]
-    unknown = merge([read_output(leaderless)])
-    assert {(server.up, server.assumption) for server in unknown.servers} == {(False, "the cluster has no leader")}
+    unknown = read(leaderless)
+    assert {(server.up, server.assumption) for server in unknown.servers} == {(False, Assumption.NO_LEADER)}
 
 
-def test_gossip_of_consul_has_clients_too() -> None:
+def test_consul_clients_are_ignored() -> None:
     servers = [
         {"Name": f"rome{n}", "Addr": f"10.2.0.{n}", "Port": 8301, "Status": 4 if n == 2 else 1}
         | {"Tags": {"role": "consul", "id": id, "port": "8300", "build": "1.20.1:abc"}}
         for n, id in enumerate(samples.IDS, 1)
     ]
     client = {"Name": "web", "Addr": "10.2.0.9", "Port": 8301, "Status": 1, "Tags": {"role": "node", "id": "x"}}
-    gossip = read_output(json.dumps([client, *servers]))
+    (gossip,) = read_outputs(json.dumps([client, *servers]))
     assert [server.name for server in gossip.servers] == ["rome1", "rome2", "rome3"]
-    merged = merge([read_output(samples.CONSUL_TABLE), gossip])
+    merged = merge([read(samples.CONSUL_TABLE), gossip])
     assert [(server.up, server.version) for server in merged.servers] == [(n != 2, "1.20.1") for n in (1, 2, 3)]
 
 
-def test_many_empty_lines_are_no_work() -> None:
-    """For every line, the search for JSON went through all empty ones behind it."""
-    with pytest.raises(Unreadable, match="is no output that raftsim knows"):
-        read_output("\n" * (1 << 20) + "x")
+@pytest.mark.parametrize(
+    "text",
+    [
+        "\n" * (1 << 20) + "x",
+        "x\n" * 20_000,
+        "Healthy: true\n" + "a: b\n" * 20_000,
+        "1, started, " + " " * (1 << 20) + "x",
+        *(unit * (1 << 18) for unit in ("{}", '{"', "\x1b]", "\x1b[1", "> ", "a ", "1.", "|", "+-", "\r")),
+        *(f"{unit * (4000 // len(unit))}\n" * 100 for unit in ("a", "1 ", "1, ", "| ", "-", "a:1 ", "1.", "/etcd ")),
+    ],
+    ids=lambda text: ascii(text[:12]),
+)
+def test_long_input_is_rejected_in_linear_time(text: str) -> None:
+    """A reader that backtracks or rescans wouldn't finish before the test times out."""
+    with pytest.raises(Unreadable):
+        read(text)
 
 
 _MEMBER_TITLES = "ID, STATUS, NAME, PEER ADDRS, CLIENT ADDRS, IS LEARNER"
@@ -199,43 +218,43 @@ def test_etcdctl_without_json(table: bool) -> None:
     members, status = samples.ETCD_MEMBERS_SIMPLE, samples.ETCD_STATUS_SIMPLE
     if table:
         members, status = samples.as_table(_MEMBER_TITLES, members), samples.as_table(_STATUS_TITLES, status)
-    merged = merge([read_output(f"$ etcdctl endpoint status\n{status}$ "), read_output(members)])
-    assert [(one.name, one.leader, one.voter, one.up, one.version) for one in merged.servers] == [
+    merged = read(f"$ etcdctl endpoint status\n{status}$ ", members)
+    assert [(server.name, server.leader, server.voter, server.up, server.version) for server in merged.servers] == [
         ("lima1", True, True, True, "3.5.17"),
         ("lima2", False, True, True, "3.5.17"),
         ("", None, False, False, ""),
     ]
-    assert merged.servers[1].alarm == "memberID:17 alarm:NOSPACE"
+    assert merged.alarms == ("NOSPACE",)
 
 
-def test_one_follower_of_etcd_does_not_tell_whether_there_is_a_leader() -> None:
+def test_one_etcd_follower_does_not_show_whether_there_is_a_leader() -> None:
     _, follower = samples.ETCD_STATUS_SIMPLE.splitlines()
-    members = read_output(samples.ETCD_MEMBERS_SIMPLE)
-    assert [one.up for one in merge([members, read_output(follower)]).servers] == [None, True, False]
-    leaderless = read_output(f"{follower}, etcdserver: no leader")
-    assert [one.up for one in merge([members, leaderless]).servers] == [False, True, False]
+    members = samples.ETCD_MEMBERS_SIMPLE
+    assert [server.up for server in read(members, follower).servers] == [None, True, False]
+    leaderless = f"{follower}, etcdserver: no leader"
+    assert [server.up for server in read(members, leaderless).servers] == [False, True, False]
 
 
-def test_the_members_of_nomad_complete_its_peers() -> None:
-    merged = merge([read_output(samples.NOMAD_TABLE), read_output(samples.NOMAD_MEMBERS)])
-    assert [(one.address, one.up, one.version) for one in merged.servers] == [
+def test_nomad_members_complete_its_peers() -> None:
+    merged = read(samples.NOMAD_TABLE, samples.NOMAD_MEMBERS)
+    assert [(server.address, server.up, server.version) for server in merged.servers] == [
         ("10.1.0.1:4647", False, "1.9.3"),
         ("10.1.0.2:4647", True, "1.9.3"),
         ("10.1.0.3:4647", True, "1.9.3"),
     ]
     regions = samples.NOMAD_MEMBERS + samples.NOMAD_MEMBERS.partition("\n")[2].replace("north", "south")
-    with pytest.raises(Unreadable, match="a leader for each of several regions"):
-        merge([read_output(regions)])
+    with pytest.raises(Unreadable, match=r"shows 2 leaders.*different regions.*list-peers"):
+        model_of(regions)
 
 
-def test_a_line_that_is_cut_off_hides_no_member() -> None:
+def test_truncated_line_does_not_hide_a_member() -> None:
     first, second, third = samples.ETCD_MEMBERS_SIMPLE.splitlines()
-    with pytest.raises(Unreadable, match="line 2: this is no row of the table: 'ffff"):
-        read_output("\n".join([first, second[:30], third]))
+    with pytest.raises(Unreadable, match="line 2 can't be parsed: 'ffff"):
+        read("\n".join([first, second[:30], third]))
 
 
 @pytest.mark.parametrize(("key", "value"), [("raftTerm", ":"), ("errors", 5), ("raftTerm", float("inf"))])
-def test_a_field_of_another_type_counts_as_missing(key: str, value: object) -> None:
+def test_field_of_the_wrong_type_is_treated_as_missing(key: str, value: object) -> None:
     statuses = json.loads(samples.ETCD_STATUS)
     plain = read_document(statuses)
     statuses[0]["Status"][key] = value
@@ -286,7 +305,7 @@ def documents(draw: st.DrawFn) -> Any:
 @given(documents())
 def test_changed_json(document: Any) -> None:
     try:
-        text = twin_of(read_document(document), "mine", "saved.json")
+        text = scenario_of(read_document(document), "mine", "saved.json")
     except Unreadable:
         return
     parse(text, "mine.yaml")
@@ -295,18 +314,127 @@ def test_changed_json(document: Any) -> None:
 @given(st.text(), st.sampled_from([samples.NOMAD_TABLE, samples.VAULT_TABLE, ""]), st.integers(0, 400))
 def test_changed_text(added: str, table: str, at: int) -> None:
     try:
-        text = twin_of(read_output(table[:at] + added + table[at:]), "mine", added)
+        text = scenario_of(read(table[:at] + added + table[at:]), "mine", added)
     except Unreadable:
         return
     parse(text, "mine.yaml")
 
 
 @pytest.mark.parametrize("word", ["true", "yes", "null", "on"])
-def test_a_server_whose_name_is_a_word_of_yaml(word: str) -> None:
+def test_server_name_can_be_a_yaml_keyword(word: str) -> None:
     document = {"Servers": [{"ID": samples.IDS[0], "Node": word, "Leader": True, "Voter": True}]}
-    assert parse(twin_of(read_document(document), word, "saved.json"), "mine.yaml").name == word
+    assert parse(scenario_of(read_document(document), word, "saved.json"), "mine.yaml").name == word
 
 
 @pytest.mark.parametrize("document", DOCUMENTS)
 def test_the_documents_themselves_are_valid(document: Any) -> None:
-    parse(twin_of(read_document(document), "mine", "saved.json"), "mine.yaml")
+    parse(scenario_of(read_document(document), "mine", "saved.json"), "mine.yaml")
+
+
+ETCD_FAILURE = "Failed to get the status of endpoint https://10.4.0.3:2379 (context deadline exceeded)\n"
+VAULT_SEALED = (
+    "Key    Value\n---    -----\nSeal Type    shamir\nInitialized    true\nSealed    true\nHA Enabled    true\n"
+)
+
+
+def test_status_without_a_member_list_keeps_the_failed_endpoint() -> None:
+    cluster = model_of(ETCD_FAILURE + samples.ETCD_STATUS_SIMPLE)
+    assert (cluster.membership_known, cluster.nodes, cluster.down) == (False, 3, ("n3",))
+    assert [cluster.real_id(name) for name in cluster.names] == ["11", "f" * 16, ""]
+    assert not cluster.product_names
+    assert summary_of(samples.ETCD_STATUS_SIMPLE).endswith("\n    etcdctl member list")
+
+
+def test_server_that_left_is_a_member_only_if_raft_lists_it() -> None:
+    members = samples.NOMAD_MEMBERS.replace("failed", "left  ")
+    alone = model_of(members)
+    assert (alone.membership_known, alone.names, alone.assumed_voters) == (False, *[("oslo-2", "oslo-3")] * 2)
+    assert not alone.product_ids
+    assert model_of(members, samples.NOMAD_TABLE).down == ("oslo-1",)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "memberID:17 alarm:NOSPACE ",
+        '{"alarms":[{"memberID":17,"alarm":1}]}',
+        '"ClusterID" : 77\n"MemberID" : 1\n"MemberID" : 17\n"AlarmType" : NOSPACE',
+        "https://10.4.0.1:2379 is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE ",
+        "Error: etcdserver: mvcc: database space exceeded",
+        samples.ETCD_STATUS.replace('"version"', '"errors": ["memberID:17 alarm:NOSPACE "], "version"'),
+        """\
++----------+----+---------+---------+-----------+------------+------+-------+---------+----------------+
+| ENDPOINT | ID | VERSION | DB SIZE | IS LEADER | IS LEARNER | TERM | INDEX | APPLIED |     ERRORS     |
++----------+----+---------+---------+-----------+------------+------+-------+---------+----------------+
+|   a:2379 | 11 |  3.4.23 |  143 kB |      true |      false |    2 |    13 |      13 |    memberID:17 |
+|          |    |         |         |           |            |      |       |         | alarm:NOSPACE  |
++----------+----+---------+---------+-----------+------------+------+-------+---------+----------------+""",
+    ],
+)
+def test_alarm_reaches_the_model(text: str) -> None:
+    cluster = model_of(samples.ETCD_MEMBERS, text)
+    assert (cluster.alarms, cluster.membership_known) == (("NOSPACE",), True)
+    assert "lima1" not in cluster.down
+    assert "the NOSPACE alarm is active" in summary_of(text)
+
+
+@pytest.mark.parametrize("status", [VAULT_SEALED, '{"sealed": true}', "Error reading: 503\n\n* Vault is sealed"])
+def test_seal_reaches_the_model(status: str) -> None:
+    addressed = f"$ vault status -address=https://10.3.0.2:8200\n{status}"
+    assert model_of(samples.VAULT_TABLE, addressed).sealed == ("safe_2",)
+    with pytest.raises(Unreadable, match="shows a sealed server without identifying it"):
+        read(samples.VAULT_TABLE, status)
+    one_failed = samples.VAULT_STATE.replace("alive", "failed", 1)
+    assert model_of(one_failed, status).sealed == ("safe_1",)
+    alone = model_of(status)
+    assert (alone.membership_known, alone.sealed) == (False, ("n1",))
+
+
+@pytest.mark.parametrize(
+    "texts",
+    [
+        (samples.NOMAD_TABLE.rsplit("\n", 2)[0], samples.NOMAD_HEALTH),
+        (samples.NOMAD_HEALTH, samples.NOMAD_TABLE.rsplit("\n", 2)[0]),
+        (samples.NOMAD_TABLE.replace("false", "true"), samples.NOMAD_HEALTH),
+        (samples.ETCD_MEMBERS_SIMPLE.splitlines()[0], samples.ETCD_STATUS_SIMPLE),
+    ],
+)
+def test_conflicting_outputs_leave_the_membership_unknown(texts: tuple[str, str]) -> None:
+    assert not model_of(*texts).membership_known
+    assert "the outputs disagree" in summary_of(*texts)
+
+
+def test_leaderless_cluster_with_a_quorum_is_not_modeled_as_working() -> None:
+    members = samples.NOMAD_MEMBERS.replace("true ", "false").replace("failed", "alive ")
+    assert not model_of(samples.NOMAD_TABLE.replace("leader  ", "follower"), members).membership_known
+
+
+@pytest.mark.parametrize(
+    "status",
+    [
+        "https://10.4.0.2:2379, ffffffffffffffff, 3.5.17, 20 kB, false, false, 4, 9, 9, etcdserver: no leader",
+        "https://10.4.0.2:2379, abcdef, 3.5.17, 20 kB, true, false, 4, 9, 9, ",
+    ],
+)
+def test_isolated_or_foreign_member_is_treated_as_down(status: str) -> None:
+    members = samples.ETCD_MEMBERS_SIMPLE.replace(", , false", ", https://10.4.0.2:2379, false")
+    cluster = model_of(members, f"{samples.ETCD_STATUS_SIMPLE.splitlines()[0]}\n{status}")
+    assert (cluster.leader, cluster.down) == ("lima1", ("lima2", "n3"))
+
+
+def test_failure_at_an_unknown_address_is_not_ignored() -> None:
+    with pytest.raises(Unreadable, match=r"address \(etcd.example.com:2379\) matches no member"):
+        read(samples.ETCD_MEMBERS, ETCD_FAILURE.replace("10.4.0.3", "etcd.example.com"))
+
+
+def test_consul_wan_members_match_the_peers() -> None:
+    wan = "rome2.dc1  10.2.0.2:8302  failed  server  1.7.3  2  dc1  <all>"
+    assert model_of(samples.CONSUL_TABLE, wan).down == ("rome2",)
+
+
+def test_ambiguous_product_is_reported_unless_the_command_identifies_it() -> None:
+    table = samples.NOMAD_TABLE.replace(":4647", ":9000")
+    assert "The product is Nomad. If it isn't, pass -product." in summary_of(table)
+    assert "The product is" not in summary_of(samples.NOMAD_TABLE)
+    assert read(f"consul operator raft list-peers \\\n  -http-addr=10.1.0.1:8500\n{table}").product == CONSUL
+    assert read(table.replace(".north", "")).product == CONSUL

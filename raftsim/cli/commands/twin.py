@@ -7,24 +7,29 @@ import shlex
 import sys
 from collections.abc import Sequence
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 import click
 
 from raftsim.api_client.client import Client, reported
-from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.ops.twin.cluster_model import build_model
 from raftsim.ops.twin.measured_delay import with_measured_delay
-from raftsim.ops.twin.twin_scenario import summary, twin_of
+from raftsim.ops.twin.model_summary import describe_size, summary
+from raftsim.ops.twin.twin_scenario import format_scenario
 from raftsim.ops.why.ask_cluster import ask_cluster
 from raftsim.products.find_cluster import identified
-from raftsim.products.observed_cluster import Observed, Unreadable, merge
-from raftsim.products.read_output import decode, read_output
-from raftsim.products.registry import any_title
+from raftsim.products.merge_outputs import merge
+from raftsim.products.observed_cluster import Observed, Unreadable
+from raftsim.products.read_output import decode, read_outputs
+from raftsim.products.registry import PRODUCTS, any_title
+from raftsim.trace.sentences import printable
 
 MAX_BYTES: Final = 4 << 20
 
@@ -39,8 +44,14 @@ MAX_BYTES: Final = 4 << 20
 )
 @click.argument("file", nargs=-1, type=click.Path())
 @option("out", value="FILE", default="", help="Write to FILE instead of standard output. FILE must not already exist.")
+@option(
+    "product",
+    value="NAME",
+    type=click.Choice(list(PRODUCTS)),
+    help=f"The product to model, if its output doesn't identify it: {', '.join(PRODUCTS)}.",
+)
 @with_client(several=True)
-def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
+def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str, product: str | None) -> None:
     """Model an existing cluster as a scenario file.
 
     Without FILE, raftsim queries the raftsim, Nomad, Consul, Vault, or etcd server at -address, which can also be a
@@ -48,56 +59,69 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
     ETCDCTL_ENDPOINTS that's set, along with that product's token and certificates. A raftsim server at the default
     address takes precedence over the last three. All requests are read-only.
 
-    With FILE, raftsim reads saved output and doesn't send any requests. It accepts the output of 'operator raft
-    list-peers' (Nomad, Consul, or Vault), /v1/operator/raft/configuration, autopilot health or state, 'nomad server
-    members', 'etcdctl member list', and 'etcdctl endpoint status'. If you pass several files from the same cluster,
-    they're merged.
+    With FILE, raftsim reads saved output and doesn't send any requests. A file can hold a whole terminal session, and
+    several files are merged. These commands list the members, in any output format: 'operator raft list-peers',
+    'operator autopilot health' or 'state', and 'etcdctl member list'. These show the servers' states: 'nomad server
+    members', 'consul members', 'vault status', 'vault operator members', and etcdctl's 'endpoint status', 'endpoint
+    health', and 'alarm list'. Without a list of members, the model has 'membership: unknown', and 'raftsim plan' can't
+    tell whether a plan is safe.
 
-    The scenario records each server's name, ID, address, voter status, and zone, as well as the leader and the
-    latencies. Anything that couldn't be determined gets a default value and is noted in a comment.
+    The scenario records each server's name, ID, address, voter status, and zone, as well as the leader, alarms, seals,
+    and latencies. Anything that couldn't be determined is reported as an assumption.
 
-    The exit code is 2 if a file can't be read.
+    The exit code is 2 if a file can't be read, or if it has a line that may be a row but can't be parsed.
     """
     from raftsim.scenario.language.load import parse
 
-    if file:
-        outputs = [_read(name) for name in file]
-        source = ", ".join(file)
-    else:
-        outputs, source = _query(clients)
-    with failing(Unreadable, source, code=BAD_INPUT):
+    outputs, source = (_read_files(file), ", ".join(file)) if file else _query(clients)
+    try:
         cluster = merge(outputs)
-        text = twin_of(cluster, _name(out), source)
+        if product:
+            cluster = replace(cluster, product=PRODUCTS[product].title, product_assumed=False)
+        model = build_model(cluster)
+    except Unreadable as error:
+        raise Failure(f"The output from {printable(source)} {error}", code=BAD_INPUT) from None
+    text = format_scenario(model, _name(out), source)
     first = parse(text, "").cluster.names[0]  # Parsing also ensures that an invalid scenario is never written.
     if not out:
         print(text, end="")
-        print(*summary(cluster), sep="\n", file=sys.stderr)
+        print(*summary(model), sep="\n", file=sys.stderr)
         return
     write_new(out, text)
-    voters = sum(server.voter is not False for server in cluster.servers)
-    print(f"Wrote {out}: {len(cluster.servers)} servers, {voters} with a vote.", *summary(cluster), sep="\n")
-    print(f"Check a maintenance on it: raftsim plan {shlex.quote(out)} -do='stop {first}; start {first}'")
+    print(f"Wrote {out}: {describe_size(model)}", *summary(model), sep="\n")
+    if not model.doubt:
+        print(f"Check a maintenance plan:\n    raftsim plan {shlex.quote(out)} -do='stop {first}; start {first}'")
 
 
 def _name(file: str) -> str:
     return re.sub("[^a-z0-9]+", "-", Path(file).stem.lower()).strip("-")[:64] or "twin"
 
 
-def _read(file: str) -> Observed:
-    """Parse the cluster described by a file, or by standard input if `file` is `-`.
+def _read_files(files: Sequence[str]) -> list[Observed]:
+    """Parse the outputs in the files. An empty file is only a warning, because `alarm list` usually prints nothing."""
+    outputs_by_file = {file: _read(file) for file in dict.fromkeys(files)}
+    outputs = [output for file_outputs in outputs_by_file.values() for output in file_outputs]
+    if not outputs:
+        raise Failure(f"{printable(files[0])} is empty", code=BAD_INPUT)
+    for file, file_outputs in outputs_by_file.items():
+        if not file_outputs:
+            print(f"Warning: {printable(file)} is empty.", file=sys.stderr)
+    return outputs
 
-    Raises Failure, including the file name, if it can't be read.
-    """
+
+def _read(file: str) -> list[Observed]:
+    """Parse the outputs in a file, or in standard input if `file` is `-`. Raises Failure."""
     try:
         with nullcontext(sys.stdin.buffer) if file == "-" else Path(file).open("rb") as opened:
             data = opened.read(MAX_BYTES + 1)
         if len(data) > MAX_BYTES:
             raise Unreadable(f"is larger than {MAX_BYTES >> 20} MiB")
-        return with_measured_delay(read_output(decode(data)))
+        text = decode(data)
+        return [with_measured_delay(output) for output in read_outputs(text)] if text.strip() else []
     except OSError as error:
-        raise Failure(f"can't read {file}: {error.strerror}", code=BAD_INPUT) from None
+        raise Failure(f"can't read {printable(file)}: {error.strerror}", code=BAD_INPUT) from None
     except Unreadable as error:
-        raise Failure(f"{file} {error}", code=BAD_INPUT) from None
+        raise Failure(f"{printable(file)} {error}", code=BAD_INPUT) from None
 
 
 def _query(clients: Sequence[Client]) -> tuple[list[Observed], str]:

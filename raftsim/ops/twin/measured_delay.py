@@ -1,4 +1,4 @@
-"""Derives a twin's network delay from the round trips that a raftsim leader measured."""
+"""Derive a model's network delay from the round trips that a raftsim leader measured."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def with_measured_delay(output: Observed) -> Observed:
         latency = read_measurements(dict(output.status)).latency
     except NoAdvice:
         return output
-    except (KeyError, TypeError, ValueError) as error:
+    except (ArithmeticError, AttributeError, KeyError, TypeError, ValueError) as error:
         raise not_a_status(error) from None
     if latency is None or not isinstance(latency.delay, LongTail):
         return output

@@ -15,7 +15,7 @@ from raftsim.ops.why.server_state import WORKING, State, follower_report
 from raftsim.ops.why.status_rules import statuses
 from raftsim.ops.why.watch import watch
 from raftsim.products import observed_cluster
-from raftsim.products.observed_cluster import NO_ANSWER, Observed
+from raftsim.products.observed_cluster import Assumption, Observed
 from raftsim.products.servers import Servers
 
 _UP: Final = (*WORKING, State.LAGGING, State.LEADERLESS)
@@ -67,7 +67,7 @@ def _describe_server(server: Server, case: Case) -> observed_cluster.Server:
         voter=member.voter,
         leader=None if case.cluster.has_quorum is None else state is State.LEADER,
         up=None if state is State.UNKNOWN else state in _UP,
-        assumption=NO_ANSWER if state is State.UNREACHABLE and not is_reported_down else "",
+        assumption=Assumption.NO_RESPONSE if state is State.UNREACHABLE and not is_reported_down else "",
         sealed=True if state is State.SEALED else None,
         zone=member.zone,
         version=(own.version if own else "") or member.version,

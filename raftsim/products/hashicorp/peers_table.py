@@ -1,4 +1,4 @@
-"""Parse the `operator raft list-peers` table from Nomad, Consul, or Vault, as copied from a terminal."""
+"""Parse the table that `operator raft list-peers` prints in Nomad, Consul, and Vault."""
 
 from __future__ import annotations
 
@@ -6,45 +6,50 @@ import re
 from typing import Final
 
 from raftsim.network.addresses import is_address
-from raftsim.products.observed_cluster import UNKNOWN, Observed, Server, Unreadable
-from raftsim.products.output_reader import PROMPT, not_a_row, readers
+from raftsim.products.line_cursor import LineCursor
+from raftsim.products.observed_cluster import UNKNOWN, Observed, Server
+from raftsim.products.output_reader import readers
 from raftsim.products.registry import FALLBACK
 
-_NEEDED: Final = {"Node", "Address", "State", "Voter"}
-_RULE: Final = re.compile(r"[\s-]*")  # Vault prints a rule below the header.
+RULE: Final = re.compile(r"-++(?:\s++-++)++")  # Vault underlines the column titles
+_HEADER: Final = re.compile(r"Node\s++(?P<id>ID\s++)?Address\s++State\s++Voter(?:\s[A-Za-z\s]*+)?")
+_STATE: Final = r"(?P<address>\S++)\s++(?P<state>leader|follower)\s++(?P<voter>true|false)"
+# The optional columns are the Raft protocol, and Consul's commit index and lag.
+_ROW_WITH_ID: Final = re.compile(
+    rf"(?P<name>\S++)\s++(?P<id>\S++)\s++{_STATE}"
+    r"(?:\s++(?:\d|<=1|unknown|<none>)(?:\s++\d++(?:\s++(?:-|\d++ commits?))?)?)?"
+)
+_ROW_WITHOUT_ID: Final = re.compile(rf"(?P<id>(?P<name>\S++))\s++{_STATE}")
 
 
-def read_table(text: str) -> Observed | None:
-    """Parse the servers in the table, or return None if the text doesn't contain one. Raises Unreadable."""
-    lines = text.splitlines()
-    header_index = next((number for number, line in enumerate(lines) if _NEEDED.issubset(line.split())), None)
-    if header_index is None:
+def take_peers_table(lines: LineCursor) -> Observed | None:
+    """Consume the table, or return None if the current line isn't its header. Raises Unreadable."""
+    header_match = lines.peek().fullmatch(_HEADER)
+    if header_match is None:
         return None
-    titles = lines[header_index].split()
+    header = lines.take()
+    if lines.peek().fullmatch(RULE):
+        lines.take()
     servers = []
-    for number, line in enumerate(lines[header_index + 1 :], header_index + 2):
-        if _RULE.fullmatch(line):
-            continue
-        cells = dict(zip(titles, line.split(), strict=False))
-        if not is_address(cells.get("Address", "")) or cells.get("Voter") not in ("true", "false"):
-            if PROMPT.match(line):
-                break
-            raise not_a_row(number, line)
-        servers.append(_server(cells))
+    for line, row in lines.take_matching(_ROW_WITH_ID if header_match["id"] else _ROW_WITHOUT_ID):
+        if not is_address(row["address"]):
+            raise line.error()
+        servers.append(_server(row))
     if not servers:
-        raise Unreadable("has a table without servers")
-    writers = (reader.facts for reader in readers() if reader.wrote_table(titles, servers))
-    return Observed(next(writers, FALLBACK).title, tuple(servers))
+        raise lines.peek().error() if lines else header.error("starts a table that has no rows")
+    titles = header.text.split()
+    writer = next((reader.facts for reader in readers() if reader.wrote_table(titles, servers)), None)
+    return Observed((writer or FALLBACK).title, tuple(servers), product_assumed=writer is None)
 
 
-def _server(cells: dict[str, str]) -> Server:
-    unknown = cells["Node"] == UNKNOWN
-    leader = cells["State"] == "leader"
+def _server(row: re.Match[str]) -> Server:
+    is_unnamed = row["name"] == UNKNOWN
+    is_leader = row["state"] == "leader"
     return Server(
-        cells.get("ID", cells["Node"]),
-        name="" if unknown else cells["Node"],
-        address=cells["Address"],
-        voter=cells["Voter"] == "true",
-        leader=leader,
-        up=False if unknown and not leader else None,
+        row["id"],
+        name="" if is_unnamed else row["name"],
+        address=row["address"],
+        voter=row["voter"] == "true",
+        leader=is_leader,
+        up=False if is_unnamed and not is_leader else None,
     )

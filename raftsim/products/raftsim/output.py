@@ -18,7 +18,7 @@ class RaftsimReader(OutputReader):
             return None
         try:
             return Observed(FACTS.title, _servers(document), status=document)
-        except (KeyError, TypeError, ValueError) as error:
+        except (KeyError, OverflowError, TypeError, ValueError) as error:
             raise not_a_status(error) from None
 
 
@@ -26,7 +26,11 @@ READER: Final = RaftsimReader()
 
 
 def not_a_status(error: Exception) -> Unreadable:
-    return Unreadable(f"is not the status of a raftsim server: {error!r}")
+    return Unreadable(f"isn't a valid raftsim status: {error!r}")
+
+
+def _flag(value: object) -> bool | None:
+    return value if isinstance(value, bool) else None
 
 
 def _servers(status: Mapping[str, Any]) -> tuple[Server, ...]:
@@ -36,9 +40,9 @@ def _servers(status: Mapping[str, Any]) -> tuple[Server, ...]:
             str(member["id"]),
             name=str(member["name"] or ""),
             address=str(member["address"]),
-            voter=member["voter"],
+            voter=_flag(member["voter"]),
             leader=member["id"] == status["leader"],
-            up=member["alive"],
+            up=_flag(member["alive"]),
             last_contact=contacts.get(member["id"], ""),
         )
         for member in status["configuration"]["servers"]

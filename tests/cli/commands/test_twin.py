@@ -40,7 +40,7 @@ def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_p
     assert {request.headers["X-Nomad-Token"] for request in stub.requests if "operator" in request.target} == {SECRET}
     output = capsys.readouterr()
     assert SECRET not in file.read_text() + output.out + output.err
-    assert "3 servers, 2 with a vote" in output.out
+    assert "3 servers, 2 voters" in output.out
     scenario = load(str(file))
     assert (scenario.name, scenario.cluster.down) == ("my-cluster", ("oslo-1",))
     assert main(["twin", f"-address={stub.address}", f"-out={file}"]) == 2
@@ -103,7 +103,7 @@ def test_unreadable_file_is_reported_with_the_cause(tmp_path: Path, capsys: Capt
     image, gone = tmp_path / "image.png", tmp_path / "gone"
     image.write_bytes(b"\x89PNG\xff")
     for file, message in (
-        (image, f"{image} is not UTF-8 text"),
+        (image, f"{image} isn't UTF-8 text"),
         (gone, f"can't read {gone}: No such file or directory"),
     ):
         assert main(["twin", str(file)]) == 2
@@ -113,7 +113,7 @@ def test_unreadable_file_is_reported_with_the_cause(tmp_path: Path, capsys: Capt
 def test_invalid_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     peers, file = tmp_path / "peers.txt", tmp_path / "mine.yaml"
     peers.write_text(samples.NOMAD_TABLE)
-    monkeypatch.setattr("raftsim.cli.commands.twin.twin_of", lambda *_: "name: mine\n")
+    monkeypatch.setattr("raftsim.cli.commands.twin.format_scenario", lambda *_: "name: mine\n")
     assert main(["twin", str(peers), f"-out={file}"]) == 70
     assert not file.exists()
 
@@ -148,3 +148,30 @@ def _follower(address: str) -> str:
 def _get(address: str) -> list[dict[str, Any]]:
     with urlopen(Request(address + CONFIGURATION), timeout=30) as answer:
         return list(json.load(answer)["Servers"])
+
+
+def test_empty_file_is_an_error_only_if_it_is_the_only_input(tmp_path: Path, capsys: Capture) -> None:
+    members, alarms = tmp_path / "members.json", tmp_path / "alarms.txt"
+    members.write_text(samples.ETCD_MEMBERS)
+    alarms.write_text("")
+    assert main(["twin", str(alarms)]) == 2
+    assert capsys.readouterr().err == f"{alarms} is empty\n"
+    assert main(["twin", str(members), str(alarms)]) == 0
+    assert f"Warning: {alarms} is empty." in capsys.readouterr().err
+
+
+def test_plan_cannot_tell_without_a_member_list(tmp_path: Path, capsys: Capture) -> None:
+    members, file = tmp_path / "members.txt", tmp_path / "mine.yaml"
+    members.write_text(samples.NOMAD_MEMBERS.replace("failed", "alive "))
+    assert main(["twin", str(members), f"-out={file}"]) == 0
+    output = capsys.readouterr().out
+    assert "3 servers seen, membership unknown" in output
+    assert output.endswith("\n    nomad operator raft list-peers\n")
+    assert main(["plan", str(file), "-seeds=1", "-j=1", "-do=add new"]) == 3
+
+
+def test_product_flag_overrides_the_detected_product(tmp_path: Path, capsys: Capture) -> None:
+    peers = tmp_path / "peers.txt"
+    peers.write_text(samples.NOMAD_TABLE)
+    assert main(["twin", str(peers), "-product=raftsim"]) == 0
+    assert parse(capsys.readouterr().out, "").cluster.product.key == "raftsim"

@@ -1,0 +1,81 @@
+"""Summarize a model for the terminal: the cluster's state, the assumptions, and what's missing."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from raftsim.ops.twin.cluster_model import ClusterModel, Doubt
+from raftsim.products.observed_cluster import Server
+from raftsim.trace.sentences import printable
+
+_MAX_ERRORS: Final = 3
+_MAX_ERROR_CHARS: Final = 200
+_DOUBTS: Final = {
+    Doubt.NOT_LISTED: "the input doesn't list the Raft members",
+    Doubt.CONFLICT: "the outputs disagree about the members or their votes",
+    Doubt.NO_LEADER: "the cluster has no leader, so its list of members may be out of date",
+}
+
+
+def describe_size(model: ClusterModel) -> str:
+    """Return a phrase such as "3 servers, 2 voters"."""
+    servers = model.observed.servers
+    if model.doubt:
+        return f"{_count(len(servers), 'server')} seen, membership unknown"
+    voter_count = sum(server.voter is True for server in servers)
+    return f"{_count(len(servers), 'server')}, {_count(voter_count, 'voter')}"
+
+
+def summary(model: ClusterModel) -> Iterator[str]:
+    """Yield the lines that follow the headline."""
+    observed = model.observed
+    yield f"Found: {', '.join(_findings(model))}"
+    yield "Assumed:"
+    for assumption in _assumptions(model):
+        yield f"    {assumption}"
+    for error in list(dict.fromkeys(observed.errors))[:_MAX_ERRORS]:
+        yield f"Warning: the input contains an error message: {printable(error[:_MAX_ERROR_CHARS])}"
+    for alarm in observed.alarms:
+        yield f"Warning: the {alarm} alarm is active, so the cluster rejects writes."
+    if model.doubt:
+        yield f"Warning: {_DOUBTS[model.doubt]}."
+        yield "'raftsim plan' can't tell whether a plan is safe. Run 'raftsim twin' again with the current output of:"
+        yield f"    {observed.facts.members}"
+
+
+def _findings(model: ClusterModel) -> Iterator[str]:
+    yield model.observed.product
+    yield f"leader {model.leader}" if model.leader else "no known leader"
+    for name in _names(model, lambda server: bool(server.sealed)):
+        yield f"{name} sealed"
+    for name in _names(model, lambda server: server.up is False and not server.sealed and not server.assumption):
+        yield f"{name} down"
+
+
+def _assumptions(model: ClusterModel) -> Iterator[str]:
+    product = model.observed.facts
+    if model.observed.product_assumed:
+        yield f"The product is {product.title}. If it isn't, pass -product."
+    for server in model.servers:
+        if server.up is False and server.assumption and not server.sealed:
+            yield f"{model.names[server.id]} is down, because {printable(server.assumption)}."
+    if names := _names(model, lambda server: server.up is None and not server.sealed):
+        yield f"These servers are up: {', '.join(names)}. To confirm that, add output that shows their states."
+    if names := _names(model, lambda server: server.voter is None):
+        yield f"These servers are voters: {', '.join(names)}."
+    if model.omitted:
+        yield f"The model doesn't need {_count(model.omitted, 'non-voter')} that it has no room for."
+    if product.older and not product.version:
+        yield "The servers run the newest release."
+    yield f"The timeouts are the defaults for {product.timeouts_source}."
+    if model.observed.delay_s is None:
+        yield "A message takes 0.5 to 2 ms."
+
+
+def _names(model: ClusterModel, matches: Callable[[Server], bool]) -> list[str]:
+    return [model.names[server.id] for server in model.servers if matches(server)]
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number} {noun}{'' if number == 1 else 's'}"
