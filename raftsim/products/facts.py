@@ -37,6 +37,8 @@ class Product:
     article: str = "a"  # the indefinite article for the title
     version: str = ""  # empty if unknown
     program: str  # the name of the server executable
+    download_url: str = ""  # only needed if conda-forge has no package with the product's key as its name
+    fork_of: str = ""  # the key of the product whose output and logs are indistinguishable from this one's
     address_variable: str  # the environment variable that points its CLI at a server
 
     # Elections

@@ -122,9 +122,10 @@ def _with_certificates(clients: Sequence[Client], options: GivenOptions) -> Iter
 def _probe(client: Client) -> Iterator[str | None]:
     """Yield None for each response that doesn't identify the server, and finally its product. Raises ApiError."""
     finders = _finders()
+    ask = cache(client.ask)  # a fork has the same probes as its original
     for product in sorted(finders, key=lambda key: finders[key].probe_order):
         for path in finders[product].probe_paths:
-            response = client.ask(path)
+            response = ask(path)
             if response.raftsim or finders[product].recognizes(response.document()):
                 yield RAFTSIM if response.raftsim else product
                 return

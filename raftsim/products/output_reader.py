@@ -23,7 +23,6 @@ class OutputReader:
     """
 
     facts: Product
-    fork_of: Product | None = None  # the product with identical output, so that only a command line tells them apart
 
     silence_s: float = 1.0  # an unhealthy server whose last contact is older than this is treated as down
     reports_empty_logs: bool = False  # whether a new leader reports index 0 for all followers, even those that are up

@@ -34,8 +34,11 @@ def find_program(on: str) -> str:
         raise ClusterError(f"raftsim can only run {adapter.product} on Linux, because cutting its links requires /proc")
     path = shutil.which(on)
     if path is None:
+        problem = f"{on} {'is not an executable file' if os.sep in on else 'is not on the PATH'}"
+        if download_url := PRODUCTS[adapter.product].download_url:
+            raise ClusterError(f"{problem}. Download it from {download_url}")
         raise ClusterError(
-            f"{on} {'is not an executable file' if os.sep in on else 'is not on the PATH'}. To install it, run:\n"
+            f"{problem}. To install it, run:\n"
             f"  micromamba create -y -p ~/raft-products -c conda-forge {adapter.product}\n"
             '  export PATH="$PATH:$HOME/raft-products/bin"'
         )

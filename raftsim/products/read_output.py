@@ -118,7 +118,7 @@ def _with_program(output: Observed, command: str) -> Observed:
     """Identify the product from the command line, if the output alone is ambiguous."""
     program = terminal_text.program_in(command)
     for reader in readers():
-        is_fork = reader.fork_of is not None and reader.fork_of.title == output.product
+        is_fork = reader.facts.fork_of == output.facts.key
         if reader.facts.program == program and (output.product_assumed or is_fork):
             return replace(output, product=reader.facts.title, product_assumed=False)
     return output

@@ -12,7 +12,7 @@ PAGE = DOCS / "how-to" / "check-a-maintenance-plan.md"
 
 def test_commands_match_the_runbook() -> None:
     (commands,) = tables(PAGE, "Commands for each product")
-    products = {product.title: product.commands for product in PRODUCTS.values()}
+    products = {product.title: product.commands for product in PRODUCTS.values() if not product.fork_of}
     assert products.keys() == set(commands.heading[1:])
     shown = {
         row[0].strip("`").replace(" d", "", 1): dict(zip(commands.heading[1:], row[1:], strict=True))

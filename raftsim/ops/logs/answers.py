@@ -197,6 +197,7 @@ def _commands(product: str, event: Event) -> dict[str, str]:
         **{name: getattr(facts, name) for name in ("members", "status_command", "health")},
         # The file's location depends on the product.
         "restore": facts.restore if product else "recover with the file peers.json",
+        "operator": f"{facts.program} operator",
         "add": add,
         "remove": remove,
         "replace": f"Remove {event.server} with {remove}, empty its data directory, and add it again: {add}.",

@@ -126,6 +126,7 @@ def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambd
     reader.drop_oldest()
     logs, by_source = reader.logs, defaultdict[tuple[str, str], list[Event]](list)
     _complete_years(logs.events)
+    _attribute_to_forks(logs.events)
     for event in logs.events:
         by_source[event.file, event.server].append(event)
     for events in by_source.values():
@@ -216,6 +217,14 @@ class _Reader:
             events[:] = [event for event in events if event in retained]
             self._repeats.clear()
             self.addresses = dict(list(self.addresses.items())[-MAX_EVENTS:])
+
+
+def _attribute_to_forks(events: Sequence[Event]) -> None:
+    """If any line is from a fork, assign the original product's lines to that fork, because most lines look alike."""
+    products = {event.product for event in events}
+    forks = {facts.fork_of: key for key, facts in PRODUCTS.items() if facts.fork_of and key in products}
+    for event in events:
+        event.product = forks.get(event.product, event.product)
 
 
 def _complete_years(events: Sequence[Event]) -> None:

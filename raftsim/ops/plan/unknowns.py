@@ -9,7 +9,7 @@ from typing import Final
 
 from raftsim.ops.plan.cluster_state import ClusterState, initial_state
 from raftsim.ops.plan.forecast import Forecast, forecast
-from raftsim.ops.plan.outcomes import IMPOSSIBLE, OUTAGE, UNKNOWN, Outcome
+from raftsim.ops.plan.outcomes import IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN, Outcome
 from raftsim.ops.plan.plan import Plan, words
 from raftsim.products.facts import Product
 from raftsim.scenario.language.vary import USE
@@ -39,6 +39,9 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
         yield Unknown("the model's membership is unknown", advice, product.members)
     if "vary" in plan.head and any(USE.search(str(word)) for step in plan.steps for word in scalars(step)):
         yield Unknown("the steps use values from 'vary'", "Write the values in the steps, and check each combination.")
+    if baseline.outcome == SAFE and not (product.verified_on or product.is_simulated):
+        reason = f"the rules for {product.title} are only documented, and weren't verified on real servers"
+        yield Unknown(reason, f"To rehearse the plan on local servers, add -on={product.program}.")
     start = initial_state(cluster)
     if _changes_outcome(_server_variants(start, cluster), plan, baseline):
         if cluster.assumed_voters:

@@ -5,15 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from raftsim.products.facts import Before, MemberColumns
+from raftsim.products.facts import Before, MemberColumns, Product
 from raftsim.products.hashicorp.facts import BY_AUTOPILOT, hashicorp_product, peers_json_recovery
 from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
 
 _STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
 
 
-def vault_procedures(program: str) -> dict[Operation, Procedure]:
-    """Return the procedures for Vault, or for a fork whose executable is `program`."""
+def _procedures(program: str) -> dict[Operation, Procedure]:
     unseal = on_server("unseal", "unseal the server", f"{program} operator unseal")
     process = process_procedures("the server", unseal)
     join = on_server(
@@ -43,26 +42,33 @@ def vault_procedures(program: str) -> dict[Operation, Procedure]:
     }
 
 
-FACTS: Final = hashicorp_product(
-    title="Vault",
-    program="vault",
-    address_variable="VAULT_ADDR",
-    timeouts_source="Vault with performance_multiplier 5",
-    takeover_s=20.0,
-    transfer_s=5.0,
-    transfers_on_stop=True,
-    members="vault operator raft list-peers",
-    status_command="vault status",
-    health="vault operator raft autopilot state",
-    remove_by_id="vault operator raft remove-peer {id}",
+def vault_product(title: str, program: str) -> Product:
+    """Return the facts that Vault shares with its forks. They don't claim to be verified."""
+    return hashicorp_product(
+        title=title,
+        program=program,
+        address_variable=f"{program.upper()}_ADDR",
+        timeouts_source=f"{title} with performance_multiplier 5",
+        takeover_s=20.0,
+        transfer_s=5.0,
+        transfers_on_stop=True,
+        members=f"{program} operator raft list-peers",
+        status_command=f"{program} status",
+        health=f"{program} operator raft autopilot state",
+        remove_by_id=f"{program} operator raft remove-peer {{id}}",
+        chooses_successor=True,
+        procedures=_procedures(program),
+        rejections={"start removed": "a removed server can only rejoin with an empty data directory. Use 'add {name}'"},
+        member_columns=MemberColumns(id=1, has_name="$1 == key", has_address="$2 == key", is_leader='$3 == "leader"'),
+        all_statuses=f"{program} operator raft autopilot state",
+        started="{health}",
+        restore=peers_json_recovery(directory="raft", id_source="its node_id", restart="start and unseal"),
+        logs_listen_address=True,
+    )
+
+
+FACTS: Final = replace(
+    vault_product("Vault", "vault"),
     verified_on="2.0",
-    chooses_successor=True,
-    procedures=vault_procedures("vault"),
-    rejections={"start removed": "a removed server can only rejoin with an empty data directory. Use 'add {name}'"},
-    member_columns=MemberColumns(id=1, has_name="$1 == key", has_address="$2 == key", is_leader='$3 == "leader"'),
-    all_statuses="vault operator raft autopilot state",
-    started="{health}",
-    restore=peers_json_recovery(directory="raft", id_source="its node_id", restart="start and unseal"),
-    logs_listen_address=True,
     older=(Before(release=(1, 18), facts={"pre_vote": False}),),
 )
