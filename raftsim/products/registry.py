@@ -16,6 +16,7 @@ REAL_PRODUCTS: Final = (
     "nomad",
     "consul",
     "vault",
+    "openbao",
     "etcd",
 )
 
@@ -42,12 +43,12 @@ def program_names() -> list[str]:
 
 
 def any_program() -> str:
-    """Return "nomad, consul, vault, or etcd" for use in messages."""
+    """Return a list such as "nomad, consul, or etcd" for use in messages."""
     return _alternatives(program_names())
 
 
 def any_title() -> str:
-    """Return "Nomad, Consul, Vault, or etcd" for use in messages."""
+    """Return a list such as "Nomad, Consul, or etcd" for use in messages."""
     return _alternatives(PRODUCTS[key].title for key in REAL_PRODUCTS)
 
 

@@ -54,10 +54,10 @@ MAX_BYTES: Final = 4 << 20
 def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str, product: str | None) -> None:
     """Model an existing cluster as a scenario file.
 
-    Without FILE, raftsim queries the raftsim, Nomad, Consul, Vault, or etcd server at -address, which can also be a
-    comma-separated list. If you omit -address, it uses the first of NOMAD_ADDR, CONSUL_HTTP_ADDR, VAULT_ADDR, and
-    ETCDCTL_ENDPOINTS that's set, along with that product's token and certificates. A raftsim server at the default
-    address takes precedence over the last three. All requests are read-only.
+    Without FILE, raftsim queries the raftsim, Nomad, Consul, Vault, OpenBao, or etcd server at -address, which can also
+    be a comma-separated list. If you omit -address, it uses the first of NOMAD_ADDR, CONSUL_HTTP_ADDR, VAULT_ADDR,
+    BAO_ADDR, and ETCDCTL_ENDPOINTS that's set, along with that product's token and certificates. A raftsim server at
+    the default address takes precedence over all but the first. All requests are read-only.
 
     With FILE, raftsim reads saved output and doesn't send any requests. A file can hold a whole terminal session, and
     several files are merged. These commands list the members, in any output format: 'operator raft list-peers',

@@ -116,7 +116,7 @@ def test_the_simulation_uses_the_products_timeouts(programs):
             "run leader-crash -live -on=/nowhere/nomad",
             "is not an executable file. To install it, run:\n  micromamba create",
         ),
-        ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, etcd"),
+        ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, bao, etcd"),
         ("run leader-crash -live -on=nomad-other", "doesn't appear to be nomad"),
         ("run leader-crash -on=nomad", "-on requires -live"),
         ("run slow-disks -live -on=nomad", "Nomad 1.11.3 doesn't support"),

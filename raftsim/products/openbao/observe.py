@@ -1,0 +1,16 @@
+"""Observe an OpenBao server through the API that it shares with Vault."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.products.openbao.facts import FACTS
+from raftsim.products.openbao.find import FINDER
+from raftsim.products.vault.observe import VaultObserver, vault_repairs
+
+
+class OpenBaoObserver(VaultObserver):
+    repairs = vault_repairs(FACTS.title, FACTS.program, FINDER.token_variable)
+
+
+OBSERVER: Final = OpenBaoObserver()
