@@ -356,7 +356,7 @@ def test_a_twin_only_assumes_that_an_unreachable_server_is_down(
 ) -> None:
     ports |= {"1": Reach.OK, "2": Reach.OK}
     assert main(["twin", f"-address={_nomad(servers()).address}"]) == 0
-    assert re.search("Assum.* n3 is down", capsys.readouterr().err)
+    assert re.search(r"Assumed:\s+n3 is down", capsys.readouterr().err)
 
 
 @pytest.mark.parametrize("others", [Reach.UNREACHABLE, Reach.REFUSED])

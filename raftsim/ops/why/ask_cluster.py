@@ -44,7 +44,7 @@ def describe_cluster(diagnosis: Diagnosis) -> Observed:
 
 
 def _explanation(diagnosis: Diagnosis) -> list[str]:
-    sentences = []
+    sentences: list[str] = []
     for finding in diagnosis.findings:
         sentences += (finding.summary, *finding.evidence)
         sentences += (step.as_line() for step in finding.steps)
