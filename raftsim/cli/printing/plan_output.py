@@ -83,6 +83,7 @@ def plain(assessment: Assessment, suggestion: Suggestion | None) -> dict[str, An
         "schema": "raftsim.plan/1",
         "safe": assessment.outcome == SAFE,
         "outcome": assessment.outcome,
+        "assumed_outcome": assessment.assumed_outcome,
         "verdict": verdict(assessment),
         "details": list(details(assessment)),
         "unknowns": [asdict(unknown) for unknown in assessment.unknowns],

@@ -27,10 +27,15 @@ class Assessment:
 
     @property
     def outcome(self) -> Outcome:
-        if self.unknowns:
+        return UNKNOWN if self.unknowns else self.assumed_outcome
+
+    @property
+    def assumed_outcome(self) -> Outcome:
+        """The outcome if the model is complete, and its servers in an unknown state are voters that are up."""
+        if not self.works and not self.rows[-1].ends_plan:
             return UNKNOWN
         if self.worst_step is None:
-            return SAFE if self.works else UNKNOWN
+            return SAFE
         problem = self.worst_problem
         assert problem is not None
         if problem.is_outage:

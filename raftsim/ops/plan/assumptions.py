@@ -8,6 +8,7 @@ from raftsim.ops.plan.forecast import Forecast, Prediction
 from raftsim.ops.plan.plan import Plan
 from raftsim.ops.plan.step_effects import Move
 from raftsim.products.facts import Product, release
+from raftsim.scenario.language.yaml_output import scalars, verb_of
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 
@@ -19,6 +20,7 @@ def assumptions_of(plan: Plan, forecast: Forecast, checked_rows: int) -> list[st
     sentences = [
         "Each step starts only after the previous one has taken effect, as the checks in -runbook ensure.",
         *_about_model(cluster),
+        *_about_leader(plan, cluster),
         *_about_release(cluster.product),
         *_about_autopilot(cluster, predictions),
         *_about_moves(cluster.product, moves),
@@ -29,12 +31,20 @@ def assumptions_of(plan: Plan, forecast: Forecast, checked_rows: int) -> list[st
 
 
 def _about_model(cluster: ScenarioCluster) -> Iterator[str]:
+    if not cluster.membership_known:
+        yield "The cluster has no other members than those in the model."
     if cluster.assumed_up:
-        yield f"Servers in an unknown state are shown as up: {', '.join(cluster.assumed_up)}."
+        yield f"The servers in an unknown state are up: {', '.join(cluster.assumed_up)}."
     if cluster.assumed_voters:
-        yield f"Servers with an unknown role are shown as voters: {', '.join(cluster.assumed_voters)}."
+        yield f"The servers with an unknown role are voters: {', '.join(cluster.assumed_voters)}."
     if cluster.sealed:
         yield f"Sealed servers are treated as down until a 'start' step unseals them: {', '.join(cluster.sealed)}."
+
+
+def _about_leader(plan: Plan, cluster: ScenarioCluster) -> Iterator[str]:
+    selectors = {word for step in plan.steps if verb_of(step) != "until" for word in scalars(step[verb_of(step)])}
+    if cluster.leader and not selectors.isdisjoint({"leader", "follower"}):
+        yield f"{cluster.leader} is still the leader when the plan starts."
 
 
 def _about_release(product: Product) -> Iterator[str]:

@@ -42,6 +42,8 @@ def details(assessment: Assessment) -> Iterator[str]:
         downtime = "no" if pause.most_s < NO_PAUSE_S else f"{span(pause)} of"
         condition = "the assumptions below hold and nothing else fails" if assessment.unknowns else "nothing else fails"
         yield f"If {condition}, the plan completes with {downtime} write downtime."
+    if assessment.unknowns and assessment.assumed_outcome == SAFE:
+        yield "Under those assumptions, the cluster also tolerates one more failure at every step."
     for number in dict.fromkeys((assessment.worst_step, assessment.first_problem)):
         if number is not None:
             row = assessment.rows[number]

@@ -160,6 +160,7 @@ def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys
     assert main(["plan", mine, "-seeds=1", "-j=1", "-json"]) == 3
     result = json.loads(capsys.readouterr().out)
     assert (result["assumed_up"], result["outcome"], result["safe"]) == (["b", "c"], "unknown", False)
+    assert result["assumed_outcome"] == "safe"
 
 
 def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
@@ -290,3 +291,16 @@ def test_steps_that_vary_are_never_safe(mine: str, steps: str, code: int) -> Non
     vary = "{time: {choose: [1s, 2s]}}" if "$time" in steps else "{count: {choose: [1, 2]}}"
     Path(mine).write_text(f"name: mine\nvary: {vary}\ncluster: {{nodes: 5}}\nsteps: [{steps}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("keys", "do", "code", "headline"),
+    [("", "pause n2", 3, "CAN'T TELL: step 1"), (", alarms: [NOSPACE]", "transfer n2", 1, "OUTAGE")],
+)
+def test_report_without_a_simulated_failure(mine: str, keys: str, do: str, code: int, headline: str) -> None:
+    Path(mine).write_text(f"name: mine\ncluster: {{product: etcd{keys}}}\nsteps: [{{run: 1s}}]\n")
+    report = Path(mine).with_name("plan.html")
+    assert main(["plan", mine, f"-do={do}", "-seeds=1", "-j=1", f"-report={report}"]) == code
+    (planned,) = json.loads(report.with_suffix(".json").read_text())["plan"]
+    assert (planned["verdict"].startswith(headline), planned["safe"]) == (True, False)
