@@ -65,6 +65,7 @@ def _run_inside(kind: str, seed: str, product: str, scratch: str, output: str) -
     except SetupError as error:
         sys.exit(str(error))
     record |= {"seed": trial.seed, "seconds": round(time.monotonic() - started)}
+    record["load_per_core"] = round(os.getloadavg()[0] / (os.cpu_count() or 1), 1)
     # A resumed run must never find half of a record.
     partial = trial.output / f"{RECORD_FILE}.partial"
     partial.write_text(json.dumps(record, indent=1))

@@ -16,6 +16,7 @@ from tests.trials.waiting import SetupError
 
 PASSED, FAILED, NOT_RUN = 0, 1, 2
 _MAX_UNBUILT_SHARE = 0.1
+_MAX_LOAD_PER_CORE = 5
 
 
 @dataclass(frozen=True)
@@ -58,6 +59,8 @@ def run_batch(batch: Batch, report: Callable[[str], None]) -> int:
 
     unbuilt_list = f" (seeds {', '.join(map(str, sorted(unbuilt_seeds)))})" if unbuilt_seeds else ""
     report(f"\nTrials: {len(records)} graded, {len(unbuilt_seeds)} not built{unbuilt_list}")
+    if overloaded := sum(record.get("load_per_core", 0) > _MAX_LOAD_PER_CORE for record in records):
+        report(f"Warning: the machine was overloaded during {overloaded} of them, so timeouts may look like faults.")
     if not records:
         return NOT_RUN
     lines, passed = kind.summarize(sorted(records, key=lambda record: record["seed"]))

@@ -21,7 +21,10 @@ MISJUDGED_SEED = 14
 
 @pytest.fixture(autouse=True)
 def started_seeds(monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """Replace real trials with records of a healthy cluster, and list the seeds that were started."""
+    """Replace real trials with records of a healthy cluster, and list the seeds that were started.
+
+    A trial's seed also serves as the machine's load.
+    """
     seeds = []
 
     def run_fake_trial(_kind: str, seed: int, _product: str | None, output: Path) -> None:
@@ -29,7 +32,9 @@ def started_seeds(monkeypatch: pytest.MonkeyPatch) -> list[int]:
         if seed == UNBUILDABLE_SEED:
             raise SetupError("timed out waiting for a leader")
         trial = replace(record({}, truth()), answers=[answer("outage" if seed == MISJUDGED_SEED else "healthy")])
-        (output / RECORD_FILE).write_text(json.dumps(asdict(trial) | {"seed": seed, "seconds": 1}))
+        (output / RECORD_FILE).write_text(
+            json.dumps(asdict(trial) | {"seed": seed, "seconds": 1, "load_per_core": seed})
+        )
 
     monkeypatch.setattr(runner, "run_isolated", run_fake_trial)
     return seeds
@@ -56,6 +61,11 @@ def test_unbuilt_trials_are_shown(tmp_path: Path) -> None:
 @pytest.mark.parametrize(("seed", "code"), [(1, PASSED), (MISJUDGED_SEED, FAILED), (UNBUILDABLE_SEED, NOT_RUN)])
 def test_exit_code(tmp_path: Path, seed: int, code: int) -> None:
     assert run([seed], tmp_path)[0] == code
+
+
+def test_overloaded_trials_are_counted(tmp_path: Path) -> None:
+    assert "overloaded" not in run([1], tmp_path)[1]
+    assert "overloaded during 1 of them" in run([1, 40], tmp_path)[1]
 
 
 def test_seed_ranges_include_both_ends() -> None:

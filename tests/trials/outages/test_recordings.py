@@ -13,7 +13,6 @@ from tests.trials.outages.recordings import RECORDINGS, load, replay
 PATHS = sorted(RECORDINGS.glob("*.json.gz"))
 
 KNOWN_VIOLATIONS = {
-    "consul-port-blocked+quorum-down-2008": "the dead servers aren't named if the survivor's Raft port is blocked",
     "vault-own-cluster+moved-2075": "a leader at a new address is diagnosed as a network fault",
     "etcd-leader-isolated+wiped-2289": "a server that waits for quorum at startup is diagnosed as paused",
 }
