@@ -11,6 +11,8 @@ with these files:
 - `output.py` defines `READER`, which parses saved output (see `output_reader.py`).
 - `logs.toml` contains log message patterns and the advice that goes with them (see `log_tables.py`).
 
+Saved output passes through `terminal_text.py`, then the readers, and finally `merge_outputs.py`.
+
 `hashicorp/` contains code that several products share. `raftsim/` describes raftsim's own servers, which only need
 facts, an observer, and a reader.
 

@@ -1,4 +1,4 @@
-"""Saved output becomes the cluster that it describes. Damaged output yields a valid scenario or a specific error."""
+"""Saved output becomes the cluster that it describes. Malformed output yields a valid scenario or a specific error."""
 
 from __future__ import annotations
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from raftsim.ops.drill.session import DRILLS
-from raftsim.products.registry import REAL_PRODUCTS
+from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS
 from tests.acceptance.products import advice, drills, plans, states
 from tests.acceptance.products.states import Row
 from tests.http.acl.nomad import APART
@@ -56,6 +56,7 @@ COMPARISONS: dict[str, Callable[[Path], Iterator[Row]]] = {  # each name begins 
         f"{product} drill: {name}": partial(drills.drill, product=product, name=name)
         for name in DRILLS
         for product in REAL_PRODUCTS
+        if PRODUCTS[product].verified_on
     },
     **{
         f"{product} outage: {arguments}": partial(drills.outage, product=product, arguments=arguments)
