@@ -174,7 +174,7 @@ class Invariant:
     """The result for one invariant. `looks` is the number of checks, or 0 if no event exercised the invariant."""
 
     name: str
-    description: str
+    says: str
     looks: int
     violation: Violation | None
 

@@ -157,7 +157,7 @@ def invariants(trace: Trace) -> Html:
 
 
 def _invariant(invariant: Invariant) -> Html:
-    return join(invariant.name, tag("small", invariant.description))
+    return join(invariant.name, tag("small", invariant.says))
 
 
 def _result(invariant: Invariant) -> Html:
@@ -174,7 +174,7 @@ def _evidence(invariant: Invariant, violation: Violation) -> Html:
     )
     return tag(
         "div",
-        tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.description, "."),
+        tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.says, "."),
         tag("p", violation.sentence),
         tag(
             "p",

@@ -20,6 +20,7 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
     "DiskLost": "MemoryLost",
     "IncarnationCheck": "Hail",
     "MemberInfo": "News",
+    "PlannedChange": "Wish",
     "StateSnapshot": "TakenState",
 }
 

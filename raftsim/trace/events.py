@@ -29,7 +29,7 @@ READ: Final = "read"  # (read ID, index): a linearizable read was confirmed at t
 REQUEST: Final = "request"  # (request number, Request)
 OUTCOME: Final = "outcome"  # (request number, Outcome)
 # Emitted by server/ for logging only. These aren't included in traces or digests.
-AUTOPILOT_CHANGE: Final = "autopilot-change"  # Wish: autopilot made this change
+AUTOPILOT_CHANGE: Final = "autopilot-change"  # PlannedChange: autopilot made this change
 ROLLBACK: Final = "rollback"  # RolledBack: the leader rolled back a membership change
 # Emitted by the simulated or live runtime.
 DELIVER: Final = "deliver"  # a peer message

@@ -10,7 +10,8 @@ import pytest
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.message_codec import decode, encode
 from raftsim.network.wire.packing import unpack
-from raftsim.trace.event_json import recorded_name
+from raftsim.server.autopilot import PlannedChange
+from raftsim.trace.event_json import plain, recorded_name
 from tests.compatibility.stored import COMMITS, RELEASES
 
 STORED = [
@@ -37,3 +38,9 @@ def test_a_message_of_an_earlier_release_is_read(name: str, payload: bytes) -> N
 def test_an_earlier_release_finds_the_fields_that_it_knows(name: str, payload: bytes) -> None:
     again = encode(decode(payload))[HEADER_BYTES:]
     assert begins_with(unpack(again), unpack(payload)), name
+
+
+def test_an_autopilot_change_keeps_its_recorded_type() -> None:
+    """The stored traces don't include this event, so nothing else would notice if its class were renamed."""
+    change = PlannedChange(id="n4", op="voter", reason="", held_back="")
+    assert plain(change) == {"type": "Wish", "id": "n4", "op": "voter", "reason": "", "held_back": ""}

@@ -106,4 +106,4 @@ def test_the_keys_of_a_status() -> None:
 
 async def test_the_parts_of_a_fault() -> None:
     faults = table(PAGE, "Fault injection")
-    assert list(faults.column("Contents")) == list(Faults()._readers)
+    assert list(faults.column("Contents")) == list(Faults()._parsers)

@@ -38,7 +38,7 @@ def test_the_index_has_every_topic_once(capsys: pytest.CaptureFixture[str]) -> N
         "Start here:",
         "For operators:",
         "For teachers and students:",
-        "For engineers who test programs:",
+        "For application developers:",
         "For protocol engineers:",
         "Reference:",
     ]
@@ -116,7 +116,7 @@ def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:
 def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
     out = capsys.readouterr().out
-    assert out.startswith("Survive a lost quorum\n=")
+    assert out.startswith("Recover from quorum loss\n=")
     assert out.endswith("\nTry it: raftsim run lost-quorum -watch\n")
     for topic, error in (
         ("scenario-langauge", "no pages match 'scenario-langauge' (did you mean scenario-language?)\n"),
@@ -130,7 +130,7 @@ def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     ("words", "title"),
     [
         # an operator
-        ("something is wrong", "Something is wrong"),
+        ("something is wrong", "Troubleshoot a cluster"),
         ("disk full", "Disk full"),
         ("no leader", "No leader"),
         ("replace a server", "Replace a server"),
@@ -144,8 +144,8 @@ def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
         ("pytest", "Test your client"),
         ("virtual time", "Test a program in virtual time"),
         # a protocol engineer
-        ("shrink", "Sweep many seeds, and shrink a failure"),
-        ("linearizability", "Read a trace, judge a history"),
+        ("shrink", "Sweep seeds and shrink failures"),
+        ("linearizability", "Read and check a trace"),
     ],
 )
 def test_search_terms_open_the_matching_page(words: str, title: str, capsys: pytest.CaptureFixture[str]) -> None:
