@@ -37,11 +37,12 @@ only when a majority of the servers are permanently lost, so the cluster can't e
 cluster has a leader, use 'raftsim operator raft remove-peer' instead.
 
 1. Stop all remaining servers. Make sure the lost servers can't come back, or you'll end up with two clusters.
-2. Run 'raftsim operator raft info' to find the server with the longest log. Any entries that were stored only on the
-   lost servers are gone.
+2. Run 'raftsim operator raft logs' on each remaining server to find the most up-to-date log. That's the log whose last
+   entry has the highest term. If the terms are equal, it's the one with the highest last index. A longer log isn't
+   necessarily more up to date. Any entries that were stored only on the lost servers are gone.
 3. Write the same peers.json on every remaining server. To get a starting point, run
    'raftsim operator raft peers-json -data-dir=DIR'. List only servers that still have their data, and join new servers
-   later. The safest choice is a single voter: the server with the longest log.
+   later. The safest choice is a single voter: the server with the most up-to-date log.
 4. Start the servers.
 
 With raft_protocol 2, the file lists the members' RPC addresses:

@@ -96,7 +96,8 @@ class Node:
     def restore(self, index: int, state: Any) -> None:
         """Replace the state machine's contents with a snapshot. The next entry to apply is `index + 1`."""
         if type(index) is not int or index + self._shift < 1:
-            raise ValueError(f"node.restore: the index must be a positive integer, got {index!r}")
+            lowest = 1 - self._shift
+            raise ValueError(f"node.restore: the index must be an integer of at least {lowest}, got {index!r}")
         value = packed(state, "node.restore: the state")
         self._outputs.append(Output(RESTORE, index + self._shift, value, None, self._place()))
 

@@ -73,6 +73,6 @@ def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -
         judge=violation.invariant,
         seed=result.seed,
         replay=subject.replay(result.seed),
-        summary=f"{run.ending.events:,} events, {run.ending.virtual_s:.1f} virtual s",
+        summary=f"{run.ending.events:,} events, {run.ending.virtual_s:.1f} s of virtual time",
     )
     report_files.write_report(str(file), [Run(facts, clients, model, recording(trace))])

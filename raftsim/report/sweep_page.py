@@ -15,8 +15,12 @@ from raftsim.report.html_document import html_document, kind, sign
 VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUOUS")}
 
 
-def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
-    """Render the report. `sweep` is the output of `raftsim sweep -json`, and `reports` maps seeds to report files."""
+def index(sweep: Mapping[str, Any], reports: Mapping[int, str], labels: Mapping[str, str]) -> str:
+    """Render the report.
+
+    `sweep` is the output of `raftsim sweep -json`, `reports` maps seeds to report files, and `labels` maps the names of
+    rare events to their display text.
+    """
     failures = sweep["failures"]  # sorted worst first
     verdict, label = _verdict(sweep)
     head = tag(
@@ -32,7 +36,9 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
     )
     rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
     failure_section = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
-    return html_document(f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _coverage(sweep)))
+    return html_document(
+        f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _coverage(sweep, labels))
+    )
 
 
 def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
@@ -79,9 +85,12 @@ def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
     )
 
 
-def _coverage(sweep: Mapping[str, Any]) -> Html:
-    seen = ((fact, f"{totals['seeds']:,}", str(totals["first_seed"])) for fact, totals in sweep["seen"].items())
-    never = [tag("li", fact) for fact in sweep["never_seen"]]
+def _coverage(sweep: Mapping[str, Any], labels: Mapping[str, str]) -> Html:
+    seen = (
+        (labels.get(fact, fact), f"{totals['seeds']:,}", str(totals["first_seed"]))
+        for fact, totals in sweep["seen"].items()
+    )
+    never = [tag("li", labels.get(fact, fact)) for fact in sweep["never_seen"]]
     return tag(
         "section",
         tag("h2", "Coverage"),

@@ -43,7 +43,7 @@ def statistics(report: Report) -> str:
     if report.virtual_s is None:
         parts.append(f"{report.wall_s:.1f} s")
     else:
-        parts.append(f"{report.virtual_s:.1f} virtual s in {report.wall_s * 1000:.0f} ms")
+        parts.append(f"{report.virtual_s:.1f} s of virtual time in {report.wall_s * 1000:.0f} ms")
     return ", ".join(parts)
 
 

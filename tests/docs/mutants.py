@@ -6,7 +6,7 @@ import re
 from textwrap import fill
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.mutant import Mutant
+from raftsim.bughunt.mutants.mutant import FAULT_LABELS, Mutant
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "mutants.md"
@@ -26,7 +26,7 @@ def text() -> str:
 
 def _entry(mutant: Mutant) -> str:
     title = mutant.title[0].upper() + mutant.title[1:]
-    faults = ", ".join(f"`{fault}`" for fault in mutant.needs) or "none"
+    faults = ", ".join(FAULT_LABELS[fault] for fault in mutant.needs) or "none"
     return f"- `{mutant.id}`: {title}. Faults: {faults}. Check: `{mutant.judge}`."
 
 

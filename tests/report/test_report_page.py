@@ -146,6 +146,6 @@ def test_a_page_is_bounded() -> None:
 def test_a_sweep_that_was_stopped_has_not_passed() -> None:
     counts = {"done": 8, "passed": 8, "failed": 0, "vacuous": 0}
     found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "seen": {}, "never_seen": []}
-    text = Structure(index(found, {})).text
+    text = Structure(index(found, {}, {})).text
     assert "STOPPED swarm" in text
     assert "8 of 8 seeds passed, 0 failed, 0 vacuous, 2 not run." in text

@@ -47,7 +47,7 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
         ("demo", "", "", "unknown search 'demo'; expected one of: inevitable, shrink, run"),
         ("inevitable", SHORT, "", "the scenario: seed 1 doesn't cause a violation"),
         ("run", "", "", "the scenario:1:1: error: the file is empty"),
-        ("run", SHORT, "none", "-mutant: unknown mutant 'none'. Run 'raftsim mutants' for a list."),
+        ("run", SHORT, "none", "-mutant: unknown mutant 'none'. Run 'raftsim mutants -list' to see the IDs."),
     ):
         answer = search(address, name, scenario, mutant)
         assert (answer.status, json.loads(answer.body)) == (200, {"error": why})

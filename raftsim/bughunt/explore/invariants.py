@@ -15,7 +15,7 @@ from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 LEADER: Final = "leader"
 
 # Maps each SOMETIMES event that occurred to the depth at which it first did. Bounds that exclude these events prove
-# little. The event names are JSON keys in the output of `raftsim explore`.
+# little. The event names are JSON keys in the output of `raftsim explore`. LABELS has the text that users see.
 Seen = dict[str, int]
 
 ELECTED: Final = "a leader is elected"
@@ -25,6 +25,14 @@ TWO_LEADERS: Final = "two servers lead, in different terms"
 OLD_COMMITTED: Final = "an entry of an older term is committed with one of the present term"
 TRUNCATED: Final = "entries are cut off"
 SOMETIMES: Final = (ELECTED, COMMITTED, REELECTED, TWO_LEADERS, OLD_COMMITTED, TRUNCATED)
+LABELS: Final = {
+    ELECTED: "a leader is elected",
+    COMMITTED: "an entry is committed",
+    REELECTED: "leadership moves to another server",
+    TWO_LEADERS: "two servers are leaders in different terms",
+    OLD_COMMITTED: "an entry from an earlier term is committed along with one from the current term",
+    TRUNCATED: "a log is truncated",
+}
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,6 +14,32 @@ from typing import Any, Final
 
 PATCHABLE_PACKAGES: Final = ("raft", "server", "machine")  # the packages that mutants may patch
 
+# The text that users see for each fault in `Mutant.needs`. The keys are JSON values in the output of `raftsim mutants`.
+FAULT_LABELS: Final = {
+    "bit rot": "bit rot",
+    "clock": "clock skew",
+    "clog": "stalled link",
+    "crash": "crash",
+    "delay": "message delay",
+    "disk": "disk fault",
+    "disk failure": "disk failure",
+    "disk stall": "disk stall",
+    "drop": "message loss",
+    "duplicate": "duplicate messages",
+    "hold": "held messages",
+    "lost answer": "lost response",
+    "membership": "membership change",
+    "partition": "partition",
+    "power cut": "power loss",
+    "power cut within a write": "power loss during a write",
+    "slow disk": "slow disk",
+    "slow link": "slow link",
+    "snapshot": "snapshot",
+    "stale data": "stale data",
+    "transfer": "leadership transfer",
+    "wipe": "disk wipe",
+}
+
 Trap = Callable[[int], object]  # called with a seed; raises InvariantViolated
 
 _replaced: Final[list[Callable[[], None]]] = []  # each callback restores one patched function

@@ -9,6 +9,7 @@ from typing import Any, Final
 from raftsim.agent.import_state_machine import relative_to
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.shrink.shrinker import Shrinker
+from raftsim.check.violation import violation_message
 from raftsim.scenario.language.read_scenario import scenario_directory
 from raftsim.scenario.language.yaml_output import write
 from raftsim.scenario.library import shell_quote
@@ -62,7 +63,9 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     with_mutant = f" with the mutant {mutant}" if mutant else ""
     if len(output) > OUTPUT_LINES:
         output = (*output[: OUTPUT_LINES // 2], f"{'…':>9}", *output[-OUTPUT_LINES // 2 + 1 :])
-    comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}: {played.reason}", _WIDTH), "", *output, ""]
+    detail = played.reason.removeprefix(violation_message(played.judge, ""))  # the check is named only once
+    separator = " " if detail.startswith("at ") else ": "
+    comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}{separator}{detail}", _WIDTH), "", *output, ""]
     if failing is not None:
         comment.append(f"{failing} of {SEEDS} seeds fail the same way (tested seeds 0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")

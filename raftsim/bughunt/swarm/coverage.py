@@ -1,6 +1,6 @@
 """Counts the rare events in a run. If an event never occurs across many runs, those runs don't test it.
 
-The event names are JSON keys in the output of `raftsim sweep`.
+The event names are JSON keys in the output of `raftsim sweep`. LABELS has the text that users see.
 """
 
 from __future__ import annotations
@@ -56,6 +56,31 @@ FACTS: Final = (
     KILLED_PERMANENTLY,
     SLOW_FAILOVER,
 )
+LABELS: Final = {
+    DEPOSED: "leader deposed",
+    TWO_LEADERS: "two simultaneous leaders in different terms",
+    PRE_VOTE: "pre-vote requested",
+    FORCED: "forced vote requested",
+    TRUNCATED: "log truncated",
+    FROM_SNAPSHOT: "server started from a snapshot",
+    INSTALLED: "snapshot installed",
+    JOINT_ENTERED: "joint consensus started",
+    JOINT_LEFT: "joint consensus completed",
+    TRANSFERRED: "leadership transferred",
+    HALTED: "server halted by a disk error",
+    WIPED: "disk wiped",
+    VOTE_RESTORED: "voter status restored",
+    BY_LEASE: "read served under a lease",
+    DUPLICATED: "message duplicated",
+    PAUSED: "server paused",
+    TORN: "torn write truncated at startup",
+    CORRUPT_LOG: "corrupt log rejected at startup",
+    LOST_DISK_DETECTED: "data loss detected",
+    UNKNOWN_OUTCOME: "client request with an unknown outcome",
+    STALE_DATA: "server restarted with data from a previous cluster",
+    KILLED_PERMANENTLY: "server killed permanently",
+    SLOW_FAILOVER: "failover on a slow network",
+}
 
 
 class Coverage:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.play.play_scenario import play
+from raftsim.bughunt.swarm.coverage import LABELS
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm, load_machine
 from raftsim.machine.variable_commands import decode_command
@@ -41,7 +42,7 @@ def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: Mapp
         with processes(min(os.cpu_count() or 1, len(seeds))) as pool:
             for seed, run in zip(seeds, pool.map(partial(_play_seed, subject), seeds), strict=True):
                 write_report(str(path.with_name(names[seed])), [run])
-    save_report(file, index(result, names), result)
+    save_report(file, index(result, names, LABELS), result)
 
 
 def _play_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:

@@ -13,6 +13,14 @@ OK: Final = "ok"
 VIOLATED: Final = "violated"
 UNKNOWN: Final = "unknown"
 
+# The text that users see for each key of `decided_by`. The stages are defined in linearizable.py.
+STAGE_LABELS: Final = {
+    "witness": "replaying the claimed order",
+    "zones": "zone analysis",
+    "sweep": "state enumeration",
+    "search": "backtracking search",
+}
+
 _SHOWN: Final = 12  # maximum number of operations or states to list
 
 
@@ -76,8 +84,15 @@ class Judgement:
         if self.verdict == UNKNOWN:
             keys = "; ".join(", ".join(part) for part in self.undecided)
             return f"unknown: too much concurrency to check {self.operations} operations (undecided keys: {keys})"
-        stages = ", ".join(f"{count} by {stage}" for stage, count in self.decided_by.items())
-        return f"linearizable: {self.operations} operations, parts decided: {stages or 'none'}"
+        stages = ", ".join(
+            f"{_counted(count, 'key group')} checked by {STAGE_LABELS[stage]}"
+            for stage, count in self.decided_by.items()
+        )
+        return f"linearizable: {_counted(self.operations, 'operation')}" + (f" ({stages})" if stages else "")
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
 def _listed(lines: list[str]) -> list[str]:

@@ -17,7 +17,7 @@ mutant_option = option(
     value="ID",
     default="",
     shell_complete=shell_completion.mutants,
-    help="Inject this known bug before the run. Run 'raftsim mutants' to list the IDs.",
+    help="Inject this known bug before the run. Run 'raftsim mutants -list' to see the IDs.",
 )
 do_option = partial(option, "do", value="STEPS", multiple=True, callback=lambda _context, _option, do: "; ".join(do))
 machine_option = option(
@@ -87,16 +87,16 @@ def check_machine_for_clients(machine: str) -> None:
             NamedMachine(machine).check_for_clients()
 
 
-def check_mutant(id: str) -> None:
-    """Fail with a usage error unless the ID is empty or belongs to a known mutant."""
+def check_mutant(id: str, argument: str = "-mutant") -> None:
+    """Fail with a usage error unless the ID is empty or belongs to a known mutant. The error names `argument`."""
     if not id:
         return
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     if id not in CATALOGUE:
         guess = closest(id, list(CATALOGUE))
-        hint = f" (did you mean {guess}?)" if guess else ". Run 'raftsim mutants' for a list."
-        click.get_current_context().fail(f"-mutant: unknown mutant {id!r}{hint}")
+        hint = f" (did you mean {guess}?)" if guess else ". Run 'raftsim mutants -list' to see the IDs."
+        click.get_current_context().fail(f"{argument}: unknown mutant {id!r}{hint}")
 
 
 def duration_option(option: str, text: str, max_s: float = inf) -> float:

@@ -69,8 +69,8 @@ def _write(path: Path, report: Report) -> None:
 
 
 def _lines(report: Report, *, draw: bool) -> list[str]:
-    rows: list[tuple[str, ...]] = [("Series", "Figure", "Simulated", "Expected", "Error", "Within")]
-    rows += [_row(figure) for figure in report.figures]
+    rows: list[tuple[str, ...]] = [("Series", "Metric", "Simulated", "Expected", "Error", "Within")]
+    rows += [_row(report, figure) for figure in report.figures]
     lines = [columnize(rows), ""]
     if draw:
         for series in report.simulated:
@@ -82,7 +82,7 @@ def _lines(report: Report, *, draw: bool) -> list[str]:
     return [*lines, f"{status}  {checked - outside} of {checked} results within tolerance, {trials} per series"]
 
 
-def _row(figure: Figure) -> tuple[str, ...]:
+def _row(report: Report, figure: Figure) -> tuple[str, ...]:
     numbers = [_number(value, figure.unit) for value in (figure.simulated, figure.expected)]
     if figure.unit and figure.expected:
         error = f"{figure.simulated / figure.expected - 1:+.1%}"
@@ -94,7 +94,7 @@ def _row(figure: Figure) -> tuple[str, ...]:
         within = "yes"
     else:
         within = "NO"
-    return (figure.series, figure.name, *numbers, error, within)
+    return (report.label(figure.series), report.label(figure.name), *numbers, error, within)
 
 
 def _number(value: float, unit: str) -> str:

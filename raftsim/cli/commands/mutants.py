@@ -28,6 +28,23 @@ INTERRUPTED: Final = 130
 NO_MUTANT: Final = ""  # the mutant ID used for runs of the unmodified code
 GOOD: Final = "Good"  # the column that records whether the result was the expected one
 Row = dict[str, Any]
+# The table heading for each of a row's JSON keys. GOOD has no heading because it isn't shown.
+HEADINGS: Final = {
+    "Mutant": "Mutant",
+    "Bug": "Bug",
+    "Needs": "Faults",
+    "Judge": "Check",
+    "Trap": "Reproducer",
+    "Title": "Title",
+    "Seeds": "Seeds",
+    "Finds": "Found",
+    "First": "First",
+    "Mean": "Mean",
+    "From": "Low",
+    "To": "High",
+    "CpuSeconds": "CPU (s)",
+    "Judges": "Checks",
+}
 
 
 @command(
@@ -111,7 +128,7 @@ def _select(ids: Sequence[str]) -> list[Mutant]:
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     for id in ids:
-        check_mutant(id)
+        check_mutant(id, "ID")
     return [CATALOGUE[id] for id in ids or CATALOGUE]
 
 
@@ -205,17 +222,19 @@ def _markdown(rows: Sequence[Row]) -> list[str]:
 
 def _cells(rows: Sequence[Row]) -> list[list[str]]:
     """Return the table's cells, starting with a header row."""
-    header = [key for key in rows[0] if key != GOOD] if rows else []
-    return [header, *([_cell(row[key]) for key in header] for row in rows)]
+    keys = [key for key in rows[0] if key != GOOD] if rows else []
+    return [[HEADINGS[key] for key in keys], *([_cell(row[key]) for key in keys] for row in rows)]
 
 
 def _cell(value: object) -> str:
+    from raftsim.bughunt.mutants.mutant import FAULT_LABELS
+
     if value is None:
         return "-"
     if isinstance(value, dict):
-        return ", ".join(f"{name} {count}" for name, count in value.items())
-    if isinstance(value, list):
-        return ", ".join(map(str, value))
+        return ", ".join(f"{name} ({count})" for name, count in value.items())
+    if isinstance(value, list):  # only the faults are a list
+        return ", ".join(FAULT_LABELS[fault] for fault in value)
     return f"{value:,}" if isinstance(value, int | float) else str(value)
 
 

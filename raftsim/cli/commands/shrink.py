@@ -114,9 +114,13 @@ def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> 
         status = "SPENT"
     else:
         status = "SHRUNK"
+    from raftsim.check.violation import violation_message
+
+    names_check = result.reason.startswith(violation_message(result.judge, ""))
+    failure = result.reason if names_check else f"{result.judge}: {result.reason}"
     lines = [
         f"{status}  from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}",
-        f"{'':{len(status)}}  {result.judge}: {result.reason}",
+        f"{'':{len(status)}}  {failure}",
     ]
     if result.failing is not None:
         from raftsim.bughunt.shrink.shrunk_file import SEEDS

@@ -22,13 +22,13 @@ from raftsim.cli.arguments.go_style_options import command, option
     ),
     usage_code=BAD_INPUT,
 )
-@click.argument("folder", type=click.Path(path_type=Path))
+@click.argument("folder", metavar="DIR", type=click.Path(path_type=Path))
 @option(
     "pyodide",
     value="DIR",
     type=click.Path(path_type=Path),
     help=(
-        "Include an interactive cluster that's simulated in the browser. DIR is the directory of the pyodide npm "
+        "Include an interactive cluster that's simulated in the browser. Specify the directory of the pyodide npm "
         "package."
     ),
 )
@@ -38,7 +38,7 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
     The site includes the guided tour, the lectures, and the decision exercises. You can serve it from any web host,
     under any path. It makes no requests to other hosts.
 
-    FOLDER must be new, be empty, or contain a site from an earlier export, which is replaced. Hidden files are kept.
+    DIR must be new, be empty, or contain a site from an earlier export, which is replaced. Hidden files are kept.
     """
     from raftsim.cli.printing.progress import Progress
     from raftsim.web.static_site.output_directory import new_site

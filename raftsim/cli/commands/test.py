@@ -45,7 +45,7 @@ LAB_PARTS: Final = {lab + letter: part for lab in "23" for letter, part in zip("
 )
 @click.argument("file", metavar="[FILE[:CLASS]]", required=False)
 @option("exec", value="COMMAND", dest="program", help="Test a program that communicates using lines of JSON.")
-@option("lab", value="FOLDER", help="Test an unmodified solution to the MIT 6.5840 (6.824) Raft lab. Requires Go 1.25.")
+@option("lab", value="DIR", help="Test an unmodified solution to the MIT 6.5840 (6.824) Raft lab. Requires Go 1.25.")
 @option("new", help="Create FILE from a .py, .js, or .go template for you to fill in.")
 @option(
     "seeds",
@@ -117,7 +117,7 @@ def test(
 
     context = click.get_current_context()
     if [file, program, lab].count(None) != 2 or (new and not file):
-        context.fail("This command takes exactly one of FILE, -exec=COMMAND, -lab=FOLDER, or -new FILE")
+        context.fail("This command takes exactly one of FILE, -exec=COMMAND, -lab=DIR, or -new FILE")
     source = file or program or lab or ""
     if new:
         return _write_template(source)

@@ -6,6 +6,7 @@ import json
 from typing import Final
 
 from raftsim.bughunt.shrink.shrink_swarm import OF_CLIENTS
+from raftsim.bughunt.swarm.coverage import LABELS
 from raftsim.bughunt.sweep import seed_result, sweep_output
 from raftsim.bughunt.sweep.seed_result import BLOCKED
 from raftsim.bughunt.sweep.subjects import EXCEPTION
@@ -48,8 +49,10 @@ def _failure_lines(job: SweepJob) -> list[str]:
 
 def _coverage_lines(job: SweepJob) -> list[str]:
     tally = job.tally
-    rows = [(f"in {counted(tally.seen[fact][0], 'seed')}", fact) for fact in job.subject.facts if fact in tally.seen]
-    rows += [("never seen", fact) for fact in sweep_output.never_seen(job.subject, tally)]
+    rows = [
+        (f"in {counted(tally.seen[fact][0], 'seed')}", LABELS[fact]) for fact in job.subject.facts if fact in tally.seen
+    ]
+    rows += [("never seen", LABELS[fact]) for fact in sweep_output.never_seen(job.subject, tally)]
     return [*(f"  {line}" for line in columnize(rows).split("\n")), ""]
 
 

@@ -22,7 +22,7 @@ from raftsim.measure.published.long_log_cluster import (
     TIMEOUT_S,
     LongLogCluster,
 )
-from raftsim.measure.published.membership_changes import CHANGES
+from raftsim.measure.published.membership_changes import CHANGE_LABELS, CHANGES
 from raftsim.raft.change_ops import LEARNER, VOTER
 from raftsim.server.requests import OK
 
@@ -109,3 +109,12 @@ def _part(ratio: float) -> Part:
 
 
 SERIES: Final = {**{f"arrivals {ratio:g}": _part(ratio) for ratio in RATIOS}, **CHANGES}
+# The text that users see. The series and metric names are JSON values in the output of `raftsim experiment`.
+LABELS: Final = {
+    **{f"arrivals {ratio:g}": f"arrival ratio {ratio:g}" for ratio in RATIOS},
+    "round / the one before": "ratio of successive rounds",
+    "rounds": "rounds",
+    "gets its vote": "promoted to voter",
+    "rounds when tried again": "rounds on second attempt",
+    **CHANGE_LABELS,
+}

@@ -72,7 +72,7 @@ def text(report: Report, series: str) -> list[str]:
     margin = max(MARGIN, *(len(label) + 1 for label in labels))
     ends = x.axis.label(x.minimum), x.axis.label(x.maximum)
     return [
-        f"{series}   * simulated   o {report.chart.other}   @ both",
+        f"{report.label(series)}   * simulated   o {report.chart.other}   @ both",
         *(f"{label:>{margin - 1}} |{''.join(row).rstrip()}" for label, row in zip(labels, grid, strict=True)),
         " " * margin + "+" + "-" * COLUMNS,
         " " * (margin + 1) + ends[0] + " " * (COLUMNS - len(ends[0]) - len(ends[1])) + ends[1],
@@ -99,7 +99,7 @@ def svg(report: Report) -> str:
         color = COLORS[position % len(COLORS)]
         parts += [_line(simulated, x, y, color, ""), _line(published, x, y, color, "4 3")]
         top = TOP + 18 * (position + 1)
-        parts.append(f'<text x="{WIDTH - RIGHT + 12}" y="{top}" fill="{color}">{escape(series)}</text>')
+        parts.append(f'<text x="{WIDTH - RIGHT + 12}" y="{top}" fill="{color}">{escape(report.label(series))}</text>')
     return "\n".join([*parts, "</svg>", ""])
 
 

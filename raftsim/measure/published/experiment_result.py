@@ -90,6 +90,11 @@ class Report:
     simulated: dict[str, Line | Curve] = field(default_factory=dict)
     published: Mapping[str, Line | Curve] = field(default_factory=dict)
     chart: Chart = DISTRIBUTION
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+    def label(self, name: str) -> str:
+        """Return the display text for a series or metric. A name without a label, such as "p90", is shown as is."""
+        return self.labels.get(name, name)
 
     @property
     def holds(self) -> bool:

@@ -129,3 +129,21 @@ CHANGES: Final = {
     "log is the same": _log_repair(0, *[1] * _HALF, *[3] * _HALF),
     "log has gone astray": _log_repair(1, *[1] * _HALF, *[2] * (_HALF // 2)),
 }
+# The text that users see. The series and metric names are JSON values in the output of `raftsim experiment`.
+CHANGE_LABELS: Final = {
+    "S4 votes, S3 fails": "add S4 as voter, S3 fails",
+    "S4 listens, S3 fails": "add S4 as non-voter, S3 fails",
+    "S4-S6 vote": "add S4-S6 as voters",
+    "S4-S6 listen": "add S4-S6 as non-voters",
+    "leader of two leaves": "remove leader of 2 servers",
+    "log is empty": "empty log",
+    "log is half": "half-complete log",
+    "log is the same": "identical log",
+    "log has gone astray": "divergent log",
+    "without commits": "time without commits",
+    "slowest commit": "slowest commit",
+    "vote is refused": "early promotion rejected",
+    "refused Appends": "rejected Appends",
+    "until the other leads": "time to elect a new leader",
+    "the first still leads": "old leader remains leader",
+}

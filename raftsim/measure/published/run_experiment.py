@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import Executor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
@@ -12,7 +12,7 @@ from raftsim.measure.published import catch_up, experiment_result, published_dat
 from raftsim.measure.published.availsim import AVAILSIM, majority_ms
 from raftsim.measure.published.experiment_result import Chart, Curve, Figure, Measured, Part, Report
 from raftsim.measure.published.figure16 import FIGURE_16, leaderless_ms
-from raftsim.measure.published.split_votes import SPLIT_VOTES
+from raftsim.measure.published.split_votes import SPLIT_VOTE_LABELS, SPLIT_VOTES
 
 BATCH: Final = 100  # number of trials that a worker runs at a time
 SEEDS: Final = 1_000_000  # offset between the seeds of consecutive series, so that they don't overlap
@@ -24,7 +24,8 @@ Progress = Callable[[int, int], None]
 class Experiment:
     """An experiment's definition.
 
-    `trials` is the default number of trials per series, and `trial(series, seed)` runs one of them.
+    `trials` is the default number of trials per series, and `trial(series, seed)` runs one of them. `labels` maps
+    series and metric names to their display text.
     """
 
     series: tuple[str, ...]
@@ -32,13 +33,14 @@ class Experiment:
     trial: Callable[[str, int], Any]
     evaluate: Callable[[Report, str, list[Any]], None]
     chart: Chart = experiment_result.DISTRIBUTION
+    labels: Mapping[str, str] = field(default_factory=dict)
 
 
 def run(name: str, trials: int | None, seed: int, executor: Executor, progress: Progress) -> Report:
     """Run all trials of the named experiment. `progress` is called with the number of finished trials and the total."""
     experiment = EXPERIMENTS[name]
     count = trials or experiment.trials
-    report = Report(name, count, chart=experiment.chart)
+    report = Report(name, count, chart=experiment.chart, labels=experiment.labels)
     finished = 0
     total = count * len(experiment.series)
     batches = [
@@ -96,14 +98,14 @@ def _curves(report: Report, series: str, outcomes: list[float]) -> tuple[Curve, 
     return simulated_curve, published_curve[series]
 
 
-def _from_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experiment:
+def _from_parts(table: Mapping[str, Part], trials: int, chart: Chart, labels: Mapping[str, str]) -> Experiment:
     def trial(series: str, seed: int) -> Measured:
         return table[series].trial(seed)
 
     def evaluate(report: Report, series: str, outcomes: list[Measured]) -> None:
         experiment_result.add_series(report, series, table[series], outcomes)
 
-    return Experiment(tuple(table), trials, trial, evaluate, chart)
+    return Experiment(tuple(table), trials, trial, evaluate, chart, labels)
 
 
 EXPERIMENTS: Final = {
@@ -112,9 +114,9 @@ EXPERIMENTS: Final = {
     # Elections on a wide area network (AvailSim, dissertation chapter 9)
     "availsim": Experiment(tuple(AVAILSIM), 10_000, majority_ms, _evaluate_availsim),
     # Split vote rates, compared with the closed form (dissertation 9.1)
-    "split-votes": _from_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
+    "split-votes": _from_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION, SPLIT_VOTE_LABELS),
     # A new server catching up in rounds (dissertation chapter 4)
-    "catch-up": _from_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART),
+    "catch-up": _from_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART, catch_up.LABELS),
     # Leader latency and throughput (LogCabin, dissertation chapter 10)
-    "throughput": _from_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
+    "throughput": _from_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART, throughput.LABELS),
 }

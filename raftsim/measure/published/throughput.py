@@ -176,3 +176,13 @@ SERIES: Final = {
     "leader 4 times as slow": _one_write(slow_leader, max(4 * WRITE_S, 2 * ONE_WAY_S + WRITE_S)),
     **{_counted(clients, "client"): _client_series(clients) for clients in CLIENTS},
 }
+# The text that users see. The series and metric names are JSON values in the output of `raftsim experiment`.
+LABELS: Final = {
+    "one write": "single write",
+    "leader writes first": "leader writes before sending",
+    "leader 4 times as slow": "leader's disk 4x slower",
+    "latency": "latency",
+    "1 server / 5 servers": "ratio of 1 to 5 servers",
+    **{name: name for name in (_counted(clients, "client") for clients in CLIENTS)},
+    **{name: name for name in (_counted(servers, "server") for servers in SERVERS)},
+}

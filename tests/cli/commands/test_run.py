@@ -159,7 +159,7 @@ def test_a_run_that_is_stopped_proves_nothing(files: Path, capsys: pytest.Captur
     assert main(["run", "simulated", "-seed=5", "-until=300ms"]) == 3
     lines = capsys.readouterr().out.splitlines()
     assert lines[-3] == "STOPPED  scenarios/simulated.yaml:5: the run was stopped after 0.3 s"
-    assert ", 0.3 virtual s in " in lines[-2]
+    assert ", 0.3 s of virtual time in " in lines[-2]
     assert lines[-1] == "Replay: raftsim run scenarios/simulated.yaml -seed=5 -until=300ms"
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0
 
@@ -172,7 +172,7 @@ def test_virtual_time_at_the_speed_of_the_clock(files: Path, capsys: pytest.Capt
         began = time.monotonic()
         assert main(["run", "simulated", "-seed=5", option]) == 0
         took_s, out = time.monotonic() - began, capsys.readouterr().out
-        reports[out.partition(" virtual s in ")[0]] = option
+        reports[out.partition(" s of virtual time in ")[0]] = option
         assert took_s >= {"-speed=4x": 0.2, "-watch": 0.8}.get(option, 0.0)
     assert len(reports) == 1
 

@@ -132,7 +132,7 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
     assert line == f"shrink swarm -seed=5 -storm=4s -mutant={MUTANT}"
     assert run(*line.split(), "-budget=60", "-o", "small.yaml").code == 0
     text = Path("small.yaml").read_text()
-    assert text.startswith(f"# Fails the 'commit quorum' check with the mutant {MUTANT}: ")
+    assert text.startswith(f"# Fails the 'commit quorum' check with the mutant {MUTANT} at ")
     replay = next(line for line in text.splitlines() if "Replay: " in line).partition("Replay: raftsim ")[2]
     assert replay.endswith(f" -mutant={MUTANT}")
     again = run(*replay.split())

@@ -103,7 +103,7 @@ async def test_the_page_of_a_sweep(visit: Visit, tmp_path: Path) -> None:
         "never_seen": ["disk wiped"],
     }
     file = tmp_path / "sweep.html"
-    file.write_text(index(found, {7: "sweep-seed-7.html"}))
+    file.write_text(index(found, {7: "sweep-seed-7.html"}, {}))
     shown = await visit(file, width=360, dark=True)
     await expect(shown.get_by_role("link", name="View the report for seed 7")).to_have_count(2)
     await expect(shown.locator("script, img")).to_have_count(0)
