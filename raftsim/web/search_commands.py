@@ -39,7 +39,7 @@ class SearchCommand(NamedTuple):
     def refusal(self, error: str) -> Refused:
         """Convert a failed command's stderr into an exception."""
         subject = "trace" if self.name == JUDGE else "scenario"
-        line = error.partition("\n")[0].replace(f" {self.trace}", "")
+        line = error.partition("\n")[0].replace(f" to {self.trace}", "").replace(f" {self.trace}", "")
         return Refused(line.replace(f"{self.file}:", f"the {subject}:"))
 
 

@@ -70,7 +70,7 @@ def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
 def test_a_trace_that_grows_too_long_ends_the_run(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(background_commands, "MAX_TRACE_BYTES", 100_000)
     answer = search(address, "run", ENDLESS)
-    assert json.loads(answer.body) == {"error": "the trace cannot be written: File too large"}
+    assert json.loads(answer.body) == {"error": "can't write the trace: File too large"}
 
 
 @pytest.mark.parametrize("name", ["inevitable", "run"])
