@@ -97,7 +97,8 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     told: list[Line] = []
     report = play_simulated(load(str(file)), 1, told.append)
     assert (report.verdict, report.reason) == ("pass", "")
-    assert [line.text for line in told if line.text.startswith(("isolate", "heal", "transfer", "crash", "remove"))] == [
+    actions = ("isolate ", "heal ", "transfer ", "crash ", "remove ")
+    assert [line.text for line in told if line.text.startswith(actions)] == [
         f"transfer {first} = {first}",
         f"isolate {first} = {first}",
         f"transfer {heir} = {heir}",

@@ -35,7 +35,7 @@ async def test_a_kill_is_still_there_after_a_reload(visit: Visit, cluster: Local
         await page.keyboard.press("x")
         done = page.locator("#done")
         await expect(done).to_have_text(re.compile("killed n[123]"))
-        killed = (await done.inner_text())[:2]
+        killed = (await done.inner_text()).removeprefix("killed ")[:2]
         before = await story(page, killed)
         assert len(before) > 4
         await page.reload()

@@ -81,7 +81,7 @@ async def test_its_runs_can_be_played(visit: Visit, tmp_path: Path) -> None:
     await expect(found.get_by_role("alert")).to_contain_text("commit quorum was violated at 301 ms")
     await expect(found).to_have_url(re.compile("#play=2&event=\\d+$"))
     await found.keyboard.press("d")
-    await found.get_by_label("What if Raft had a bug?").select_option("half of the votes is enough")
+    await found.get_by_label("What if Raft had a bug?").select_option("half of the votes is enough to win")
     await expect(found.locator("#replayed code")).to_contain_text("-seed=17 -mutant=half-of-the-votes")
     await found.get_by_role("link", name="View report").click()
     await expect(found.get_by_role("heading", level=1)).to_have_text("2 scenarios: 1 VACUOUS, 1 FAIL")
