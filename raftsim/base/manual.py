@@ -57,7 +57,7 @@ def current_reference(reference: str) -> tuple[str, str]:
 def search(query: str) -> dict[str, str]:
     """Return the topics that match a query, with their descriptions, in index order.
 
-    Tries the strictest way of matching first, and falls back to looser ones until something matches.
+    Tries the strictest matching rule first, and falls back to looser rules until a topic matches.
     """
     descriptions = {topic: text for rows in sections().values() for topic, text in rows.items()}
     phrase = _normalize(current_reference(query)[0])
@@ -86,13 +86,13 @@ def _normalize(text: str) -> str:
 
 
 def scenarios_of(page: Path) -> list[str]:
-    """Return the names of the scenarios that a page is the guide to."""
+    """Return the names of the scenarios that a page documents."""
     command = _REHEARSAL.search(visible_text(page))
     return [word for word in command[1].split() if not word.startswith("-")] if command else []
 
 
 def guide_to(scenario: str) -> str | None:
-    """Return the topic that is the guide to a scenario, if there is one."""
+    """Return the topic that documents a scenario, if there is one."""
     return next((topic for topic, path in topics().items() if scenario in scenarios_of(path)), None)
 
 

@@ -1,4 +1,4 @@
-"""Topics of the manual that earlier releases knew by another name."""
+"""Aliases for manual topics that have been renamed since an earlier release."""
 
 from __future__ import annotations
 

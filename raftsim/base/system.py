@@ -66,7 +66,7 @@ def sync(fd: int, *, data_only: bool = False) -> None:
         except OSError as error:
             if error.errno not in (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY):
                 raise  # a retry could succeed even though the data has been lost
-            os.fsync(fd)  # some file systems, such as network mounts, don't support anything stronger
+            os.fsync(fd)  # Some file systems, such as network mounts, don't support a stronger sync than `fsync`.
     elif sys.platform == "linux" and data_only:
         os.fdatasync(fd)
     else:
@@ -94,7 +94,7 @@ def process_info(pid: int) -> ProcessInfo | None:
         return ProcessInfo(seconds * 1_000_000 + microseconds, is_paused=status == _SSTOP, has_ended=False)
     try:
         with open(f"/proc/{pid}/stat", "rb") as file:
-            # The process name before these fields can contain anything.
+            # The process name precedes these fields and can contain any character.
             fields = file.read().rpartition(b")")[2].split()
     except OSError:
         return None

@@ -27,7 +27,7 @@ class NoException(Invariant):
     def __init__(self, _: ExpectedState) -> None: ...
 
     def on_start(self, _: ExpectedServer, __: Any) -> str | None:
-        return HELD  # holds until an error occurs
+        return HELD  # The invariant holds until an error occurs.
 
     def on_error(self, node: ExpectedServer, error: Any) -> str | None:
         return f"{node.name} failed: {error}"

@@ -1,4 +1,4 @@
-"""An invariant violation, as data and as an exception."""
+"""The record and the exception that report an invariant violation."""
 
 from __future__ import annotations
 

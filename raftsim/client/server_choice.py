@@ -21,8 +21,8 @@ _SERVER_FAILURES: Final = frozenset(
     {requests.NO_LEADER, requests.UNREACHABLE, requests.NOT_READY, requests.TIMED_OUT, requests.STOPPED}
 )
 
-# A cheap linearizable read. A state machine without sessions rejects it as invalid. That's just as good, because the
-# server runs a query only after it has caught up with the leader.
+# The probe is a cheap linearizable read. A state machine without sessions rejects it as invalid, but a rejection also
+# shows that the server is healthy, because a server runs a query only after it has caught up with the leader.
 PROBE: Final = Query(("session", 0))
 
 
@@ -44,7 +44,7 @@ class Connections:
             raise ValueError(f"a client needs 1 to {settings.max_addresses} addresses, got {len(self._addresses)}")
         for address in self._addresses:
             endpoint(address)
-        rng.shuffle(self._addresses)  # otherwise, all clients would connect to the first server
+        rng.shuffle(self._addresses)  # Randomize the first server, so that clients don't all connect to the same one.
         self._cluster_id = cluster_id
         self._settings = settings
         self._tls = tls

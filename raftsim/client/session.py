@@ -8,8 +8,8 @@ from typing import Final
 
 from raftsim.machine.session_table import Limits
 
-# When a session is full, the cluster discards the result with the lowest sequence number. All numbers in use must
-# therefore fit in a window of this size.
+# Size of the window that must contain all sequence numbers in use. The limit exists because a full session discards the
+# result with the lowest sequence number.
 WINDOW: Final = Limits().results
 
 

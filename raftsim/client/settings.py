@@ -15,7 +15,7 @@ class ClientSettings:
     connect_timeout_s: float = 1.0  # how long to wait for a server to accept the client
     # How long to wait for a response before closing the connection. It's longer than a server waits for a leader.
     answer_timeout_s: float = 6.0
-    retry_min_s: float = 0.02  # delay before the first retry, doubled after each one
+    retry_min_s: float = 0.02  # initial retry delay, doubled after each retry
     retry_max_s: float = 0.5  # maximum delay between retries
     follow_pause_s: float = 0.5  # delay after a failed attempt to connect to the leader
     watch_wait_s: float = 60.0  # how long each of a watch's blocking queries waits

@@ -29,7 +29,8 @@ DELETE: Final = "delete-tokens"
 PUT_POLICY: Final = "put-policy"
 DELETE_POLICIES: Final = "delete-policies"
 IF_UNCHANGED: Final = "if-unchanged"
-SINCE: Final = {ADD: 8, IF_UNCHANGED: 8}  # the peer protocol that introduced each kind, if it isn't the oldest one
+# The peer protocol version that introduced each kind of command. Kinds in the oldest version are omitted.
+SINCE: Final = {ADD: 8, IF_UNCHANGED: 8}
 
 MAX_NAME_CHARS: Final = 256  # applies to token names and policy descriptions
 MAX_POLICIES_PER_TOKEN: Final = 64
@@ -178,7 +179,7 @@ def _command(*parts: Any) -> bytes:
     return PREFIX + packed
 
 
-_CHECKS: Final[Mapping[str, Callable[..., bool]]] = {  # these run after the types have been checked
+_CHECKS: Final[Mapping[str, Callable[..., bool]]] = {  # Validators that run after the field types have been checked.
     BOOTSTRAP: _is_bootstrap,
     CREATE: _is_creation,
     ADD: _is_creation,

@@ -132,7 +132,7 @@ class WithAcl:
         table, rest = yield from acl_records.unpack_table(state)
         accessors = yield from _accessors_by_digest(table)
         yield from self._machine.restore(rest)
-        self._set_table(table, accessors)  # in the same slice in which the inner state machine replaced its state
+        self._set_table(table, accessors)  # Swap this state in the same slice as the inner state machine's.
         self._report_restore()
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:

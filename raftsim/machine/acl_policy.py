@@ -24,7 +24,8 @@ from typing import Any, Final, NamedTuple
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
 MAX_RULES_BYTES: Final = 64 << 10
-MAX_DEPTH: Final = 16  # nesting of blocks and lists; in JSON, a path with a list around each block is 10 levels deep
+# Maximum nesting depth of blocks and lists. In JSON, a path is 10 levels deep if each block is wrapped in a list.
+MAX_DEPTH: Final = 16
 
 
 Rules = dict[str, Any]

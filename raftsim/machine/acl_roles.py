@@ -18,7 +18,8 @@ from raftsim.machine.acl_commands import is_uuid, put_policy_command
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Policy
 
-_PREFIX: Final = "role-"  # used for every kind of object, because earlier releases hide policies with this prefix
+# The prefix for every kind of object, because earlier releases hide policies whose names start with it.
+_PREFIX: Final = "role-"
 _PLAIN: Final = "policy:"  # escapes a token's policy name that would otherwise look like an object
 _NAME: Final = "Role"  # this key is invalid in rules, so a regular policy can't be mistaken for a role
 _POLICIES: Final = "Policies"

@@ -64,7 +64,7 @@ class ReplicatedConfig(Generic[C]):
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
         config, rest = self._kind.split_snapshot(state)
         yield from self._machine.restore(rest)
-        self.config = config  # in the same slice in which the inner state machine replaced its state
+        self.config = config  # Swap the configuration in the same slice as the inner state machine's state.
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         """Restore an operator's snapshot, setting both of the configuration's indexes to `index`."""

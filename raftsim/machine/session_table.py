@@ -58,7 +58,7 @@ class Session:
         self.results[sequence] = result
         self.size += len(result)
         while len(self.results) > limits.results or (self.size > limits.result_bytes and len(self.results) > 1):
-            self.forgotten += 1  # this is the lowest sequence number, provided that command has arrived
+            self.forgotten += 1  # Evict the lowest sequence number. It has no result if that command hasn't arrived.
             oldest = self.results.pop(self.forgotten, None)
             if oldest is None:
                 self.forgotten = min(self.results)
@@ -94,7 +94,8 @@ def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[i
 
     Raises ValueError if `pack_table` couldn't have produced the bytes.
     """
-    # Cap array and string lengths at the longest that a table can contain, so a corrupt length can't allocate memory.
+    # Limit array and string lengths to the maximum valid values, so that a corrupt length can't cause a huge
+    # allocation.
     reader = _Reader(pieces, longest=max(limits.results, 16))
     match reader.next():
         case (kind, version, int(count)) if kind == _KIND and version == _FORMAT and 0 <= count <= limits.sessions:

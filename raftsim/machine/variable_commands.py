@@ -122,7 +122,7 @@ def decode_command(data: bytes) -> tuple[Any, ...]:
 def decode_uncached(data: bytes) -> tuple[Any, ...]:
     """Like `decode_command`, but bypass the cache. Use this for commands that are only decoded once."""
     try:
-        command = msgpack.unpackb(data)  # passing options would make this take twice as long
+        command = msgpack.unpackb(data)  # Passing options would double the decoding time.
         if type(command) is list and command and type(command[0]) is str and _PARTS.get(command[0]) == len(command):
             items = command[3]
             if type(items) is dict and len(items) > 1:

@@ -144,8 +144,8 @@ def _parse_header(header: Any) -> tuple[int, int]:
 
 def _unpack_objects(state: Iterable[bytes]) -> Iterator[Any]:
     """Yield the unpacked objects, with _PAUSE between slices."""
-    # Cap lengths at the longest values that a state can contain, so a corrupt length can't allocate memory. A state
-    # never contains extension types.
+    # Limit lengths to the maximum valid values, so that a corrupt length can't cause a huge allocation. A state never
+    # contains extension types.
     unpacker = msgpack.Unpacker(
         use_list=False,
         max_buffer_size=4 * _PART_BYTES,

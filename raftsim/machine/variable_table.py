@@ -76,7 +76,10 @@ class VariableTable:
             self._writable(place).variables[key] = variable
 
     def overwrite(self, key: Key, items: dict[str, str], index: int, time_ns: int) -> bool:
-        """Replace a variable's items, twice as fast as `get` and `put`. Returns False if it's missing or locked."""
+        """Replace a variable's items, and return False if the variable is missing or locked.
+
+        This is twice as fast as calling `get` and `put`.
+        """
         place = self._place_of.get(key)
         if place is None:
             return False

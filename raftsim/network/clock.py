@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-import time  # not its functions by name: browsers import this module, and lack `thread_time`
+import time  # Import the module rather than its functions, because `thread_time` doesn't exist in a browser.
 from collections.abc import Callable
 
 from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel

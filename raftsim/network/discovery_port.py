@@ -100,7 +100,7 @@ class DiscoveryPort:
         return now >= self._out_of_tries_at + self._assembly.grace_s
 
     async def _round_until_decided(self) -> None:
-        """Run one round, but don't wait for slow or paused servers once there's a decision."""
+        """Run one round of queries, without waiting for slow or paused servers once a decision is reached."""
         round_task = asyncio.create_task(self._round())
         decided = asyncio.create_task(self._decided.wait())
         try:

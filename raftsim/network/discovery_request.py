@@ -17,7 +17,7 @@ from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.server.discovery import MAX_INITIAL_SERVERS
 
 CONNECT_S: Final = 5.0
-ANSWER_S: Final = 25.0  # allows for a membership change that waits for a leader and for other changes
+ANSWER_S: Final = 25.0  # Long enough for a membership change to wait for a leader and for earlier changes.
 
 
 async def addresses_of(address: str) -> list[str]:

@@ -96,7 +96,7 @@ class DiskThreads:
             self._data.save_snapshot(meta, self._until_stopped(state))
         except _Stopped:
             return
-        except NoSpace as error:  # the log can continue in its preallocated files
+        except NoSpace as error:  # The server can keep running, because the log's files are preallocated.
             saved = None
             logger.error("no space for a snapshot, so the log will keep growing: %s", error)
         self._loop.call_soon_threadsafe(self._node.snapshot_saved, saved)

@@ -168,7 +168,7 @@ class Faults:
     def _applied(self, _subject: object) -> None:
         if self._apply_s:
             self._slow_applies += 1
-            time.sleep(self._apply_s)  # block the turn, as real work would
+            time.sleep(self._apply_s)  # Block the turn, as a slow state machine would.
 
     def _delivered(self, message: object) -> None:
         if isinstance(message, Message):

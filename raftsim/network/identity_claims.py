@@ -23,7 +23,7 @@ from raftsim.server.discovery import DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.roster import MAX_SEEN
 
-ANSWER_S: Final = 2.0  # a process that doesn't respond within this time is assumed to have exited
+ANSWER_S: Final = 2.0  # Timeout for the query to the previous process, which is then assumed to have exited.
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class _Claim:
 
 
 class IdentityClaims:
-    """Tracks which process is running as each server, to the best of this server's knowledge."""
+    """Tracks the last known process for each server ID."""
 
     def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
         self._request = DiscoveryRequest(DiscoveryView(own_hello.info, own_hello.cluster_id, process=own_hello.process))

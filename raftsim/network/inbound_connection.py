@@ -121,7 +121,7 @@ class Listener:
             self.clients[connection] = None
 
     def leaving(self, connection: Inbound) -> None:
-        """Stop counting this connection, which may take a moment to close."""
+        """Exclude this connection from the limits, even if it hasn't finished closing."""
         self.unidentified.pop(connection, None)
         self.clients.pop(connection, None)
         if connection.peer is not None and self._peers.get(connection.peer.id) is connection:

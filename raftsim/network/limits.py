@@ -14,7 +14,7 @@ class RpcLimits:
     handshake_timeout_s: float = 5.0  # time allowed from connecting to receiving the peer's Hello
     reconnect_min_s: float = 0.05  # delay before the first redial, doubled after each failure
     reconnect_max_s: float = 1.0  # maximum delay between redials
-    unacknowledged_s: float = 5.0  # close a connection if sent data goes unacknowledged for this long
+    unacknowledged_s: float = 5.0  # Maximum time that sent data can go unacknowledged before the connection is closed.
     linger_s: float = 1.0  # time allowed to send final messages to a removed server
     guest_idle_s: float = 30.0  # idle timeout for links to servers outside the configuration
     max_frame_bytes: int = MAX_FRAME_BYTES
@@ -32,13 +32,14 @@ class RpcLimits:
 class HttpLimits:
     """Configurable limits and timeouts for the operator API. A reload can replace them while the server is running."""
 
-    # At this limit, a new connection replaces the one that has been idle the longest, or is rejected if none is idle.
+    # Maximum number of connections. At the limit, a new connection replaces the one that has been idle the longest, or
+    # is rejected if none is idle.
     max_conns: int = 4096
     max_conns_per_client: int = 100  # open connections per address (0 means unlimited)
-    max_head_bytes: int = 16 << 10  # request line and headers
+    max_head_bytes: int = 16 << 10  # maximum size of the request line and headers
     max_headers: int = 128
     max_body_bytes: int = 1 << 20
     head_s: float = 10  # time allowed from the first byte of the request line to the end of the headers
     body_s: float = 60
     idle_s: float = 3600  # time allowed between requests
-    unread_s: float = 60  # how long a client can go without reading any of a response
+    unread_s: float = 60  # Maximum time that a client can go without reading any response data.

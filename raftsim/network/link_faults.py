@@ -25,7 +25,7 @@ from raftsim.server.peer_messages import PeerMessage
 from raftsim.server.ports import Observer
 from raftsim.trace.events import DROP, DUPLICATE
 
-MAX_HELD: Final = 10_000  # messages beyond this limit aren't held
+MAX_HELD: Final = 10_000  # maximum number of held messages
 
 Action = Callable[[PeerMessage], object]  # the final step for a message, which either sends or delivers it
 
@@ -116,7 +116,7 @@ class LinkFaults:
             deliver(message)
 
     def silences(self, peer: str) -> bool:
-        """Return whether nothing from this peer gets through, not even a "connection refused" error."""
+        """Return whether all traffic from this peer is blocked, including "connection refused" errors."""
         return peer in self.blocked or any(link[0] == peer for link in self.cuts)
 
     def release(self, name: str, verb: str, numbers: Iterable[int]) -> None:
@@ -150,6 +150,6 @@ class LinkFaults:
 
 
 def _run_action(action: Action, message: PeerMessage) -> None:
-    """Run `action`, ignoring any ProtocolViolation because the connection that carried the message has moved on."""
+    """Run `action`, ignoring any ProtocolViolation because it can no longer be reported to the message's connection."""
     with suppress(ProtocolViolation):
         action(message)

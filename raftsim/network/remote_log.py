@@ -26,8 +26,9 @@ LOG_MAGIC: Final = "raftsim-log"
 LEVELS: Final = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
 WINDOW_S: Final = 0.2  # length of each window
 MAX_LINES_BYTES: Final = 4 << 20  # maximum size of the lines in one window
-SILENT_S: Final = 10.0  # close the connection if no frame arrives for this long
-_MAX_UNREAD_BYTES: Final = 256 << 10  # above this, lines stay in the tap, whose buffer is also bounded
+SILENT_S: Final = 10.0  # maximum gap between frames before the connection is closed
+# Maximum amount of unread output. Further lines stay in the log subscription's buffer, which is also bounded.
+_MAX_UNREAD_BYTES: Final = 256 << 10
 
 
 class LogTap(Protocol):

@@ -1,9 +1,9 @@
-"""Runs long jobs on the event loop in time slices, so that they don't hold up heartbeats and other requests.
+"""Runs long jobs on the event loop in time slices, so that they don't delay heartbeats and other requests.
 
 Invariant: in one iteration of the loop, all jobs together take about two slices. One slice is for new jobs, which
-haven't used a whole slice yet. Most of them are short and finish within it. The other slice is for one long job at a
-time. Each long job keeps its turn for a while, so that the next one can reuse its results, and then moves to the end of
-the queue.
+haven't used a whole slice yet. Most new jobs are short and finish within that slice. The other slice is for one long
+job at a time. Each long job runs for several iterations, so that the next job can reuse its results, and then moves to
+the end of the queue.
 
 Slices are measured in CPU time. Otherwise, on a busy machine, other programs would make short jobs look long.
 """
@@ -11,7 +11,7 @@ Slices are measured in CPU time. Otherwise, on a busy machine, other programs wo
 from __future__ import annotations
 
 import asyncio
-import time  # not its functions by name: browsers import this module, and lack `thread_time`
+import time  # Import the module rather than its functions, because `thread_time` doesn't exist in a browser.
 from contextlib import closing
 from typing import Final, TypeVar
 

@@ -45,7 +45,7 @@ def drain(raft: RaftState, now: float) -> Output | None:
 
 
 def has_output(raft: RaftState) -> bool:
-    """Return whether the inputs since the last turn call for another turn. If not, `drain` would return None."""
+    """Return whether the inputs since the last turn require another turn. If they don't, `drain` would return None."""
     return raft.entries_to_send or bool(raft.new_reads) or _has_other_output(raft) or _needs_write(raft)
 
 

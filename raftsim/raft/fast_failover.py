@@ -18,7 +18,7 @@ from raftsim.raft.messages import Vote
 from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.raft.state import RaftState
 
-MAX_DOUBLINGS: Final = 30  # by this point, the retry delay exceeds any election timeout
+MAX_DOUBLINGS: Final = 30  # enough for the retry delay to exceed any election timeout
 
 
 def on_leader_exit(raft: RaftState, now: float) -> None:

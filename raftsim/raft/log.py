@@ -18,9 +18,10 @@ COMMAND: Final = 1  # the data is a state machine command, as bytes
 CONFIG: Final = 2  # the data is the Config that servers use from this entry onward
 RESTORE_STEP: Final = 3  # the data is one piece of an operator's restore; the protocol treats it as a command
 
-CONFIG_SIZE: Final = 1024  # a configuration counts as at least this many bytes toward size limits
+CONFIG_SIZE: Final = 1024  # minimum size of a configuration for the purpose of size limits
 
-# Incarnations are random numbers from 1 to this value, which makes a collision practically impossible.
+# Upper bound for incarnations, which are random numbers starting at 1. It's large enough to make a collision
+# practically impossible.
 INCARNATIONS: Final = 1 << 48
 
 

@@ -22,7 +22,7 @@ class Settings:
     failover_delay_max_s: float = 0.05
     stickiness: bool = True  # reject vote requests while in contact with the leader (dissertation 4.2.3)
     lease_reads: bool = False  # serve reads without a heartbeat round while holding a lease (leases.py)
-    max_clock_drift: float = 0.01  # one server's clock may run faster than another's by up to this fraction
+    max_clock_drift: float = 0.01  # maximum fraction by which one server's clock may run faster than another's
     max_append_entries: int = 1024
     max_append_bytes: int = 1 << 20
     max_inflight_appends: int = 64

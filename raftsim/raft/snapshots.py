@@ -27,8 +27,9 @@ from raftsim.raft.state import RaftState
 def send_snapshot(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
     """Send the latest snapshot, one chunk at a time, to a follower that needs compacted entries."""
     assert raft.snapshot is not None, "a compacted log must have a snapshot"
-    lost = now - progress.chunk_asked > raft.settings.election_timeout_min_s  # either the chunk or its reply
-    if progress.state != SNAPSHOT or (lost and progress.offset == 0):  # nothing received yet, so use the latest one
+    lost = now - progress.chunk_asked > raft.settings.election_timeout_min_s  # The chunk or its reply was lost.
+    # If the follower hasn't received any data yet, start over with the latest snapshot.
+    if progress.state != SNAPSHOT or (lost and progress.offset == 0):
         progress.begin_snapshot(raft.snapshot)
         _request_chunk(raft, follower, progress, now)
     elif lost:
@@ -117,7 +118,8 @@ def install_snapshot(raft: RaftState, meta: SnapshotMeta) -> None:
     raft.incoming = None
     if meta.index <= raft.commit:
         if raft.snapshot is None or meta.index > raft.snapshot.index:
-            raft.snapshot = meta  # still the latest snapshot on this disk, though the commit index has passed it
+            # This is still the latest snapshot on disk, even though the commit index has passed it.
+            raft.snapshot = meta
         return
     old_config = raft.config_index, raft.config
     later_configs = []

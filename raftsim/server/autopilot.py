@@ -121,7 +121,7 @@ class Autopilot:
         return healths
 
     def _start_next_change(self) -> None:
-        """Request the first change that isn't held back and that the protocol doesn't reject immediately."""
+        """Request the first planned change that isn't blocked and that the protocol doesn't reject immediately."""
         for change in self._planned:
             if not change.held_back:
                 self._in_progress = change

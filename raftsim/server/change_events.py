@@ -17,8 +17,8 @@ from typing import Final
 from raftsim.machine.base import Change
 
 ANY: Final = "*"
-# Must exceed the number of entries applied per turn. Otherwise, no subscriber could keep up while the server is
-# catching up.
+# The buffer size must exceed the number of entries applied per turn. Otherwise, no subscriber could keep up while the
+# server is catching up.
 MAX_BATCHES: Final = 4096
 BATCHES_PER_READ: Final = 128  # batches that a subscriber reads before yielding to other tasks
 _NO_KEYS: Final[frozenset[str]] = frozenset()
@@ -70,7 +70,7 @@ class Events:
 
     def replaced(self) -> None:
         self._ring.clear()
-        self._end += 1  # so that even up-to-date subscribers get a Gap
+        self._end += 1  # Skip a number, so that even up-to-date subscribers get a Gap.
         self._wake()
 
     def follow(self, wanted: EventFilter, index: int, wake: Callable[[], None]) -> Subscriber:

@@ -19,7 +19,7 @@ from raftsim.server.requests import OK, ForceLeave, Outcome
 from raftsim.server.roster import LEAVING, PRUNED, Roster
 
 PING_INTERVAL_S: Final = 1.0
-SILENCE_S: Final = 3.0  # a server is considered failed after this long without a message
+SILENCE_S: Final = 3.0  # maximum silence before a server is considered failed
 REJECTION_S: Final = 60.0  # how long the reason for a rejected connection is shown
 
 ALIVE: Final = "alive"
@@ -101,7 +101,7 @@ class FailureDetector:
         return known.info.address if known.info.address != server.address else None
 
     def last_heard(self, id: str) -> float:
-        """Return when the server's last message arrived, or -inf if it has long been silent or has exited."""
+        """Return when the server's last message arrived, or -inf if it has exited or been silent for a long time."""
         return self.heard.get(id, float("-inf"))
 
     def is_alive(self, id: str, now: float) -> bool:

@@ -32,7 +32,7 @@ class LeaderForwarding:
         self.readers.append(job)
 
     def flush(self) -> list[Job]:
-        """Request a read index at the end of a turn, and return the jobs that currently have no leader to query."""
+        """Request a read index at the end of a turn, and return the jobs for which no leader is currently reachable."""
         readers = [job for job in self.readers if job.number in self._jobs.open]
         ready = [job for job in readers if job.refused_term != self._raft.term]
         self.readers = []

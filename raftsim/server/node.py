@@ -80,10 +80,10 @@ class Node:
         self.latencies = LatencySamples(self.raft)
         self.observer = observer
         self.applied_index = 0
-        self.apply_to = 0  # entries are committed up to this index
+        self.apply_to = 0  # the highest index known to be committed
         self.apply_batch = node_settings.apply_batch_entries
-        # In entries. This is more than the default settings leave after a snapshot, and more than the event stream
-        # holds.
+        # The backlog, in entries, at which a server is considered far behind. It exceeds both the log that the default
+        # settings keep after a snapshot and the capacity of the event stream.
         self.far_behind = 16_384
         self.durable_seq = 0
         # Each list is paired with the sequence number of the write that it's waiting for.
@@ -267,7 +267,7 @@ class Node:
             interrupted = output is not None and self._execute(output)
             has_new_work = router.end_turn(self.applied_index, now)
             if not (has_new_work or interrupted):
-                break  # this turn gave the protocol no new work, and new inputs schedule their own turn
+                break  # This turn gave the protocol no new work, and new inputs schedule their own turn.
             output = raft.drain(clock.now())
             if output is None:
                 break

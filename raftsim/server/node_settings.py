@@ -12,18 +12,19 @@ class NodeSettings:
     leader_wait_s: float = 5.0  # how long a request waits for a leader before failing with `No cluster leader`
     request_timeout_s: float = 15.0  # timeout for a request once there's a leader (reads use leader_wait_s)
     apply_batch_entries: int = 1000  # entries applied per turn, so that a long log doesn't block the server
-    snapshot_threshold_entries: int = 8192  # take a snapshot after applying this many entries
-    snapshot_threshold_bytes: int = 64 << 20  # or after applying this many bytes of entries
+    snapshot_threshold_entries: int = 8192  # number of applied entries that triggers a snapshot
+    snapshot_threshold_bytes: int = 64 << 20  # total size of applied entries that triggers a snapshot
     trailing_entries: int = 10_240  # entries kept behind a snapshot, so that a slow follower can catch up from the log
     trailing_bytes: int = 64 << 20  # upper limit on the total size of those entries
     snapshot_chunk_bytes: int = 1 << 20  # snapshot data per message
     # A message that carries a command must fit in one frame (network/wire/frames.py).
     max_command_bytes: int = (32 << 20) - (16 << 10)
-    max_pending_requests: int = 10_000  # further requests are refused as busy
-    # Limits the pending requests that are blocking queries, because each is reevaluated after every apply.
+    max_pending_requests: int = 10_000  # Maximum number of pending requests. Further requests are refused as busy.
+    # Maximum number of pending blocking queries. They have a separate limit because each is reevaluated after every
+    # apply.
     max_blocking_queries: int = 1024
     max_query_wait_s: float = 600.0  # the longest that a blocking query can wait
     autopilot: bool = False  # whether a leader promotes stable servers and removes dead ones
-    # A server is considered dead after this long without contact, like `failed` in Nomad's gossip.
+    # Time without contact after which a server is considered dead, like `failed` in Nomad's gossip.
     dead_after_s: float = 60.0
     first_autopilot: AutopilotConfig = AUTOPILOT.default  # the autopilot configuration for a new cluster

@@ -85,7 +85,7 @@ class NodeView:
     def status(self, *, measured: bool = True) -> ServerStatus:
         """Return the body of /v1/raftsim/status.
 
-        If `measured` is true, the status includes latencies, which take as long to compute as everything else combined.
+        If `measured` is true, the status includes latency statistics. Computing them doubles the cost of the call.
         """
         node = self._node
         now = node.clock.now()

@@ -41,7 +41,10 @@ class PlannedDiscovery(Discovery):
 
     @property
     def grace_s(self) -> float:
-        """Unlimited once any other server has made contact, because the remaining initial servers may start late."""
+        """The grace period, which is unlimited once any other server has made contact.
+
+        The remaining initial servers may start much later.
+        """
         return inf if self._has_contact or self._unanswered_members else 0.0
 
     @property

@@ -19,7 +19,10 @@ from raftsim.server.status_types import (
 
 
 def status(raft: RaftState, now: float) -> RaftStatus:
-    """Return the role, term, indexes, configuration, and followers. Times are in seconds ago, or None for never."""
+    """Return the role, term, indexes, configuration, and followers.
+
+    Each time is the number of seconds since the event, or None if the event hasn't happened.
+    """
     is_leader = raft.role == LEADER
     contact = 0.0 if is_leader else now - raft.leader_contact
     return {
@@ -61,7 +64,7 @@ def configuration(raft: RaftState) -> ConfigurationStatus:
 
 
 def reasons(raft: RaftState, now: float) -> RaftReasons:
-    """Collect the results of the functions below. Those that only a leader can compute are empty on other servers."""
+    """Collect the results of the functions below. Leader-only results are empty on other servers."""
     is_leader = raft.role == LEADER
     return {
         "last_election": _last_election(raft),

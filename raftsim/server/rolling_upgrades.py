@@ -66,7 +66,7 @@ class UpgradeGate:
 
 
 def as_read_by(reader: PeerInfo, info: PeerInfo) -> PeerInfo:
-    """Return `info` as the server `reader` understands it. Old servers don't read the peer protocol field."""
+    """Return `info` as the server `reader` would decode it. Old servers ignore the peer protocol field."""
     return info if reader.peer_protocol >= LOCKS_SINCE else replace(info, peer_protocol=OLDEST_PROTOCOL)
 
 

@@ -86,7 +86,7 @@ class Roster:
                 self._put(self._refute(received) if received.info.id == self._own_info.id else received)
 
     def _refute(self, received: Known) -> Known:
-        """Return this server's own record, with a stamp that beats `received` if that record is wrong."""
+        """Return this server's own record. If `received` is incorrect, the result has a higher stamp to override it."""
         own = self.known[self._own_info.id]
         same = (received.info, received.mark) == (own.info, own.mark)
         return replace(own, stamp=received.stamp if same else received.stamp + 1)

@@ -38,7 +38,8 @@ class SecretFilter:
 
     def __init__(self, key: bytes) -> None:
         self._key = key
-        self._command = lru_cache(maxsize=64)(self._without_secrets)  # every server reports the same entry
+        # Cached, because every server reports the same entry.
+        self._command = lru_cache(maxsize=64)(self._without_secrets)
 
     def __call__(self, fields: Any) -> Any:
         if isinstance(fields, list):

@@ -59,7 +59,7 @@ class MemoryStatus(TypedDict):
     """The confirmations that a server needs after starting with an empty disk (raft/disk_incarnation.py)."""
 
     not_met: list[str]  # initial servers that haven't responded yet
-    lost_since_met_by: list[str]  # servers that met this one before it lost its disk
+    lost_since_met_by: list[str]  # Servers that were in contact with this server before it lost its disk.
 
 
 class RaftReasons(TypedDict):
@@ -77,7 +77,8 @@ class WhyStatus(RaftReasons):
 
     rejected: NotRequired[dict[str, str]]  # members whose connections were rejected recently, each with a message
     waits_for: NotRequired[str | None]  # a message that explains why this server isn't in a running cluster yet
-    waits_for_join: NotRequired[bool]  # it has no cluster and no address to try, so an operator must join it
+    # Whether the server needs a manual join, because it has no cluster and no address to try.
+    waits_for_join: NotRequired[bool]
 
 
 class LatencySummary(TypedDict):
@@ -155,7 +156,8 @@ class RaftStatus(TypedDict):
     last_log_term: int
     snapshot_index: int  # 0 if there's no snapshot
     snapshot_term: int
-    last_contact_s: float | None  # seconds since the last contact with the leader: 0.0 on the leader, None for never
+    # Seconds since the last contact with the leader. It's 0.0 on the leader, and None if there has been no contact.
+    last_contact_s: float | None
     configuration: ConfigurationStatus
     followers: list[FollowerStatus]  # empty except on the leader
 

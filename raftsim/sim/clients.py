@@ -121,7 +121,9 @@ class Clients:
         return self.failed_calls + [(operation.called, inf) for operation in self.in_flight.values()]
 
     def history(self) -> list[Operation]:
-        """Return every operation that may have taken effect, by call time. In-flight operations are left open."""
+        """Return every operation that may have taken effect, sorted by call time. In-flight operations have no return
+        time.
+        """
         return with_values([*self.operations, *self.in_flight.values()])
 
 
@@ -145,7 +147,7 @@ class _Client:
         self.world.after(self.random_delay(self.load.think_s if interval_s is None else interval_s), self._next)
 
     def random_delay(self, mean_s: float) -> float:
-        """Return a random delay, like `Random.expovariate`, which is too slow in the compiled build."""
+        """Return an exponentially distributed delay. `Random.expovariate` is too slow in the compiled build."""
         return -log(1.0 - self.rng.random()) / (1 / mean_s)
 
     def _next(self) -> None:

@@ -157,7 +157,7 @@ class SimDisk(Disk):
             self._timeline.at(end, self._end_stall, None)
 
     def release(self) -> None:
-        """Completion the stall, and immediately complete the operations that it delayed."""
+        """End the stall, and immediately complete the operations that it delayed."""
         self._stalled_until = 0.0
         waiting, self._waiting = self._waiting, []
         for complete in waiting:

@@ -14,7 +14,7 @@ from raftsim.server.storage.errors import LogRefused, StorageError
 from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
 
 RETAINED_SNAPSHOTS: Final = 2
-# The chunk size for loading a snapshot. It's small and odd because a state machine must accept any chunk boundaries.
+# The chunk size for loading a snapshot. A small, odd size tests that the state machine accepts any chunk boundaries.
 LOAD_CHUNK_BYTES: Final = 97
 
 

@@ -94,7 +94,7 @@ class Reference:
             self._report_mismatch(name, f"{name} returned {result!r} instead of {expected!r} for {request}: {cause}")
 
     def _report_mismatch(self, name: str, message: str) -> None:
-        self._ended = True  # Any further mismatches would be caused by this one.
+        self._ended = True  # Report only the first mismatch, because it would cause any later ones.
         self._report(name, message)
 
     def _cause(self, *, restored: bool) -> str:

@@ -1,4 +1,4 @@
-"""Implement the storage file interface in memory, with files that lose data, tear, fail, and lie like real ones.
+"""Implement the storage file interface in memory, with data loss, torn writes, I/O errors, and ineffective syncs.
 
 Written data becomes durable only after a sync. Until then, power loss preserves an arbitrary subset of the written
 pages, plus part of one more page. Likewise, directory entries become durable when the directory is synced, and until
@@ -252,7 +252,8 @@ class SimFiles(FileFaults):
     def crash(self, rng: Random) -> None:
         """Cut the power, losing some or all unsynced data, and then restore it."""
         note_rng = Random()
-        note_rng.setstate(rng.getstate())  # Use a copy of the generator so that notes don't affect what else is lost.
+        # Use a copy of the random generator, so that `File.note` writes don't affect which other data is lost.
+        note_rng.setstate(rng.getstate())
         for directory in self._directories.values():
             for inode in directory.lose_power(rng.choice):
                 inode.tear(rng)

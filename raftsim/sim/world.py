@@ -41,7 +41,7 @@ from raftsim.sim.server_identities import Identity, Members
 from raftsim.sim.simulation import PendingOutcome, Simulation
 from raftsim.trace.events import FAULT, OUTCOME, REQUEST, SERVER_EVENTS
 
-MAX_TIMERS: Final = 1000  # The maximum per caption. The oldest timers are omitted.
+MAX_TIMERS: Final = 1000  # Maximum number of timers per caption. The oldest timers are omitted.
 EARLIER_CLUSTER_S: Final = 3.0  # long enough for an election and replication
 NEVER_SNAPSHOT: Final = 1 << 30
 
@@ -186,7 +186,8 @@ class World(Simulation[Host]):
 
         Each timer is formatted as `name left_s since`.
         """
-        if self._note_timers not in self.listeners[FAULT]:  # Only runs with captions pay this cost.
+        # Timers are tracked only in runs that have captions, to avoid the overhead in other runs.
+        if self._note_timers not in self.listeners[FAULT]:
             self._listen(self._note_timers, (FAULT, *SERVER_EVENTS))
         self._note_timers(None)
         timers = [

@@ -20,7 +20,8 @@ from typing import Any, Final
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
-# Beyond this limit, the oldest message is evicted and its delivery is recorded with no cause.
+# Maximum number of in-flight messages to track. If a message is evicted (oldest first), its delivery is recorded with
+# no cause.
 MAX_IN_FLIGHT: Final = 65_536
 
 # Each of these inputs starts a new turn.

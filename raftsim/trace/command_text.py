@@ -18,15 +18,16 @@ import msgpack
 
 from raftsim.trace.event_json import compact
 
-_MAX_DECODED_BYTES: Final = 10_000  # longer commands are described only by their size
+# Maximum size of a command to decode. Longer commands are described only by their size.
+_MAX_DECODED_BYTES: Final = 10_000
 _MAX_CHARS: Final = 100  # longer descriptions are truncated
-_MIN_TIMESTAMP: Final = 10**6  # integers this large are assumed to be nanoseconds
+_MIN_TIMESTAMP: Final = 10**6  # Threshold at which an integer is assumed to be a time in nanoseconds.
 _INTERNAL_COMMAND: Final = re.compile(rb"\xc1([a-z]+)")
 _TEXT: Final = re.compile(rb"[ -~]+")
 _SESSION: Final = b"\xc1"  # followed by MessagePack
 
 
-@lru_cache(maxsize=64)  # every server writes and applies the same command
+@lru_cache(maxsize=64)  # Cached, because every server writes and applies the same command.
 def command(data: str) -> str:
     """Describe a command, given in hexadecimal as in a trace. Any bytes are accepted."""
     size = len(data) // 2

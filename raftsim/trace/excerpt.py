@@ -12,7 +12,7 @@ from raftsim.trace.events import COMMIT, DELIVER, DROP, DUPLICATE, SEND
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
 
-NEAR_S: Final = 0.25  # keep messages that are this close to a highlight
+NEAR_S: Final = 0.25  # Maximum time between a highlight and a retained message.
 
 
 def excerpt(path: str) -> Iterator[str]:

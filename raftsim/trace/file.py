@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 SCHEMA: Final = "raftsim.trace/2"
 MAX_LINE_BYTES: Final = 64 << 20
 GZIP: Final = b"\x1f\x8b"  # the gzip magic number
-_BUFFER_BYTES: Final = 1 << 16  # a call into the gzip module costs more than writing a line
+_BUFFER_BYTES: Final = 1 << 16  # Lines are batched, because a call into the gzip module costs more than writing a line.
 
 _FITS: Final = {kind: fits(FIELDS[kind]) for kind in SERVER_EVENTS + RUNTIME_EVENTS}
 _HEADER: Final = {

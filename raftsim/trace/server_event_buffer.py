@@ -24,10 +24,10 @@ MAX_RECORDS: Final = 8192
 MAX_BYTES: Final = 16 << 20
 MAX_MESSAGES_PER_S: Final = 2000
 MAX_LISTED: Final = 100  # items per list in a response
-LINGER_S: Final = 30.0  # keep recording this long after the last client leaves, so that it can reconnect
+LINGER_S: Final = 30.0  # How long recording continues after the last client leaves, so that the client can reconnect.
 RELAYS: Final = 256  # number of relayed requests whose causes are tracked
-TURN_S: Final = 0.002  # events this close together belong to the same turn
-IDLE_S: Final = 1.0  # a server is idle after this long with only heartbeats and pings
+TURN_S: Final = 0.002  # maximum gap between events in the same turn
+IDLE_S: Final = 1.0  # Time with only heartbeats and pings after which a server is considered idle.
 _MESSAGES: Final = frozenset(
     {events.SEND, events.DELIVER, events.DROP, events.DUPLICATE, events.REQUEST, events.OUTCOME, events.READ}
 )
@@ -58,7 +58,7 @@ class ServerEventBuffer:
             Callable[[], None], bool
         ] = {}  # each client's callback -> whether it wants all heartbeats
         self._last_active_at = 0.0  # time of the last event other than a heartbeat or ping
-        self._until = 0.0  # with no clients, events are recorded until this time
+        self._until = 0.0  # when recording stops if there are no clients
         self._causes = Causes(RELAYS)
         self._turn = 0.0  # start time of the current turn
         self._last_event_at = 0.0  # time of the last recorded event

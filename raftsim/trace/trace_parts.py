@@ -20,8 +20,8 @@ from raftsim.trace.state_checkpoint import LATEST_KINDS, OTHER_STATE_KINDS, Stat
 SCHEMA: Final = "raftsim.parts/1"
 LONG_EVENTS: Final = 100_000  # the web UI loads shorter traces in full
 PART_EVENTS: Final = 10_000
-MAX_PARTS: Final = 200  # beyond this limit, every other part is dropped
-MAX_MARKS: Final = 500  # the equivalent limit for election and fault markers
+MAX_PARTS: Final = 200  # Maximum number of parts. When it's exceeded, every second part is dropped.
+MAX_MARKS: Final = 500  # maximum number of election and fault markers
 _HEAD: Final = b'{"schema":"raftsim.parts/'
 _HEAD_BYTES: Final = 1024  # enough compressed data to find the schema
 _TAIL_BYTES: Final = 64  # these trailing bytes identify the trace
@@ -60,7 +60,7 @@ class PartsWriter:
         time, kind = event.time, event.kind
         self._events += 1
         self._now_s = time
-        if kind in LATEST_KINDS:  # few of these are ever written, so defer converting them to plain data
+        if kind in LATEST_KINDS:  # Few of these events are ever written, so defer converting them to plain data.
             self._state.note(time, event.node, kind, event.subject)
         elif kind in OTHER_STATE_KINDS or kind == FAULT:
             self._state.note(time, event.node, kind, plain(event.subject))

@@ -56,8 +56,9 @@ class Freshness:
         self._model = model
         self._writes: dict[Fact, int] = {}  # how many calls have written each value
         self._known: dict[Fact, float] = {}  # time of the first response that revealed each value
-        self._newest: dict[str, list[Seen]] = {}  # per key, the two values from the most recently called operations
-        self._floors: dict[str, list[Seen]] = {}  # per process, the key's newest values at the time of the call
+        # For each key, the two distinct values from the most recently called operations.
+        self._newest: dict[str, list[Seen]] = {}
+        self._floors: dict[str, list[Seen]] = {}  # For each process, the key's newest values at the time of its call.
 
     def called(self, operation: Operation) -> None:
         """Record an operation's call. Its output is ignored until it returns."""
@@ -130,7 +131,7 @@ def freshness(history: Iterable[Operation], model: Model) -> list[Violation]:
 def _newest(seen: list[Seen], new: Seen) -> list[Seen]:
     """Return the most recently called operations for up to two distinct values.
 
-    A read can return at most one of these values, which leaves the other to compare against.
+    A read can return at most one of these values, so the other value is always available for comparison.
     """
     best: dict[Fact, Seen] = {}
     for fact, operation in sorted([*seen, new], key=lambda pair: pair[1].called, reverse=True):
@@ -221,7 +222,7 @@ def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:
     index_by_fact: dict[Fact, tuple[int, Operation]] = {}
     fact_by_index: dict[int, tuple[Fact, Operation]] = {}
     replaced_by: dict[Fact, Operation] = {}  # the check-and-set that replaced a value
-    failures: list[tuple[Operation, str]] = []  # each with the start of its message
+    failures: list[tuple[Operation, str]] = []  # Each item is an operation and the prefix of its violation message.
     for operation in history:
         if operation.returned is None or model.keys(operation) != (operation.key,):
             continue

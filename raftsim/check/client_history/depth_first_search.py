@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from raftsim.check.client_history.independent_histories import NEVER, Partition, State, Step
 from raftsim.check.client_history.simplify import readers_by_fact
 
-# (first completed step not yet linearized, bitmask of linearized steps from there on, bitmask of linearized open steps,
-# state)
+# (first completed step not yet linearized, bitmask of linearized steps from there on, bitmask of linearized
+# indeterminate steps, state)
 Node = tuple[int, int, int, State]
 
 
@@ -68,7 +68,8 @@ class Search:
                 continue
             bits = done | 1 << (position - base)
             if step.sets is None:
-                return [_node(base, bits, used, after)]  # a read-only step can go now without ruling out any order
+                # Linearizing a read-only step immediately doesn't rule out any order.
+                return [_node(base, bits, used, after)]
             if self._may_overwrite(state, step, position, base, bits):
                 writes.append((step.returned, _node(base, bits, used, after)))
         writes.sort(key=lambda pair: pair[0], reverse=True)
@@ -87,7 +88,9 @@ class Search:
                 yield base, done, used | 1 << number, after
 
     def _candidates(self, base: int, done: int) -> tuple[list[int], float]:
-        """Return the completed operations that may come next, and the latest call time that still qualifies."""
+        """Return the completed operations that can be linearized next, and the latest call time that such an operation
+        can have.
+        """
         horizon = NEVER
         positions = []
         for position in range(base, len(self._steps)):
@@ -115,7 +118,7 @@ def _node(base: int, done: int, used: int, state: State) -> Node:
 
 
 def _equal_before(steps: list[Step]) -> list[int | None]:
-    """Return, for each open step, the position of the closest identical step before it."""
+    """Return, for each indeterminate step, the position of the closest preceding identical step."""
     last: dict[tuple[object, ...], int] = {}
     equal: list[int | None] = []
     for number, step in enumerate(steps):

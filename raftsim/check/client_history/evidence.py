@@ -1,4 +1,4 @@
-"""Build a counterexample: the shortest non-linearizable prefix, and the states possible just before it ends."""
+"""Build a counterexample: the shortest non-linearizable prefix, and the possible states before its last response."""
 
 from __future__ import annotations
 
@@ -47,10 +47,10 @@ class Evidence:
         )
 
     def _first_illegal(self) -> int:
-        """Return the number of responses after which the history is first illegal. It can't become legal again later.
+        """Return the number of responses in the shortest non-linearizable prefix.
 
-        A sweep establishes how long the history is certainly legal. If the sweep gives up, an exponential search
-        followed by a binary search covers the rest.
+        Every longer prefix is also non-linearizable. A sweep establishes a lower bound. If the sweep reaches its
+        limits, an exponential search followed by a binary search covers the rest of the history.
         """
         sweep = Sweep(simplify(self._part(self._operations)), LIMITS, look_ahead=False)
         with suppress(LimitReached):
@@ -77,7 +77,8 @@ class Evidence:
         known = {number for _, number in self._returns[:count]}
         before = [operation if number in known else _pending(operation) for number, operation in enumerate(prefix)]
         part = self._part(before)
-        for rename in (False, True):  # try distinct values first, and merge the unread ones if there are too many
+        # Keep all values distinct at first, and merge the unread values if there are too many states.
+        for rename in (False, True):
             sweep = Sweep(simplify(part, omit_open=False, rename=rename), LIMITS)
             with suppress(LimitReached):
                 states = sweep.states() if sweep.run() else frozenset()

@@ -27,11 +27,12 @@ class Step:
 
     number: int  # the operation's position in the history
     called: float
-    returned: float  # NEVER for an open operation, which may or may not have taken effect
+    returned: float  # NEVER for an indeterminate operation, which may or may not have taken effect.
     finds: tuple[Fact, ...]
     misses: tuple[Fact, ...]
     sets: Fact | None
-    inferred: bool = False  # the operation is open, and `returned` is when it was known to have taken effect
+    # Whether `returned` is an inferred time by which an indeterminate operation must have taken effect.
+    inferred: bool = False
 
     @property
     def open(self) -> bool:

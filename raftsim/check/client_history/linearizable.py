@@ -1,4 +1,6 @@
-"""The linearizability checker (Herlihy and Wing 1990). It tries the cheapest stages first and never guesses."""
+"""The linearizability checker (Herlihy and Wing 1990). It tries the cheapest stages first, and reports an undecided
+history as unknown.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +64,7 @@ def linearizable(
 
 
 class _HistoryCheck:
-    """The check of a single history that has no valid claimed order."""
+    """A linearizability check for a history that has no valid claimed order."""
 
     def __init__(self, parts: Parts, budget: Budget, order_error: str) -> None:
         self._parts = parts

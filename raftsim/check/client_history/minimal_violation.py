@@ -1,4 +1,4 @@
-"""Reduce a non-linearizable history to the few operations that prove it, so that a person can verify the result."""
+"""Reduce a non-linearizable history to a minimal counterexample that can be verified by hand."""
 
 from __future__ import annotations
 

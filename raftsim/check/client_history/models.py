@@ -3,8 +3,9 @@
 A model reduces every operation to an `Effect`: the values that it found, the values that it didn't find, and the value
 that it set.
 
-An operation with no response may have taken effect. A failed check-and-set changes nothing, which is equivalent to
-never having run, so an open check-and-set is treated as one that may have succeeded.
+An operation with no response is indeterminate, because it may have taken effect. A failed check-and-set changes
+nothing, which is equivalent to never having run. An indeterminate check-and-set is therefore treated as possibly
+successful.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ SOME: Final = _Some()  # in a list result, the key exists but its value wasn't r
 class Effect(NamedTuple):
     """What an operation observed and changed.
 
-    The operation ran in a state with all of `finds` and none of `misses`. Afterward, `sets` was true.
+    Before the operation, every fact in `finds` held and no fact in `misses` did. After the operation, `sets` held.
     """
 
     finds: tuple[Fact, ...] = ()

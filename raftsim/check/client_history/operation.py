@@ -1,4 +1,4 @@
-"""A client operation: its call, its result, and their times."""
+"""A client operation, with its arguments, result, and call and return times."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ _SILENT = frozenset({"write", "put", "delete"})
 class Operation:
     """An operation that `process` called at time `called` and that returned at time `returned`.
 
-    Both times must come from the same monotonic clock. `returned` is None for an open operation, whose outcome is
-    unknown: it may have taken effect, or it may still do so. A refused operation had no effect and doesn't belong in a
-    history. The model defines the functions, arguments, and outputs (see raftsim/check/client_history/models.py).
-    Values must be hashable.
+    Both times must come from the same monotonic clock. `returned` is None for an indeterminate (open) operation, which
+    may have taken effect or may still do so. A refused operation had no effect and doesn't belong in a history. The
+    model defines the functions, arguments, and outputs (see raftsim/check/client_history/models.py). Values must be
+    hashable.
 
     `index` is the operation's position in the system's own order, as reported by the system, or 0 if it wasn't
     reported. For a write, it's the index of the log entry. For a read, it's the index of the newest entry that the read
-    is known to have seen. The index is always verified, never trusted.
+    is known to have seen. The checker always verifies the index.
     """
 
     process: str

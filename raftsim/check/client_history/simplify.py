@@ -1,9 +1,11 @@
-"""Simplify a part before searching it. What makes a history hard to check is its open operations, not its length.
+"""Simplify a part before searching it.
+
+The cost of a check depends mainly on the number of indeterminate operations, not on the length of the history.
 
 These simplifications are sound for values that only one operation in the part writes, which is why workloads write
-unique values. If an open operation's value was read, the operation must have taken effect before the first response
-that returned the value. If its value was never read, the operation can be omitted, unless it might explain why another
-operation did *not* find a value. Server-side timestamps aren't used.
+unique values. If an indeterminate operation's value was read, the operation must have taken effect before the first
+response that returned the value. If its value was never read, the operation can be omitted, unless it might explain why
+another operation did *not* find a value. Server-side timestamps aren't used.
 """
 
 from __future__ import annotations
@@ -27,8 +29,8 @@ UNREAD: Final = _Unread()  # replaces every unique value that no operation found
 def simplify(part: Partition, *, omit_open: bool = True, rename: bool = True) -> Partition:
     """Return a part that is easier to check, and that is linearizable if and only if `part` is.
 
-    `omit_open` allows open operations to be omitted, which can change the set of possible final states. `rename` allows
-    all values that were never read to be merged into a single value, UNREAD.
+    `omit_open` allows indeterminate operations to be omitted, which can change the set of possible final states.
+    `rename` allows all values that were never read to be merged into a single value, UNREAD.
     """
     unique = unique_facts(part)
     steps = _with_returns(part.steps, unique)
@@ -54,7 +56,10 @@ def unique_facts(part: Partition) -> set[Fact]:
 
 
 def _with_returns(steps: list[Step], unique: set[Fact]) -> list[Step]:
-    """Infer a return time for each open step whose value was read: the time of the first response with that value."""
+    """Infer a return time for each indeterminate step whose value was read.
+
+    The inferred time is the time of the first response that contains the value.
+    """
     first: dict[Fact, float] = {}
     for step in steps:
         if not step.open:
@@ -79,7 +84,7 @@ def _with_returns(steps: list[Step], unique: set[Fact]) -> list[Step]:
 
 
 def _without_unread(steps: list[Step], unique: set[Fact]) -> list[Step]:
-    """Omit the open steps whose values no other step depends on."""
+    """Omit the indeterminate steps whose values no other step depends on."""
     missed = {slot for step in steps for slot, _ in step.misses}
     removable = {
         step.sets: step

@@ -5,9 +5,9 @@ configuration that doesn't include it yet is extended with pending operations un
 number of concurrent operations, not on the length of the history. Three pruning rules keep the set small:
 
 - A read-only operation takes effect as early as possible, which doesn't rule out any order.
-- Identical open operations take effect in call order.
-- A configuration is redundant if another one has the same state and the same completed operations, but has used only a
-  subset of its open operations.
+- Identical indeterminate operations take effect in call order.
+- A configuration is redundant if another configuration has the same state and the same completed operations, but has
+  used only a subset of its indeterminate operations.
 
 In addition, no configuration overwrites a value that a remaining operation reads (see `readers_by_fact` in
 simplify.py).
@@ -27,7 +27,7 @@ _CALL: Final = 0
 _RETURN: Final = 1
 _INFERRED: Final = 2  # sorts after the return that it's inferred from
 
-# (state, bitmask of completed operations that took effect, bitmask of open operations that took effect)
+# (state, bitmask of completed operations that took effect, bitmask of indeterminate operations that took effect)
 Configuration = tuple[State, int, int]
 
 
@@ -173,7 +173,10 @@ class Sweep:
 
 
 def _events(part: Partition) -> list[tuple[int, Step]]:
-    """Return the calls and returns in time order. Calls win ties, because such operations are concurrent."""
+    """Return the calls and returns in time order.
+
+    A call sorts before a return with the same timestamp, because the two operations are concurrent.
+    """
     events: list[tuple[float, int, int, Step]] = []
     for step in part.steps:
         events.append((step.called, _CALL, step.number, step))
@@ -184,7 +187,7 @@ def _events(part: Partition) -> list[tuple[int, Step]]:
 
 
 class Configurations:
-    """A set of configurations that drops any that differ from another only by having used more open operations."""
+    """A set of configurations, pruned of those that differ from another only by using more indeterminate operations."""
 
     def __init__(self) -> None:
         self._optional: dict[tuple[State, int], list[int]] = {}

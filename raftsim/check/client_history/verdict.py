@@ -1,4 +1,4 @@
-"""The result of a linearizability check, as data and as text."""
+"""The result of a linearizability check, and its text report."""
 
 from __future__ import annotations
 

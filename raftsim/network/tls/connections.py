@@ -21,7 +21,8 @@ from raftsim.network.tls.contexts import client_context
 from raftsim.network.tls.handshake_errors import CLOSED_IN_HANDSHAKE, TLS_REQUIRED, describe_error
 from raftsim.network.wire.foreign_protocols import HTTP_PORT, HTTP_RESPONSE
 
-LINGER_S: Final = 1.0  # keep reading for this long after a failure, because a TCP reset would discard the alert
+# How long to keep reading after a failure. Closing immediately would send a TCP reset, which discards the alert.
+LINGER_S: Final = 1.0
 _READ_BYTES: Final = 256 << 10
 _HANDSHAKE_RECORD: Final = 0x16
 InTheClear = Callable[[bytes], tuple[bytes, str]]
@@ -256,7 +257,8 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
 
     def _send_close_notify(self) -> None:
         if self._phase == _OPEN:
-            with contextlib.suppress(ssl.SSLError):  # `unwrap` raises because it wants the other side's close_notify
+            # `unwrap` raises because the other side's close_notify hasn't arrived yet.
+            with contextlib.suppress(ssl.SSLError):
                 self._tls.unwrap()
             self._flush()
         self._phase = _ENDING

@@ -58,7 +58,10 @@ class Dismissal:
 
 @dataclass(slots=True)
 class Answer:
-    """The response to request `number`. `leader_address` is the leader's address if it was forwarded, or else ""."""
+    """The response to request `number`.
+
+    `leader_address` is the leader's address if the request was forwarded, and "" otherwise.
+    """
 
     number: int
     outcome: Outcome

@@ -22,7 +22,7 @@ from raftsim.network.wire.packing import pack
 from raftsim.network.wire.refusal import encode_refusal, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 
-DIALER: Final = "dialler"  # roles on a link between two members, whose spelling is part of the protocol
+DIALER: Final = "dialler"  # Roles on a link between two members. These strings are part of the protocol.
 ACCEPTOR: Final = "acceptor"
 REQUESTER: Final = "asker"  # roles in a one-off request to any server
 RESPONDER: Final = "answerer"

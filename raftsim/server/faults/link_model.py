@@ -118,7 +118,7 @@ def size_of(message: PeerMessage | Packet) -> int:
 
 
 def effects_of(changes: Mapping[str, Any]) -> set[str]:
-    """Return the effects that prove that these changes to a link's model took effect."""
+    """Return the message effects that show whether these changes to a link's model were exercised."""
     effects = {"loss": LOSS, "duplicate": DUPLICATE, "bytes_per_s": THIN}
     return {effects.get(name, SENT) for name, value in changes.items() if value not in (0, inf)}
 

@@ -14,7 +14,8 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import SnapshotMeta
 
 CANNOT_RESTORE: Final = "Raft error when restoring snapshot: "
-# Deliberately a version that Nomad rejects, because a server that fails in the middle of a restore never starts again.
+# Nomad rejects this version up front. That's deliberate, because a Nomad server that fails in the middle of a restore
+# can never start again.
 VERSION: Final = 2
 _VERSIONS: Final = (0, 1, VERSION)  # versions that can be restored
 _VOTER: Final = 0

@@ -5,7 +5,7 @@ wasn't durable. If only the process crashes, it points to the last durable frame
 seconds, so after power loss it may point to an earlier frame. It's synced when a new segment is started and when the
 log is closed.
 
-The file also stores the reason, if any, why no server may ever start from this log again.
+If the log has been marked as permanently unusable, the file also stores the reason.
 
 Releases that predate this file delete it when they open the log, because its name has the suffix of a temporary file.
 As a result, the marker is never older than entries that such a release has appended or replaced.

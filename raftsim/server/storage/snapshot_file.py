@@ -93,7 +93,8 @@ class Writer:
         self._offset += len(frame)
         self._crc = crc32(frame, self._crc)
         self._unsynced += len(frame)
-        if self._unsynced >= SYNC_BYTES:  # so that a concurrent log sync never waits for many dirty pages
+        # Sync periodically, so that a concurrent log sync never waits for many dirty pages.
+        if self._unsynced >= SYNC_BYTES:
             self._file.sync()
             self._unsynced = 0
 

@@ -59,7 +59,7 @@ class Snapshots:
 
     @property
     def covered(self) -> int:
-        """The index up to which the log isn't needed, even if the newest snapshot turns out to be corrupt."""
+        """The index up to which the log can be discarded, even if the newest snapshot turns out to be corrupt."""
         with self._lock:
             return self._kept[0][1] if len(self._kept) == KEPT else 0
 
