@@ -23,7 +23,7 @@ from raftsim.server.discovery import DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.roster import MAX_SEEN
 
-ANSWER_S: Final = 2.0  # Timeout for the query to the previous process, which is then assumed to have exited.
+ANSWER_S: Final = 2.0  # How long to wait for the previous process to respond before assuming that it has exited.
 
 
 @dataclass(frozen=True, slots=True)

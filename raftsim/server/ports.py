@@ -52,7 +52,10 @@ class Network(Protocol):
         """Set the members to stay connected to. `addresses` maps IDs to addresses and excludes this server."""
 
     def silences(self, peer: str) -> bool:
-        """Return whether an injected fault is delaying all messages from `peer`, so that silence doesn't imply failure."""
+        """Return whether an injected fault is delaying all messages from `peer`.
+
+        In that case, silence doesn't imply that the peer has failed.
+        """
 
 
 class Clock(Protocol):

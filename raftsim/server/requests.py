@@ -36,7 +36,9 @@ TOO_OLD: Final = "too old"
 # Reasons for `unknown`
 LEADERSHIP_LOST: Final = "leadership lost"  # the leader was deposed after proposing the request
 LINK_LOST: Final = "link lost"  # the connection broke after the request was sent to the leader
+
 # The remaining reasons can accompany either `refused` or `unknown`.
+
 # The response doesn't fit in a message, and the detail is its size in bytes. The outcome is `unknown` for a change.
 TOO_LARGE: Final = "too large"
 # The detail is the server that didn't take over leadership. The outcome is `unknown` if it still might.

@@ -121,8 +121,9 @@ class Clients:
         return self.failed_calls + [(operation.called, inf) for operation in self.in_flight.values()]
 
     def history(self) -> list[Operation]:
-        """Return every operation that may have taken effect, sorted by call time. In-flight operations have no return
-        time.
+        """Return every operation that may have taken effect, sorted by call time.
+
+        In-flight operations have no return time.
         """
         return with_values([*self.operations, *self.in_flight.values()])
 

@@ -124,7 +124,7 @@ class RecentEvents:
         count = len(opening) - 1
         while True:
             ending = self._ending
-            next_chapter = chapter.next  # Read this flag first. If it's set, the events read below are complete.
+            next_chapter = chapter.next  # Read `next` first. If it's set, the events read below are complete.
             events = chapter.events[position : position + BATCH_EVENTS]
             position += len(events)
             if not events and next_chapter is not None:

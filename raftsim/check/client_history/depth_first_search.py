@@ -88,9 +88,7 @@ class Search:
                 yield base, done, used | 1 << number, after
 
     def _candidates(self, base: int, done: int) -> tuple[list[int], float]:
-        """Return the completed operations that can be linearized next, and the latest call time that such an operation
-        can have.
-        """
+        """Return the completed operations that can be linearized next, and the upper bound on their call times."""
         horizon = NEVER
         positions = []
         for position in range(base, len(self._steps)):

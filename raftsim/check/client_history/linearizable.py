@@ -1,5 +1,6 @@
-"""The linearizability checker (Herlihy and Wing 1990). It tries the cheapest stages first, and reports an undecided
-history as unknown.
+"""The linearizability checker (Herlihy and Wing 1990).
+
+It tries the cheapest stages first, and reports an undecided history as unknown.
 """
 
 from __future__ import annotations
