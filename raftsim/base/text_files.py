@@ -22,7 +22,7 @@ def decode_text(data: bytes) -> str:
     return data.decode("utf-8-sig")
 
 
-def with_plain_line_ends(text: str) -> str:
+def normalize_newlines(text: str) -> str:
     """Convert Windows and classic Mac line endings to Unix line endings."""
     return text.replace("\r\n", "\n").replace("\r", "\n")
 

@@ -381,7 +381,7 @@ def test_every_rule_of_clients_is_listed():
 
 
 def test_every_rule_of_explore_has_a_row():
-    assert {*re.findall(r'Violation\("(.+?)"', getsource(invariants))} == STATES.keys()
+    assert {*re.findall(r'Violation\(\s*"(.+?)"', getsource(invariants))} == STATES.keys()
 
 
 # Traces of every kind are judged to their end.

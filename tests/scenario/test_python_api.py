@@ -216,3 +216,10 @@ def test_hypothesis_drives_a_cluster() -> None:
 def test_async_and_generator_functions_are_rejected(body: str) -> None:
     with pytest.raises(BadScenario, match="can't use 'async' or 'yield'"):
         parse(f"\n{body}\n", "x.py")
+
+
+def test_steps_accept_the_parameter_name_of_earlier_releases() -> None:
+    cluster = Cluster()
+    assert not cluster.holds(wish={"leader": "one"})
+    cluster.until(wish={"leader": "one"})
+    assert cluster.holds({"leader": "one"})

@@ -90,7 +90,7 @@ def test_open_files_and_memory() -> None:
 import json, resource
 most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (256, most))
-limits = system.raise_open_files(65_536), resource.getrlimit(resource.RLIMIT_NOFILE)[0], min(most, 10_240)
+limits = system.raise_open_file_limit(65_536), resource.getrlimit(resource.RLIMIT_NOFILE)[0], min(most, 10_240)
 print(json.dumps([limits, system.peak_memory() / resource.getrusage(resource.RUSAGE_SELF).ru_maxrss]))
 """
     limits, bytes_per_kib = json.loads(printed(program)[0])

@@ -10,7 +10,7 @@ from raftsim.agent.formats.document import Document, Unreadable
 from raftsim.agent.formats.hcl import read_hcl
 from raftsim.agent.formats.toml import read_toml
 from raftsim.agent.formats.yaml import read_yaml
-from raftsim.base.text_files import decode_text, with_plain_line_ends
+from raftsim.base.text_files import decode_text, normalize_newlines
 
 MAX_FILE_BYTES: Final = 1 << 20
 _PARSERS: Final[dict[str, Callable[[str], Document]]] = {
@@ -43,7 +43,7 @@ def read_document(file: Path) -> Document:
             data = stream.read(MAX_FILE_BYTES + 1)
         if len(data) > MAX_FILE_BYTES:
             raise Unreadable(f"file is larger than {MAX_FILE_BYTES} bytes")
-        text = with_plain_line_ends(decode_text(data))
+        text = normalize_newlines(decode_text(data))
     except OSError as error:
         raise Unreadable(error.strerror or str(error)) from None
     except UnicodeDecodeError as error:

@@ -10,7 +10,7 @@ from pathlib import Path
 from raftsim.agent import ConfigError
 from raftsim.agent.formats.yaml_errors import misread_word
 from raftsim.agent.import_state_machine import NamedMachine
-from raftsim.base.text_files import decode_text, with_plain_line_ends
+from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.python_scenario import program
 from raftsim.scenario.language.read_scenario import read_scenario
@@ -49,7 +49,7 @@ def text_of(file: str) -> str:
     try:
         if os.stat(file).st_size > MAX_BYTES:
             raise BadScenario(file, [Problem(1, 1, f"the file is larger than {MAX_BYTES >> 10} KiB")])
-        return with_plain_line_ends(decode_text(Path(file).read_bytes()))
+        return normalize_newlines(decode_text(Path(file).read_bytes()))
     except UnicodeDecodeError as error:
         raise BadScenario(file, [Problem(1, 1, f"invalid UTF-8: {error.reason} at byte {error.start}")]) from None
     except OSError as error:

@@ -128,7 +128,7 @@ def test_all_scenarios_run_in_parallel_with_short_output(files: Path, capsys: py
 def test_all_means_the_listed_scenarios(
     files: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(library, "shipped", lambda _: files / "none")
+    monkeypatch.setattr(library, "bundled_directory", lambda _: files / "none")
     assert main(["run", "all", "-seed=5"]) == 1
     lines = capsys.readouterr().out.splitlines()
     assert [line.split(":")[0] for line in lines[:-1] if line[:1].strip()] == [
