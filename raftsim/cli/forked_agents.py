@@ -2,7 +2,8 @@
 
 stdin is a socket. Each request contains the arguments for `raftsim agent` as JSON, plus two file descriptors: the log
 and the -ready-fd. The reply is the new server's PID. This process exits after the last request. Each server then starts
-if it has been reparented to the requesting process, and exits if that process has exited or given up.
+once it has been reparented to the requesting process. If that process has exited or abandoned the request, the server
+exits instead.
 
 The forked servers share Python's hash seed. Each has an independent random number generator, because Python reseeds it
 after a fork.

@@ -38,7 +38,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         finally:
             _finish_output()
             if argv is None:
-                gc.freeze()  # Skip garbage collection at interpreter exit, which takes a tenth of a command's run time.
+                # Skip garbage collection at interpreter exit. It accounts for about 10% of a command's run time.
+                gc.freeze()
     except BrokenPipeError:
         return 141
     except OSError as error:  # Errors such as a full disk or a read-only directory aren't bugs.

@@ -12,7 +12,7 @@ from typing import Any, Final
 from raftsim.agent.config_values import parse_duration
 from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
 
-MAX_LATENCY_S: Final = 1.0  # a message or write that's slower than this is a fault, not something to plan for
+MAX_LATENCY_S: Final = 1.0  # maximum message or write latency; anything slower is considered a fault
 MAX_PAUSE_S: Final = 60.0
 SERVERS: Final = range(2, 26)
 MIN_SAMPLES: Final = 20  # minimum number of round trips needed to measure a network

@@ -1,4 +1,4 @@
-"""Run a scenario on a product's live servers and on simulated servers that model them, and summarize each run."""
+"""Run a scenario on a product's live servers and on a simulated model of them, and summarize each run."""
 
 from __future__ import annotations
 

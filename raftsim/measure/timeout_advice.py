@@ -29,7 +29,7 @@ HEARTBEATS: Final = 5  # number of heartbeats per minimum election timeout
 # elections may split indefinitely.
 MIN_WINDOWS: Final = 3
 ROWS_BEFORE: Final = 4  # number of rows to show before the recommended one
-ROWS_AFTER: Final = 2  # number of rows to show after it
+ROWS_AFTER: Final = 2  # number of rows to show after the recommended one
 TOLERANCE: Final = 0.1  # allowed relative difference from the closed form, on top of sampling error
 SIGMAS: Final = 3.5
 STEPS_S: Final = tuple(step * 10.0**power for power in range(-3, 4) for step in (1, 1.5, 2, 3, 5, 7))
@@ -50,7 +50,7 @@ class Row:
     failover_s: float
     simulated_s: float
     p99_s: float
-    pause_s: float  # the longest that a leader can pause without losing leadership
+    pause_s: float  # the longest pause that doesn't cost the leader its leadership
     sampling_error: float  # allowed sampling error, as a fraction of the simulated mean
 
     @property
@@ -76,7 +76,7 @@ def timing(requirements: Requirements, timeout_s: float) -> Timing:
 
 
 def pause_s(requirements: Requirements, timeout_s: float) -> float:
-    """Return the longest that a leader can pause without triggering an election.
+    """Return the longest leader pause that doesn't trigger an election.
 
     In the worst case, the pause starts a full interval after the last heartbeat, and the next heartbeat is slow to
     arrive.

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 MAX_SEED: Final = (1 << 63) - 1
-LECTURE_SEED: Final = 5  # With this seed, students can tell the timers in the bundled lectures apart.
+LECTURE_SEED: Final = 5  # This seed gives the servers in the bundled lectures visibly different election timeouts.
 
 
 def is_lecture(scenario: Scenario) -> bool:

@@ -23,7 +23,7 @@ from raftsim.sim.server_config import Observer
 if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
 
-_SIGNAL_EXIT_BASE: Final = 128  # A higher exit code indicates a signal, which must terminate the whole process.
+_SIGNAL_EXIT_BASE: Final = 128  # Exit codes above 128 indicate a signal, which must terminate the whole process.
 Tell = Callable[[Line], None]
 
 
@@ -73,7 +73,7 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
             and end.judge in {EXPECTATION, LIVENESS}
             and (ineffective := _ineffective_faults(context))
         ):
-            # The expectation failed only because the fault had no effect.
+            # The expectation failed only because an injected fault had no effect.
             report.verdict = VACUOUS
             report.problem = f"{'; '.join(ineffective)}; then {end.problem}"
             report.judge = ""

@@ -23,8 +23,9 @@ from raftsim.trace.server_names import Names
 EVENTS_SHOWN: Final = 12  # number of recent events to show
 EVENT_WAIT_S: Final = 3.0  # time to wait for the servers' last events to arrive
 EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
-_REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}  # Faults come from the test's own history instead.
-# The only messages that count as highlights are unanswered requests.
+# Faults are taken from the test's own fault history instead of from these events.
+_REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}
+# Among message events, only failed requests are included in the report.
 _REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, FAULT, DELIVER}
 
 

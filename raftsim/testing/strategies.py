@@ -16,7 +16,8 @@ from raftsim.scenario import Cluster
 from raftsim.scenario.steps.run_context import Ended, Line
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
 
-# Lists are a fifth shorter than this on average. Very short lists would miss bugs that need several faults in a row.
+# Maximum number of steps in a list. The average length is about 20% lower, because very short lists would miss bugs
+# that need several faults in a row.
 MAX_STEPS: Final = 20
 Step = dict[str, Any]  # the same format as in a scenario file
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from raftsim.bughunt.explore.errors import InvalidBound
 
 MINIMUMS = {"nodes": 1, "terms": 1, "entries": 0, "crashes": 0, "inflight": 1, "max_states": 1}
-NODE_LIMIT = 5  # With n servers, symmetry reduction multiplies the cost of each new state by n factorial.
+NODE_LIMIT = 5  # With n servers, symmetry reduction multiplies the cost of each new state by a factor of n!.
 
 
 @dataclass(frozen=True, slots=True)

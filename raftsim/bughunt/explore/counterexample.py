@@ -45,7 +45,7 @@ SHORT_RUN = "  - run: 100ms"
 
 
 class InexpressiblePath(Exception):
-    """The scenario language can't express this path. The exception's message is a single sentence."""
+    """Raised when the scenario language can't express a path. The message is a single sentence."""
 
 
 @dataclass(slots=True)

@@ -50,7 +50,7 @@ GOALS: Final = (
     Goal("a leader can still be elected", _has_leader, "{leader: one}"),
     Goal("all logs can still be committed everywhere", _settled, "{converged: true}"),
 )
-# The text that users see. A goal's name is a JSON value in the output of `raftsim explore`.
+# Display labels. The goal names themselves are JSON values in the output of `raftsim explore`.
 GOAL_LABELS: Final = {
     "a leader can still be elected": "a leader can still be elected",
     "all logs can still be committed everywhere": "the entire log can still be committed on every server",

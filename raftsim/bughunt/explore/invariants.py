@@ -14,8 +14,8 @@ from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 
 LEADER: Final = "leader"
 
-# Maps each SOMETIMES event that occurred to the depth at which it first did. Bounds that exclude these events prove
-# little. The event names are JSON keys in the output of `raftsim explore`. LABELS has the text that users see.
+# Maps each SOMETIMES event to the depth at which it first occurred. A search proves little if its bounds exclude these
+# events. The event names are JSON keys in the output of `raftsim explore`, and LABELS holds their display text.
 Seen = dict[str, int]
 
 ELECTED: Final = "a leader is elected"
@@ -104,7 +104,7 @@ def check_invariants(
 
 
 def _check_commit(summaries: Sequence[ServerSummary], leader: ServerSummary, index: int) -> Violation | None:
-    """Check that a leader only commits an entry from its own term that's on a majority (paper 5.4.2).
+    """Check that a leader only commits an entry that is from its own term and stored on a majority (paper 5.4.2).
 
     All logs are durable at this point.
     """

@@ -41,7 +41,7 @@ def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> 
 
 
 def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
-    """Apply the commands, then describe how a copy restored from a snapshot responds differently, if it does."""
+    """Apply the commands, restore a copy from a snapshot, and describe any difference in the copy's responses."""
     machine, restored = factory(), factory()
     for index, data in enumerate(order, 1):
         machine.apply(index, data)

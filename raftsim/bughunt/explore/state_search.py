@@ -56,8 +56,8 @@ class Explorer:
     def run(self, report: Report | None = None) -> Result:
         """Run the search. After each level, call `report` with the depth, state count, and step count.
 
-        The search is repeated as long as it turns out to have discarded messages that matter, unless it has already
-        exceeded the state limit.
+        If a discarded message turns out to affect a later state, the search is repeated, unless it has already exceeded
+        the state limit.
         """
         result = self._search(report)
         while (result.complete or result.violation) and self.worlds.retain_reactivated():
@@ -109,7 +109,10 @@ class Explorer:
             record_sometimes_events(result.seen, after.history, *summaries, action.position, result.depth + 1)
 
     def _is_new(self, world: World) -> bool:
-        """Return whether this state hasn't been explored yet, with either the same or a larger remaining budget."""
+        """Return whether this state still needs to be explored.
+
+        It doesn't if it has already been explored with the same or a larger remaining budget.
+        """
         key = self.worlds.fingerprints.key_of(world.fingerprint)
         budget = self._budget(world)
         known = self._known.get(key, 0)

@@ -10,7 +10,7 @@ from raftsim.bughunt.explore import state_hash
 
 
 class Fingerprints:
-    """Computes fingerprints, from which states that differ only in their server names get the same key.
+    """Computes state fingerprints. States that differ only in their server names get the same key.
 
     Each component of a state (a server, an in-flight message, or the history) is hashed to 64 bits once per permutation
     of the server names. The hashes for all permutations are packed into one integer, and a state's fingerprint is the

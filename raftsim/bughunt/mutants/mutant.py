@@ -14,7 +14,7 @@ from typing import Any, Final
 
 PATCHABLE_PACKAGES: Final = ("raft", "server", "machine")  # the packages that mutants may patch
 
-# The text that users see for each fault in `Mutant.needs`. The keys are JSON values in the output of `raftsim mutants`.
+# Display labels for the faults in `Mutant.needs`. The keys are JSON values in the output of `raftsim mutants`.
 FAULT_LABELS: Final = {
     "bit rot": "bit rot",
     "clock": "clock skew",

@@ -20,7 +20,7 @@ from raftsim.raft.state import RaftState
 from raftsim.server.node import Node
 from raftsim.server.rolling_upgrades import UpgradeGate
 
-SEARCH_DEPTH: Final = 4  # how many entries the bounded search in `probe_stops` goes back
+SEARCH_DEPTH: Final = 4  # maximum number of entries that `probe_stops` searches backward
 
 
 @mutant("B25", "a delayed Append truncates newer entries", needs=("hold", "duplicate"), judge="committed is immutable")

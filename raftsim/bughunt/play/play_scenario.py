@@ -28,7 +28,8 @@ def play(
 ) -> Report:
     """Run a scenario once, calling `emit` with each line of output as soon as it's available.
 
-    If `options.report` is set, this also fills in `report.page`. A simulated run then writes a trace to build it from.
+    If `options.report` is set, this also fills in `report.page`. For a simulated run, the page is built from a trace of
+    the run.
     """
     if options.report is None:
         return _play(scenario, seed, options, emit, look)

@@ -19,7 +19,7 @@ from raftsim.trace.events import Event
 from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
 
-_SILENCE_S: Final = 2.0  # how long a healthy follower can stay silent on a busy machine
+_SILENCE_S: Final = 2.0  # maximum time between a healthy follower's responses on a busy machine
 _RELEVANT_EVENTS: Final = frozenset(
     {
         *(events.ROLE, events.START, events.CRASH, events.HALT, events.ERROR),
@@ -48,14 +48,14 @@ class RunSummarizer:
         self._faults = Faults()
         self._servers: dict[str, None] = {}
         self._now = 0.0
-        self._leader_since: dict[str, float] = {}  # live runs only: when each current leader took over
+        self._leader_since: dict[str, float] = {}  # live runs only: when each current leader was elected
         self._leader_spans: list[Span] = []
 
     def __call__(self, event: Event) -> None:
         self._now = event.time
         if event.kind in _RELEVANT_EVENTS:
             self._servers.setdefault(event.node)
-            # Only the term is needed from a start event, and the event's log can be long.
+            # Keep only the term from a start event, because the log in the event can be large.
             subject: Any = event.subject
             fields = {"hard": {"term": subject.hard.term}} if event.kind == events.START else plain(subject)
             record = Record(event.time, 0, event.node, event.kind, None, fields)

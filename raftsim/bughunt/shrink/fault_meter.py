@@ -1,10 +1,11 @@
 """Measures a run's faults and the quiet period after them, so that shrinking doesn't change the kind of failure.
 
-A scenario that expects a result within a time limit is easy to break for the wrong reason. A candidate could allow less
-time, never clear a fault, or omit the fault that the assertion is about, and it would then fail with any Raft
-implementation. To prevent that, the same faults must be active at the point of failure as in the original run, requests
-must be pending if they were originally, and the quiet period must be just as long. A numeric assertion may have been
-met by the run's requests, so a candidate must also send at least as many.
+A scenario that expects a result within a time limit can easily fail for the wrong reason. A candidate could allow less
+time, never clear a fault, or omit the fault that the assertion depends on, and it would then fail with any Raft
+implementation. To prevent that, a candidate must have the same active faults at the point of failure as the original
+run, and an equally long quiet period. If the original run had pending requests, the candidate must have some too. A
+numeric assertion may depend on the number of requests, so a candidate must also send at least as many requests as the
+original.
 
 Invariants don't need these precautions, but no Raft implementation can keep its guarantees if more than a minority of
 the disks are lost.
@@ -44,9 +45,9 @@ class Condition:
     servers: int
 
     def is_as_capable_as(self, other: Condition) -> bool:
-        """Return whether a cluster in this condition can be expected to do as much as one in `other`.
+        """Return whether the expectations for a cluster in condition `other` also apply to this condition.
 
-        The active faults may be the reason for the expectation, so they must match. If there are any, the cluster size
+        An expectation may depend on the active faults, so they must match. If any faults are active, the cluster size
         must match too.
         """
         same_size = self.servers == other.servers or not self.active_faults

@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.bughunt.shrink.other_future import Branch, PlayBranch, RunOutcome
 from raftsim.bughunt.shrink.shrinker import DoesNotFail, OnProgress
 
-ATTEMPTS: Final = 8  # random continuations to try at each point, each with and without the remaining steps
+ATTEMPTS: Final = 8  # number of random continuations per point, each tried with and without the remaining steps
 NOTHING_MORE: Final = "nothing more"  # the remaining steps are skipped
 OTHER_CHANCES: Final = "other chances"  # the remaining steps run with different random numbers
 

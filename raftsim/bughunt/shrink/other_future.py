@@ -19,7 +19,7 @@ from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import PASS, VACUOUS, VIOLATED, Report
 from raftsim.trace.events import Event
 
-GRACE_S: Final = 2.0  # how much later than in the original run an invariant violation may still occur
+GRACE_S: Final = 2.0  # extra time after the original failure during which an invariant violation still counts
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +146,8 @@ def _failure_position(scenario: Scenario, report: Report, now: float) -> tuple[i
 
 
 async def _passes_without_steps(scenario: Scenario, context: RunContext, failed: RunOutcome) -> bool:
-    """Return whether the run gets past the time of the original failure without a violation if no more steps start."""
+    """Return whether the run, with its remaining steps skipped, passes the original failure time without a violation.
+    """
     wait_s = max(0.0, failed.time_s - context.target.now())
     try:
         if failed.line is None:

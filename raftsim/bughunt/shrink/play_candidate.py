@@ -89,7 +89,7 @@ def is_same_failure(first: Played, other: Played) -> bool:
         if other.assertion != first.assertion or not other.condition.is_as_capable_as(first.condition):
             return False
         if _COUNTS.search(first.assertion) and other.condition.requests < first.condition.requests:
-            return False  # the original run's requests may be what reached the asserted number
+            return False  # the assertion's count may depend on the number of requests
     return other.condition.retains_as_much_data_as(first.condition)
 
 

@@ -22,7 +22,7 @@ from raftsim.check.violation import violation_message
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Step, write
 
-SEEDS: Final = 50  # seeds to try if a recording doesn't fail with its own seed
+SEEDS: Final = 50  # number of other seeds to try if the original seed doesn't reproduce the failure
 OF_CLIENTS: Final = {SERVICE, *HISTORY_RULES} - {LOST}
 _Result = TypeVar("_Result", Played, Replayed)
 
@@ -45,7 +45,7 @@ def restart_scenario(name: str, machine: str) -> str:
 
 
 class SwarmShrinker:
-    """Removes actions from a recording for as long as the remaining ones still fail."""
+    """Removes actions from a recording as long as the remaining actions still reproduce the failure."""
 
     def __init__(
         self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, progress: OnProgress
@@ -63,7 +63,7 @@ class SwarmShrinker:
         seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
         without_elections = [
             act for act in recording.acts if act.verb != LEAD
-        ]  # most failures don't depend on who the leader is
+        ]  # most failures don't depend on which server is the leader
         replays = (self._replay(acts, other) for acts in (without_elections, recording.acts) for other in seeds)
         replayed = next(filter(None, replays), None)
         if replayed is None:
@@ -71,7 +71,7 @@ class SwarmShrinker:
         self.best = replayed
 
     def scenario(self) -> tuple[str, int]:
-        """Return the text of a scenario with the remaining actions, and a seed that fails it. Raises NoScenario."""
+        """Return a scenario with the remaining actions, as text, and a seed with which it fails. Raises NoScenario."""
         document = scenario_of(self._head, self.best.acts, self.judge)
         if len(document["steps"]) > MAX_STEPS:
             raise NoScenario(

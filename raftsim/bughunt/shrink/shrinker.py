@@ -1,4 +1,4 @@
-"""The search, which keeps simplifying a failing scenario for as long as it still fails the same check."""
+"""Simplifies a failing scenario repeatedly, keeping each change after which the same check still fails."""
 
 from __future__ import annotations
 

@@ -63,13 +63,13 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     with_mutant = f" with the mutant {mutant}" if mutant else ""
     if len(output) > OUTPUT_LINES:
         output = (*output[: OUTPUT_LINES // 2], f"{'…':>9}", *output[-OUTPUT_LINES // 2 + 1 :])
-    detail = played.reason.removeprefix(violation_message(played.judge, ""))  # the check is named only once
+    detail = played.reason.removeprefix(violation_message(played.judge, ""))  # avoid repeating the check's name
     separator = " " if detail.startswith("at ") else ": "
     comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}{separator}{detail}", _WIDTH), "", *output, ""]
     if failing is not None:
         comment.append(f"{failing} of {SEEDS} seeds fail the same way (tested seeds 0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
-    if "machine" in document:  # until this point, the path was relative to the working directory
+    if "machine" in document:  # make the path relative to the output file instead of the working directory
         document = {**document, "machine": relative_to(scenario_directory(file), document["machine"])}
     text = write(document, comment)
     return Result(

@@ -64,7 +64,7 @@ def _without_servers(document: Document, nodes: Any, names: list[str], removed: 
 
 
 def _without(value: Any, removed: set[str]) -> Any:
-    """Return what's left of a value once these servers are removed from it."""
+    """Return the value with all references to these servers removed."""
     if isinstance(value, list):
         reduced = [_without(item, removed) for item in value]
         remaining = [item for item in reduced if item is not _REMOVED]
@@ -119,7 +119,7 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
 
 
 def _shorter(seconds: float, text: str) -> Iterator[str]:
-    """Yield shorter, round durations, shortest first, then the same duration rounded if that saves digits."""
+    """Yield shorter, round durations in ascending order, then the original duration rounded to fewer digits."""
     round_times = [time for time in TIMES_S if time < seconds]
     for time in [*round_times, seconds / 2]:
         shorter_s = _rounded(time, 1)

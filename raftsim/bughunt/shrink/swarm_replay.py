@@ -26,7 +26,7 @@ TAIL_S: Final = 2.0  # how long the run continues after the last action
 FINAL_CHECKS: Final = {final_repair.CONVERGENCE: LIVENESS, final_repair.DURABILITY: DURABILITY, LOST: DURABILITY}
 _PATH: Final = "scenario/put-1/key-0"
 
-# For each action on a server, a test of whether it would have an effect right now.
+# Maps each server action to a predicate that reports whether the action would currently have an effect.
 _ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {
     "crash": lambda world, name: name in world.alive,
     "restart": lambda world, name: name not in world.alive,

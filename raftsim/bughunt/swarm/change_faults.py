@@ -19,9 +19,9 @@ from raftsim.server.faults.message_match import Match
 from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, TransferLeadership
 from raftsim.sim.world import World
 
-TRIES: Final = 9  # attempts to choose disks that don't include the leader's
-ROUNDS: Final = 10  # heartbeat intervals during which a follower rejects every Append
-TURNS: Final = 20  # how many times per interval those rejections are delivered
+TRIES: Final = 9  # maximum attempts to choose a set of disks that excludes the leader's
+ROUNDS: Final = 10  # number of heartbeat intervals during which a follower rejects every Append
+TURNS: Final = 20  # number of times per heartbeat interval that the rejections are delivered
 STEPS_PER_TIMEOUT: Final = 20  # reads per election timeout, to keep an isolated leader busy
 LEASE_READS: Final = 40  # reads sent to a leader that may hold a lease
 
@@ -47,9 +47,9 @@ class ChangeFaults:
             fault(world.leader() or "")
 
     def leave_one_voter(self, leader: str) -> None:
-        """Have the leader remove all voters but one, which then restarts before the leader learns that it agreed.
+        """Have the leader remove all voters but one, then restart that voter before its acknowledgment arrives.
 
-        The old leader may still hold a lease that this server granted.
+        The old leader may still hold a lease that this voter granted.
         """
         world, others = self._world, self._others(leader)
         if not self._settings.lease_reads or not others:
@@ -74,14 +74,17 @@ class ChangeFaults:
         world.heal()
 
     def lose_disks(self, leader: str) -> None:
-        """Wipe disks, then have the leader start a change that depends on one. The leader is isolated half the time."""
+        """Wipe disks, then have the leader start a membership change that depends on a wiped server.
+
+        The leader is also isolated with a probability of 50%.
+        """
         self.change_after_loss(leader, isolated=self._rng.random() < 0.5)
 
     def change_after_loss(self, leader: str, *, isolated: bool) -> None:
-        """Wipe a minority of the voters, then demote or remove others until the wiped servers make up half of the rest.
+        """Wipe a minority of the voters, then demote or remove other voters until half of the remaining ones are wiped.
 
-        Only the current leader can roll this change back. If nothing can depose that leader, it must do so, and any
-        block is a violation. Otherwise, a block is classified at the end of the run (see blocks.py).
+        Only the current leader can roll this change back. If that leader can't be deposed, it must roll the change
+        back, and any block is a violation. Otherwise, a block is classified at the end of the run (see blocks.py).
         """
         world, rng = self._world, self._rng
         is_secure = self._wait_until_secure(leader)
@@ -229,9 +232,9 @@ class ChangeFaults:
         require(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, problem)
 
     def lose_majority(self) -> None:
-        """Wipe all the other voters, as the last fault of a run.
+        """Wipe all the other voters. This must be the last fault of a run.
 
-        Without check-quorum, the leader stays in charge but can't commit anything.
+        Without check-quorum, the leader doesn't step down, but it can't commit anything.
         """
         world, leader = self._world, self._world.leader()
         others = self._others(leader) if leader else []

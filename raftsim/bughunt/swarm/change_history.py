@@ -67,7 +67,7 @@ class ChangeHistory:
             return
         index, config = event.subject.index, event.subject.config
         previous_index, previous = server.log.config_at(index - 1)
-        if previous_index > server.commit:  # a rollback restores the voters from an earlier change
+        if previous_index > server.commit:  # a rollback restores the voter set from an earlier change
             started = self.started(server.log, previous_index - 1)
         # The second half of a joint change, or a change that only affects non-voters.
         elif previous.joint or previous.voters == config.voters:
@@ -80,7 +80,8 @@ class ChangeHistory:
 
     def _on_role(self, event: Event) -> None:
         entry = self._latest.pop(event.node, None)
-        if entry is not None and event.subject.term == entry.term:  # with a higher term, it was deposed instead
+        # A higher term means that the leader was deposed and didn't step down voluntarily.
+        if entry is not None and event.subject.term == entry.term:
             self._abandon(event.node, entry)
 
     def _on_send(self, event: Event) -> None:

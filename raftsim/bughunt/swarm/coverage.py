@@ -1,6 +1,6 @@
 """Counts the rare events in a run. If an event never occurs across many runs, those runs don't test it.
 
-The event names are JSON keys in the output of `raftsim sweep`. LABELS has the text that users see.
+The event names are JSON keys in the output of `raftsim sweep`, and LABELS holds their display text.
 """
 
 from __future__ import annotations

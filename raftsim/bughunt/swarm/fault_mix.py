@@ -33,7 +33,7 @@ class Weather:
 
     @property
     def protected(self) -> bool:
-        """Whether a server that's unaware of its removal is unable to disrupt the others (dissertation 4.2.3)."""
+        """Whether the settings prevent a removed server from disrupting the cluster (dissertation 4.2.3)."""
         return self.settings.stickiness and (self.settings.pre_vote or self.settings.check_quorum)
 
     def with_leases(self, drift: float) -> Weather:

@@ -27,7 +27,8 @@ from raftsim.sim.world import World
 
 MAX_SERVERS: Final = 7
 SIZES: Final = (3, 4, 5)
-BURST: Final = 25  # requests sent to one server at a time, so that an isolated leader appends entries that never commit
+# Size of a burst of requests to one server, which makes an isolated leader append entries that never commit.
+BURST: Final = 25
 COMMAND_LIMIT_BYTES: Final = 2_000  # the maximum command size; servers must reject anything larger
 LOW_LIMIT_SHARE: Final = 0.2  # the fraction of runs in which leaders have a low limit on uncommitted bytes
 CHANGING_SHARE: Final = 0.25  # the fraction of runs with leases, frequent membership changes, and frequent disk loss
@@ -202,7 +203,7 @@ class Storm:
         return self.world.now >= self._until.get(name, 0)
 
     def _break_a_disk(self) -> None:
-        """Inject a disk fault that the server either survives or recovers from once the fault is cleared."""
+        """Inject a recoverable disk fault. The server either keeps running or recovers once the fault is cleared."""
         rng = self._disk_rng
         disk = self.world.disk(rng.choice(self.world.names))
         slow: list[Callable[[], None]] = [
@@ -284,7 +285,7 @@ class Storm:
         world.submit(name, ChangeMembership(tuple(changes)))
 
     def _remove_with_retry(self, via: str, peer: str) -> None:
-        """Remove a peer, sometimes repeating the request as an impatient script would."""
+        """Remove a peer, and sometimes repeat the request to simulate a script that retries too early."""
         remove_peer(self.world, via, peer)
         if self.rng.random() < 0.5:
             delay_s = self.rng.uniform(0, self.weather.settings.election_timeout_min_s)

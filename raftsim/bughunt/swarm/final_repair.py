@@ -23,7 +23,7 @@ CALM_S: Final = 6.0
 AGREE_S: Final = 20.0
 INSPECTIONS: Final = 5  # how many times to inspect the logs while there's no stable leader
 CONVERGE_S: Final = 600.0  # catching up is slow with one entry per Append, or with tiny snapshot chunks
-STUCK_S: Final = 60.0  # the cluster must make some progress toward convergence within this time
+STUCK_S: Final = 60.0  # maximum time without progress toward convergence
 ELECT_S: Final = 10.0
 
 CONVERGENCE: Final = "convergence"
@@ -65,10 +65,11 @@ def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:
 
 
 def _agree(world: World, dead: Collection[str]) -> bool:
-    """Return whether a leader becomes ready. Until one does, stop the non-members according to the newest log.
+    """Return whether a leader becomes ready. While waiting, stop the servers that the newest log doesn't list as
+    members.
 
-    Those servers may be what's preventing an election. If the next inspection shows that they're needed after all,
-    they're restarted.
+    Those servers may be preventing an election. They're restarted if a later inspection of the logs shows that they're
+    needed.
     """
     for _ in range(INSPECTIONS):
         if world.run_until(lambda: settled(world), AGREE_S):

@@ -65,7 +65,7 @@ class Losses:
         return has_quorum(config, remaining)
 
     def tolerates(self, names: Collection[str]) -> bool:
-        """Return whether the cluster is required to survive losing these servers right now."""
+        """Return whether the cluster must be able to tolerate losing these servers in its current state."""
         committed = self._committed_config()
         if committed is None or not self._is_founded():
             return False
@@ -118,7 +118,7 @@ class Losses:
         for lost_incarnation in (
             0,
             incarnation,
-        ):  # 0 is an initial server's vote, which it may have held without knowing
+        ):  # incarnation 0 identifies an initial server's vote, even if the server never learned that it had one
             self._lost_disks.setdefault((name, lost_incarnation), self._world.now)
         if self._keep_quorum or self.quorum_loss:
             return

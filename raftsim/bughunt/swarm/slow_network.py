@@ -14,11 +14,11 @@ from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
-DELAYS: Final = (0.05, 0.15, 0.25)  # one-way, as fractions of the minimum election timeout
+DELAYS: Final = (0.05, 0.15, 0.25)  # one-way delays, as fractions of the minimum election timeout
 JITTERS: Final = (0.05, 0.5)  # as fractions of the delay
 
-# How long a failover may take, in maximum election timeouts. Randomized timeouts can split the vote several times in a
-# row, so their limit is far above the typical time. Fast failover doesn't rely on chance to break a tie.
+# Failover time limits, in multiples of the maximum election timeout. Randomized timeouts can split the vote several
+# times in a row, so their limit is far above the typical time. Fast failover doesn't rely on chance to break a tie.
 FAST_FAILOVER_TIMEOUTS: Final = 12
 PLAIN_TIMEOUTS: Final = 60
 
@@ -54,7 +54,7 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
 
 
 def _shortest_timeout_s(settings: Settings) -> float:
-    """Return the minimum election timeout in true time. In runs with leases, clocks can run fast."""
+    """Return the minimum election timeout, adjusted for clock drift. In runs with leases, clocks can run fast."""
     return settings.lease_s if settings.lease_reads else settings.election_timeout_min_s
 
 

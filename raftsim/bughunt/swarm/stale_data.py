@@ -49,7 +49,7 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
     served = any(request.outcome is not None and request.outcome.kind == OK for request in sent_to_stale)
     require(world, not served, final_repair.SERVICE, f"{name} served a request with data from an earlier cluster")
 
-    # Do what the rejection message tells the operator to do.
+    # Follow the instructions in the rejection message, as an operator would.
     world.wipe(name)
     world.restart(name)
     world.run(final_repair.CALM_S)

@@ -1,9 +1,9 @@
 """A single swarm run, which is generated entirely from its seed and must pass every check.
 
-The run starts with a storm of faults under client load, which tests safety. Next, the faults are cleared, either on all
-servers or on a random majority while the rest stay broken. The healthy servers must converge within a time limit and
-serve requests, which tests liveness. Finally, every acknowledged write must still be present or have been overwritten,
-and the client history must be linearizable.
+The first phase tests safety by injecting a storm of faults under client load. The second phase tests liveness. It
+clears the faults on either all servers or a random majority, and the healthy servers must then converge within a time
+limit and serve requests. Finally, every acknowledged write must still be present or have been overwritten, and the
+client history must be linearizable.
 """
 
 from __future__ import annotations
@@ -38,13 +38,13 @@ from raftsim.trace.file import Header, TraceWriter
 
 STORM_S: Final = 60.0
 SIZES: Final = (1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7)
-REGAIN_VOTE_S: Final = 10.0  # how long a server that lost its disk has to regain its vote
+REGAIN_VOTE_S: Final = 10.0  # time limit for a server that lost its disk to regain its vote
 SLOW_FAILOVER_SHARE: Final = 0.5  # the fraction of runs that test a slow failover
 LINES: Final = 1024  # how many lines are added to the digest at a time
 # The event limit is 30 times the maximum seen in 100 runs. Exceeding it indicates a runaway message loop.
 EVENT_LIMIT: Final = 1_000_000
 EVENT_LIMIT_PER_S: Final = 30_000
-IDLE_S: Final = 20.0  # how long to wait for the last call to finish, which exceeds every client and server timeout
+IDLE_S: Final = 20.0  # time limit for the last client call (longer than every client and server timeout)
 
 UNAVOIDABLE_BLOCK: Final = "unavoidable block"
 TRACE_NAME: Final = "swarm"  # used in the trace header instead of a scenario name
@@ -134,7 +134,7 @@ class Run:
         self._lines: list[str] = []  # not yet added to the digest
         self._hashed_events = 0  # the number of events in the digest
         self._time = -1.0  # the time of the last event
-        self._stamp = ""  # that time as text, cached because many events have the same time
+        self._stamp = ""  # the formatted timestamp, cached because many events share it
         durations = {
             "up_s": rng.choice([0, 0.2, 2]),
             "down_s": rng.choice([0, 0.2, 2]),
@@ -235,7 +235,7 @@ class Run:
             require(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
             require(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
             return block
-        # A wiped server hasn't heard from a leader yet, so a removed server can use it to disrupt the others.
+        # A wiped server hasn't heard from a leader yet, so a removed server could disrupt the cluster through it.
         disruptable_via_wiped = weather.wipe > 0 and not weather.settings.pre_vote
         final_repair.recover(world, retire=not weather.protected or disruptable_via_wiped, dead=losses.dead)
         votes_restored = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), REGAIN_VOTE_S)
@@ -287,7 +287,9 @@ class Run:
                 world.cut(other, name)
 
     def _transfer_to_broken_server(self) -> None:
-        """Sometimes request a leadership transfer to a broken server. It fails, but must not stall the cluster."""
+        """Occasionally request a leadership transfer to a broken server. The failed transfer must not stall the
+        cluster.
+        """
         world, leader = self.world, self.world.leader()
         if leader is not None and self._rng.random() < 0.5:
             world.submit(leader, TransferLeadership(id=world.ids[min(self.broken)]))
@@ -377,11 +379,12 @@ class Run:
 
 
 def _load(rng: Random) -> Load:
-    """Choose a random client load, which totals between a few and a few dozen requests per second."""
+    """Choose a random client load, ranging from a few to a few dozen requests per second in total."""
     clients = rng.choice([1, 2, 4, 8])
     rate = rng.choice([3, 12, 36])
     answer_timeout_s, patience_s = rng.choice([(0.05, 0.2), (0.5, 5.0), (2.0, 5.0)])
-    # An open loop keeps sending even when the cluster can't respond. That's slow to simulate, so use it sparingly.
+    # Open-loop clients keep sending even when the cluster can't respond. They're slow to simulate, so use them
+    # sparingly.
     open_loop = rng.random() < 0.3
     return Load(
         clients=clients,

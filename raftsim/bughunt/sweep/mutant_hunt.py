@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage
 
-TAIL: Final = 0.025  # the probability on each side of a 95% interval
+TAIL: Final = 0.025  # the probability in each tail of a 95% confidence interval
 _HALVINGS: Final = 60  # bisection steps, enough to exceed the precision of a float
 
 
@@ -49,7 +49,7 @@ class Hunt:
     @property
     def interval(self) -> tuple[float, float]:
         """The 95% confidence interval for the true mean."""
-        reached_target = self.finds == self.wanted  # if so, the hunt stopped on a detection
+        reached_target = self.finds == self.wanted  # if true, the last seed was a detection
         finds, seeds = (self.finds - 1, self.seeds - 1) if reached_target else (self.finds, self.seeds)
         max_probability = _find_crossing(lambda probability: at_most(finds, seeds, probability), TAIL)
         if not self.finds:

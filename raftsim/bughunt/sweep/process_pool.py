@@ -78,7 +78,8 @@ def processes(count: int) -> ProcessPoolExecutor:
 
 def _init_worker() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    gc.freeze()  # The collector doesn't need to scan imported modules, or to keep rescanning a run while it grows.
+    # Keep the garbage collector from scanning imported modules, and from repeatedly rescanning a run's growing state.
+    gc.freeze()
     gc.set_threshold(10_000, 5, 2)
     owner = parent_process()
     assert owner is not None, "not running in a worker process"
@@ -88,7 +89,7 @@ def _init_worker() -> None:
 
 
 def _exit_with(sentinel: int) -> None:
-    """Exit as soon as the process that the sentinel belongs to has exited."""
+    """Exit as soon as the sentinel's process exits."""
     connection.wait([sentinel])
     os._exit(1)
 

@@ -1,4 +1,4 @@
-"""Saves the progress of a sweep so that it can resume, along with the results worth keeping."""
+"""Saves a sweep's progress so that it can be resumed, along with selected per-seed results."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from raftsim.bughunt.sweep.tally import Tally
 
 STATE_SCHEMA: Final = "raftsim.sweep-state/1"
 FILE: Final = "state.json"
-MAX_BYTES: Final = 64 << 20  # anything larger can't be a state file
+MAX_BYTES: Final = 64 << 20  # maximum size of a state file
 
 
 class BadState(Exception):

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 PASS: Final = "pass"
 FAILED: Final = "failed"  # an invariant or an expectation was violated
-VACUOUS: Final = "vacuous"  # the run proves nothing, or its result couldn't be decided
-BLOCKED: Final = "blocked"  # a membership change blocked the cluster, and no leader could have avoided that
+VACUOUS: Final = "vacuous"  # the run was vacuous, or its result couldn't be decided
+BLOCKED: Final = "blocked"  # a membership change unavoidably blocked the cluster
 
 _SIGNATURE_LENGTH: Final = 160  # the maximum length of a signature
 # An apostrophe that's attached to a word, as in "can't" or "n1's", doesn't open or close a quoted value.

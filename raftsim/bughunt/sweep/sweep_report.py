@@ -1,4 +1,4 @@
-"""Implements `raftsim sweep -report`, which writes an index of failures and a report on the lowest seed of each."""
+"""Implements `raftsim sweep -report`, which writes an index of failures and a report on each failure's lowest seed."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, Result
 
-MAX_GROUPS: Final = 1_000  # distinct failures; any beyond this limit are grouped together
+MAX_GROUPS: Final = 1_000  # maximum number of distinct failures; additional ones share a single group
 OTHERS: Final = "other failures (too many distinct kinds to list)"
 
 

@@ -1,4 +1,4 @@
-"""Passes the general options that the user set to `products/find_cluster.py`, for `why` and `twin`."""
+"""Selects the cluster for `why` and `twin` by passing the general options to `products/find_cluster.py`."""
 
 from __future__ import annotations
 

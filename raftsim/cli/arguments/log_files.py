@@ -31,7 +31,7 @@ def _read_head(path: str) -> bytes:
             with open_decompressed(path) as file:
                 return file.read(_HEAD_BYTES)
     except (OSError, EOFError, zlib.error):
-        pass  # The trace reader reports the cause.
+        pass  # The trace reader reports this error later.
     return b""
 
 

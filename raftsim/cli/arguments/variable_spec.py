@@ -16,7 +16,7 @@ from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
 MAX_SPEC_BYTES = 1 << 20  # A variable's items are limited to 64 KiB, but escaping can make them six times longer.
 
-_MAX_DEPTH = 4  # maximum block nesting, which is deeper than any valid specification
+_MAX_DEPTH = 4  # maximum block nesting depth (greater than any valid specification needs)
 _KEYS = ("namespace", "path", "items", "create_index", "modify_index", "create_time", "modify_time")
 
 

@@ -20,7 +20,7 @@ from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.cli.commands.agent import agent, sources
 
-_MAX_COLUMN_WIDTH = 60  # longer settings are ignored when aligning the column
+_MAX_COLUMN_WIDTH = 60  # maximum width of the settings column; longer settings don't affect alignment
 _AGENT_OPTIONS = [entry for entry in agent.params if entry.name in {"config", "dev", *OPTIONS}]
 
 config = GoGroup(

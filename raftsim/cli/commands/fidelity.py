@@ -152,7 +152,7 @@ def _cells(runs: Sequence[RunSummary]) -> tuple[str, ...]:
         lost = "writes"
     elif len(passed) == len(runs):
         lost = "nothing"
-    elif passed:  # Failed runs never read their writes back, so they may have lost some.
+    elif passed:  # Failed runs don't verify their writes, so lost writes can't be ruled out.
         lost = f"nothing in {len(passed)}"
     else:
         lost = "unknown"

@@ -233,7 +233,7 @@ def _cell(value: object) -> str:
         return "-"
     if isinstance(value, dict):
         return ", ".join(f"{name} ({count})" for name, count in value.items())
-    if isinstance(value, list):  # only the faults are a list
+    if isinstance(value, list):  # the faults column is the only list
         return ", ".join(FAULT_LABELS[fault] for fault in value)
     return f"{value:,}" if isinstance(value, int | float) else str(value)
 

@@ -78,7 +78,8 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
 
 
 def _write(path: Path, first: bytes, chunks: Iterable[bytes]) -> None:
-    path.unlink(missing_ok=True)  # A killed command may have left this file behind, possibly readable by others.
+    # A killed command may have left this file behind, and other users might be able to read it.
+    path.unlink(missing_ok=True)
     with owner_only(), path.open("xb") as file:
         file.write(first)
         file.writelines(chunks)

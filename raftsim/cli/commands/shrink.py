@@ -132,8 +132,8 @@ def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> 
 def _show(result: Result, summary: str, document: dict[str, Any] | None, file: str) -> None:
     """Output the scenario and its summary.
 
-    The scenario is written to `file` if one is given, and printed otherwise. If `document` isn't None, it's printed as
-    JSON and nothing else is printed.
+    The scenario is written to `file` if one is given, and printed otherwise. If `document` isn't None, only that
+    document is printed, as JSON.
     """
     if file:
         try:

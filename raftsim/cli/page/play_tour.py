@@ -49,7 +49,7 @@ def _mutant_runner(mutant: str) -> Play:
     """
     from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, player_in
 
-    copy = MutatedPackage(mutant)  # Never closed, so that no other run reuses this copy.
+    copy = MutatedPackage(mutant)  # This copy is never closed, so that no other run can reuse it.
 
     def run_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:
         report = player_in(copy)(scenario, seed, lambda _: None)

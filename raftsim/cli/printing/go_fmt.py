@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from raftsim.http.go_values import quote
 
-_PLAIN_FLOATS: Final = 1e21  # Whole numbers this large or larger are printed with an exponent.
+_PLAIN_FLOATS: Final = 1e21  # the smallest whole number that is printed with an exponent
 _VERB: Final = re.compile(r"%(?P<flags>[-+# 0]*)(?P<width>\d{0,4})(?P<precision>\.\d{0,4})?(?P<verb>.|$)", re.DOTALL)
 
 

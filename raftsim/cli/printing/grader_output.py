@@ -72,7 +72,7 @@ def _failure_lines(judgement: GraderResult, shown: ReportedRun) -> list[str]:
 
 
 def _unchecked(judgement: GraderResult, *, failed: bool) -> list[str]:
-    """List the unchecked invariants, each with what it requires in addition to the requirements listed above it.
+    """List the unchecked invariants and their requirements, omitting requirements that were already listed.
 
     A run that `failed` ended early, so this omits invariants that simply hadn't been exercised yet.
     """

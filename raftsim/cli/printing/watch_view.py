@@ -52,7 +52,7 @@ class WatchView(AbstractContextManager["WatchView"]):
         if self._speed < inf:
             start = time.monotonic() - now_s / self._speed
             time.sleep(max(0.0, self._origin - start))
-            # Don't catch up after a delay, because the user couldn't follow along.
+            # Don't speed up to recover from a delay, because the output would be too fast to read.
             self._origin = max(self._origin, start)
         if self._picture and time.monotonic() >= self._next:
             self._next = time.monotonic() + _REDRAW_INTERVAL_S

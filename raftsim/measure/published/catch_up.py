@@ -109,7 +109,7 @@ def _part(ratio: float) -> Part:
 
 
 SERIES: Final = {**{f"arrivals {ratio:g}": _part(ratio) for ratio in RATIOS}, **CHANGES}
-# The text that users see. The series and metric names are JSON values in the output of `raftsim experiment`.
+# Display labels. The series and metric names themselves are JSON values in the output of `raftsim experiment`.
 LABELS: Final = {
     **{f"arrivals {ratio:g}": f"arrival ratio {ratio:g}" for ratio in RATIOS},
     "round / the one before": "ratio of successive rounds",

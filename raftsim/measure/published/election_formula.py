@@ -43,7 +43,9 @@ class Timing:
 
     @property
     def window_s(self) -> float:
-        """The time from a candidate's timeout until the others hear from it, including persisting its own vote."""
+        """The time from a candidate's timeout until its vote requests arrive, including the time to persist its own
+        vote.
+        """
         return self.write_s + self.latency_s
 
     @property

@@ -16,7 +16,8 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 
-MAX_WAIT_S: Final = 3600.0  # in virtual time; if it takes longer, assume that no leader can be elected
+# Election time limit in virtual time, after which the trial assumes that no leader can be elected.
+MAX_WAIT_S: Final = 3600.0
 
 
 @dataclass(frozen=True, slots=True)

@@ -129,7 +129,7 @@ CHANGES: Final = {
     "log is the same": _log_repair(0, *[1] * _HALF, *[3] * _HALF),
     "log has gone astray": _log_repair(1, *[1] * _HALF, *[2] * (_HALF // 2)),
 }
-# The text that users see. The series and metric names are JSON values in the output of `raftsim experiment`.
+# Display labels. The series and metric names themselves are JSON values in the output of `raftsim experiment`.
 CHANGE_LABELS: Final = {
     "S4 votes, S3 fails": "add S4 as voter, S3 fails",
     "S4 listens, S3 fails": "add S4 as non-voter, S3 fails",

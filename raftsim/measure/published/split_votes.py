@@ -34,5 +34,5 @@ SPLIT_VOTES: Final = {  # with 18 series, about 1 run in 120 has a result outsid
     for servers, failed in ((3, 1), (5, 1), (5, 2), (7, 1), (9, 2), (9, 4))
     for latency in (0.05, 0.1, 0.2)
 }
-# The text that users see. The series and metric names are JSON values in the output of `raftsim experiment`.
+# Display labels. The series and metric names themselves are JSON values in the output of `raftsim experiment`.
 SPLIT_VOTE_LABELS: Final = {**{name: name for name in SPLIT_VOTES}, "share of split votes": "split vote rate"}

@@ -36,7 +36,7 @@ CLIENT_S: Final = 0.00042  # client round trip, including request processing: 0.
 ONE_WAY_S: Final = 0.000155  # latency between servers: (0.98 ms - 0.67 ms) / 2
 ENTRY_S: Final = 0.000034  # the leader's work per entry: 1 / 29,464
 SEND_S: Final = 0.0000082  # cost per follower: 1 KiB at 1 Gbit/s
-JITTER: Final = 0.1  # latencies and write times vary by up to this fraction in either direction
+JITTER: Final = 0.1  # maximum relative variation in latencies and write times, in either direction
 
 SERVERS: Final = (1, 2, 3, 4, 5)
 CLIENTS: Final = (1, 10, 100)
@@ -152,7 +152,10 @@ def write_first(world: World, leader: str) -> None:
 
 
 def slow_leader(world: World, leader: str) -> None:
-    """Make the leader's disk four times slower than the others. A leader only commits entries on its own disk."""
+    """Make the leader's disk four times slower than the others.
+
+    A leader only commits an entry once the entry is on its own disk.
+    """
     world.disk(leader).slow(4)
 
 
@@ -176,7 +179,7 @@ SERIES: Final = {
     "leader 4 times as slow": _one_write(slow_leader, max(4 * WRITE_S, 2 * ONE_WAY_S + WRITE_S)),
     **{_counted(clients, "client"): _client_series(clients) for clients in CLIENTS},
 }
-# The text that users see. The series and metric names are JSON values in the output of `raftsim experiment`.
+# Display labels. The series and metric names themselves are JSON values in the output of `raftsim experiment`.
 LABELS: Final = {
     "one write": "single write",
     "leader writes first": "leader writes before sending",

@@ -11,7 +11,7 @@ from raftsim.scenario.language.yaml_output import Step
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.simulation import PendingOutcome
 
-MAX_EVENTS: Final = 100_000  # the longest replayable run, which takes about 30 s to replay on a slow machine
+MAX_EVENTS: Final = 100_000  # maximum length of a replayable run (about 30 s of replay time on a slow machine)
 MAX_ENTRIES: Final = 50_000
 
 
@@ -34,7 +34,7 @@ class InputLog:
     def note(self, repeat: Callable[[ReplayTarget], object]) -> Entry:
         """Record an input at the current position.
 
-        Any server turns that are due run first, both here and in the replay.
+        Pending server turns run before the input, both in the original run and in the replay.
         """
         self._target.world.settle()
         self.turn()

@@ -113,7 +113,7 @@ def observe_faults(cluster: LocalCluster, links: LinkFaults) -> ObservedFaults:
 
 
 def changes(before: ObservedFaults, after: ObservedFaults) -> Iterator[Step]:
-    """Yield the steps that turn one set of faults into another."""
+    """Yield the steps that change the cluster from one set of faults to another."""
     for verb, names in (
         ("resume", before.paused - after.paused - after.crashed),
         ("restart", before.crashed - after.crashed),

@@ -9,7 +9,7 @@ from typing import Final
 MAX_SPEED: Final = 1000.0
 MAX_STEP_S: Final = 60.0
 _MAX_LAG_S: Final = (
-    0.05  # a simulation that falls further behind doesn't catch up, because no user could follow the jump
+    0.05  # maximum lag to catch up on; a larger jump would be too fast to follow
 )
 
 
@@ -24,7 +24,7 @@ class Pace:
         self.speed = 1.0
         self._clock = clock
         self._checked_at = clock()
-        self._owed_s = 0.0  # virtual time that is due at the current speed
+        self._owed_s = 0.0  # virtual time that is ready to elapse at the current speed
         self._steps_s = 0.0
         self._until_event = False
         self._lock = Lock()  # guards the single-step state
@@ -67,7 +67,7 @@ class Pace:
         return now + allowed if allowed else None
 
     def passed(self, seconds: float) -> None:
-        """Record that this much virtual time has passed."""
+        """Record the amount of virtual time that has elapsed."""
         self._owed_s -= seconds
         if self._owed_s < 0:
             with self._lock:

@@ -74,7 +74,7 @@ class PacedTarget(SimTarget):
             before = self.now()
             until = self.course.until(before)
             if until is not None and time.monotonic() < self._slice_ends:
-                # Steps that ran while this wait was suspended may have gone past its end.
+                # Steps that ran while this wait was suspended may have advanced time past its deadline.
                 interrupted = self._world.advance(max(before, min(end, until)), should_stop)
                 self.course.passed(self.now() - before)
                 if not interrupted and self.now() >= end:
@@ -104,4 +104,4 @@ class Course(Protocol):
         """Return the time that the simulation may advance to from `now`, or None if it must not advance."""
 
     def passed(self, seconds: float) -> None:
-        """Record that this much virtual time has passed."""
+        """Record the amount of virtual time that has elapsed."""

@@ -16,9 +16,9 @@ from raftsim.scenario.language.yaml_output import Document, Step, duration
 if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_spec import ClusterSpec  # requires sockets, which browsers don't have
 
-MAX_PAUSE_S: Final = 10.0  # the longest delay between steps, after which an idle cluster does nothing new
+MAX_PAUSE_S: Final = 10.0  # maximum recorded delay between steps; an idle cluster has settled by then
 MAX_ACTIONS: Final = 60
-MAX_STEPS_PER_ACTION: Final = 12  # the most scenario steps that one more action and the ending can add
+MAX_STEPS_PER_ACTION: Final = 12  # maximum number of steps needed for one more action plus the closing steps
 ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
 
 
@@ -28,7 +28,7 @@ class RecordedSteps:
         self.action_count = 0
         self._last_s: float | None = None  # when the last recorded step finished
         self._leadership = 0  # the latest leadership number that the scenario has reproduced
-        self._transferred_to = ""  # the server that leadership has been transferred to since then
+        self._transferred_to = ""  # the target of the latest leadership transfer since that leader change
 
     @property
     def is_full(self) -> bool:

@@ -24,7 +24,7 @@ from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.faults.message_match import kind_of
 from raftsim.trace.event_json import recorded_name
 
-MAX_WAITING: Final = 16  # how many steps may queue up while another step is running or time is paused
+MAX_WAITING: Final = 16  # maximum number of steps queued while another step is running or time is paused
 RETRY_DELAY_S: Final = 0.3  # delay before retrying a step that couldn't run
 GONE: Final = "the cluster was rewound"
 # The step that intercepts the in-flight message that a user clicked.

@@ -112,7 +112,7 @@ class VirtualCluster:
         report.virtual_s = self.target.now()
         if self.replay is None:
             self._ended(report)
-        self.target.world.start_pings()  # only after the scenario, so that its events match `raftsim run`
+        self.target.world.start_pings()  # set only after the scenario finishes, so that its events match `raftsim run`
         self.context.always = ()
         try:
             await self.context.spend(lambda _: False, inf)
@@ -184,7 +184,7 @@ class ClientPorts(Protocol):
     def observe(self, event: Event) -> None: ...
 
     def follow_servers(self, world: World, input_log: InputLog) -> None:
-        """Make exactly the servers that are up reachable by clients. Raises OSError."""
+        """Open the ports of servers that are up, and close all other ports. Raises OSError."""
 
     def serve(self, seconds: float) -> None:
         """Serve clients for the given number of seconds."""

@@ -104,7 +104,7 @@ def _split_steps(text: str) -> list[tuple[int, str]]:
 def _continues(step: str, line: str) -> bool:
     """Return whether `line` continues `step`.
 
-    It does unless it starts with a verb that isn't also one of the step's keys.
+    A line starts a new step only if it begins with a verb that isn't also one of the current step's keys.
     """
     step_words = _words(step)
     if not step_words:

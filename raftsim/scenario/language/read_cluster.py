@@ -180,7 +180,8 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
             seen.add((key, value))
         nodes.append(node)
     if not any(node.voter for node in nodes):
-        field.note("at least one server must be a voter")  # Don't raise, so the steps can still be parsed.
+        # Record the problem instead of raising, so that the steps can still be parsed.
+        field.note("at least one server must be a voter")
     return tuple(nodes)
 
 

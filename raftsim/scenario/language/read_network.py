@@ -17,7 +17,8 @@ from raftsim.scenario.model.scenario_model import Network
 from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 
-# A pair with an unknown zone is treated as a typo if it's at least this similar to a known pair that has no model.
+# Similarity threshold for typos. A pair with an unknown zone is reported as a typo if it resembles a known pair that
+# has no model.
 _TYPO_SIMILARITY: Final = 0.75
 _PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")
 

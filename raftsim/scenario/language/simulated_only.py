@@ -19,7 +19,7 @@ def only_simulated(scenario: Scenario) -> list[str]:
     """Return the scenario's keys that live servers don't support."""
     keys = [f"disks.{key}" for key in scenario.disks.given if key == "save"]
     if not scenario.cluster.settings.stickiness:
-        # Without stickiness, elections come down to milliseconds, and real machines aren't that precise.
+        # Without stickiness, election results depend on millisecond timing, which real machines can't guarantee.
         keys.append("settings.stickiness")
     if scenario.cluster.acl:
         keys.append("cluster.acl")

@@ -20,7 +20,8 @@ from raftsim.trace.sentences import printable
 Document = dict[str, Any]
 Step = dict[str, Any]
 
-ORDER: Final = tuple(key for key in KEYS if key != "paper")  # a shrunk failure no longer illustrates the paper
+# A shrunk scenario no longer corresponds to a section of the paper.
+ORDER: Final = tuple(key for key in KEYS if key != "paper")
 _PLAIN: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_./%-]*(?: [A-Za-z0-9_./%()-]+)*")
 # YAML wouldn't read these as strings. The pattern also covers dates and numbers such as 1_000 and 0x1f.
 _WORDS: Final = re.compile(r"(?i:true|false|null|yes|no|on|off)|[0-9][0-9_.eE+-]*|0[box][0-9a-fA-F_]*")

@@ -98,7 +98,7 @@ class LiveFaultState:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, json.dumps({"settings": self._settings, **self.desired[name].plain()}))
 
-    # Process starts and exits
+    # Process lifecycle
 
     def before_stop(self, name: str) -> None:
         """Collect a server's effect counts. Call this before a step kills or stops the server."""

@@ -17,7 +17,8 @@ from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE
 from raftsim.server.status_types import ServerStatus
 
 STATUS_TIMEOUT_S = 10.0  # on a busy machine, a server may not respond for several seconds
-REQUEST_TIMEOUT_S = 40.0  # longer than the server's own timeout, so that the server decides the outcome
+# Longer than the server's own timeout, so that the server times out first and reports the outcome.
+REQUEST_TIMEOUT_S = 40.0
 
 
 class StatusReader:

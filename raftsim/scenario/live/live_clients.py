@@ -21,7 +21,7 @@ from raftsim.server.requests import INVALID, LINK_LOST, OK, REFUSED, UNKNOWN, UN
 from raftsim.sim.clients import Clients
 from raftsim.sim.sample_requests import Samples
 
-# This is longer than the server's own timeout, so that the server decides the outcome.
+# This is longer than the server's own timeout, so that the server times out first and reports the outcome.
 SETTINGS: Final = ClientSettings(answer_timeout_s=40.0)
 _MAX_CONCURRENT: Final = 256  # maximum concurrent requests to a product, one per thread (the rest are queued)
 T = TypeVar("T")
@@ -118,10 +118,10 @@ class LiveClients:
             done(Outcome(UNKNOWN, reason=LINK_LOST))
 
     async def _link(self, name: str, kind: type[Command | Query]) -> Link:
-        """Return the connection to a server that all clients share. Raises the same exceptions as `Link.open`.
+        """Return the shared connection to a server. Raises the same exceptions as `Link.open`.
 
         Commands and queries use separate connections, because a server stops reading from a connection that has too
-        many pending requests, and queries arrive by the thousands.
+        many pending requests, and clients can send thousands of queries.
         """
         task = self._links.get((name, kind))
         if task is None or (task.done() and (task.cancelled() or task.exception() or not task.result().up)):

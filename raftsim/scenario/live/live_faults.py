@@ -27,7 +27,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.data_dir import WAL
 from raftsim.sim.disk import DiskModel
 
-PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds nothing to the real link between two processes
+PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds no delay or faults to the real link between two processes
 FOREVER_S: Final = 1e12  # JSON has no infinity
 
 

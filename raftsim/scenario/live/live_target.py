@@ -67,7 +67,7 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
 class LiveTarget:
     """Implements `Target` for a cluster that is already running."""
 
-    invariants = ()  # no checker sees every event on live servers
+    invariants = ()  # invariant checkers need every event, which live servers don't provide
 
     def __init__(self, cluster: LocalCluster, faults: LiveFaults, seed: int, slack: float) -> None:
         program = cluster.plan.spec.program

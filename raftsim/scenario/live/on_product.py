@@ -25,7 +25,7 @@ _NEEDS_INTERNALS: Final = ("hold", "deliver", "drop", "duplicate", "disk", "cloc
 _NOT_ON_TCP: Final = ("loss", "duplicate")
 _OWN_TERM: Final = "term without role: leader"
 _FOLLOWER: Final = "role: follower without pre-vote"
-# A product supports these unless its adapter lists them in `lacks`.
+# Optional features. A product supports each one unless its adapter lists it in `lacks`.
 _OPTIONAL: Final = {
     "transfer",
     "readdress",
@@ -70,7 +70,7 @@ def as_simulated(scenario: Scenario) -> Scenario:
 
 
 def slack_of(program: str) -> float:
-    """Return the factor to scale wait timeouts by, since scenarios set them with raftsim's own servers in mind."""
+    """Return the scale factor for wait timeouts. Scenario timeouts are tuned for raftsim's own servers."""
     return adapter_of(program).slack if program else 1.0
 
 

@@ -157,7 +157,7 @@ class FaultTable:
         return ended
 
     def observe(self, kind: Kind, servers: Collection[str]) -> None:
-        """Record that exactly these servers currently have this kind of fault.
+        """Replace the set of servers that have this kind of fault.
 
         This is needed because other commands can also modify the cluster.
         """

@@ -59,7 +59,7 @@ def _after_restore(history: list[Operation], restore: Restore, restored: set[tup
 def _observable(history: list[Operation], began: float, ended: float) -> list[Operation]:
     """Return the operations that a request with these start and end times could have observed.
 
-    Only operations that completed before the request are certain. The rest are marked as open.
+    Only operations that completed before the request are known to have taken effect. The rest are marked as pending.
     """
     return [
         operation if operation.returned is not None and operation.returned <= began else as_open(operation)
@@ -72,7 +72,7 @@ def history_since(since: float, history: list[Operation], known_index: float = -
     """Return the history to check, ignoring the results of operations that started before `since`.
 
     Earlier writes are kept. Writes after `known_index` may have been lost, so they are included only if their values
-    were observed later, and are marked as open.
+    were observed later, and are marked as pending.
     """
     recent = [operation for operation in history if operation.called >= since]
     seen = {(operation.key, operation.output) for operation in recent}

@@ -219,7 +219,7 @@ class ClientRun(Protocol):
         """
 
     def history(self) -> list[Operation]:
-        """Return `operations` plus the operations in flight, which are marked as open."""
+        """Return `operations` plus the in-flight operations, which are marked as pending."""
 
 
 class Held(Protocol):

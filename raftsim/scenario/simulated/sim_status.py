@@ -1,6 +1,6 @@
 """The lazily computed status of a simulated server.
 
-Computing a full status costs as much as five events, and conditions read only a few of its keys.
+Computing a full status takes as long as simulating five events, and conditions read only a few of its keys.
 """
 
 from __future__ import annotations

@@ -161,7 +161,7 @@ def drift_clock(context: RunContext, clock: ClockDrift) -> None:
     context.target.faults.clock(name, table.clock_rate(name), 0.0)
     if clock.drift and clock.max_error_s is not None:
         reversed_drift = ClockDrift(name, -clock.drift, clock.max_error_s)
-        # Each swing goes from one limit to the other, except the first, which starts in the middle.
+        # The clock offset swings from one limit to the other. The first swing starts at zero, so it's half as long.
         swing_s = clock.max_error_s * (2 if existing else 1)
         context.timed_actions.at(
             context.target.now() + swing_s / abs(clock.drift), lambda: drift_clock(context, reversed_drift)

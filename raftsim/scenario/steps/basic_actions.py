@@ -121,7 +121,7 @@ class Restart:
     server: Selector
     within_s: float
     starts: bool  # if False, the server must fail to start or exit soon after, because of its disk
-    peer_protocol: int | None  # the version to use from this start on, or None to keep the current one
+    peer_protocol: int | None  # the peer protocol version to restart with, or None to keep the current version
 
     async def take(self, context: RunContext) -> None:
         servers = context.find(
@@ -158,7 +158,7 @@ class Restart:
 
 
 async def _re_add(context: RunContext, name: str, within_s: float) -> None:
-    """Re-add a removed server as a non-voter after it restarts, as a leader does when gossip rediscovers it."""
+    """Re-add a removed server as a non-voter after it restarts, as a leader does when it rediscovers one via gossip."""
     id = context.target.ids[name]
     leader = context.view().leader()
     if leader is not None and context.view().membership(id) == REMOVE:

@@ -1,4 +1,4 @@
-"""Decide which role changes appear in a run's output. Failed elections can repeat for minutes."""
+"""Filter the role changes in a run's output, because failed elections can repeat for minutes."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from raftsim.raft.roles import FOLLOWER, LEADER
 
 
 class RoleLines:
-    """Reports each of a server's roles only once between two other output lines, and counts any further elections."""
+    """Suppresses a server's repeated roles until the next unrelated output line, and counts the omitted elections."""
 
     def __init__(self) -> None:
         self._reported: set[tuple[str, str]] = set()

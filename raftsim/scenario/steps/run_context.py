@@ -164,7 +164,10 @@ class RunContext:
         return values
 
     def watch(self, fault: Fault) -> Fault:
-        """Add a fault to the table, unless it changes nothing. Its effect is reported when it or the run ends."""
+        """Add a fault to the table, unless it changes nothing.
+
+        Its effect is reported when the fault is cleared or the run ends.
+        """
         fault.report = self.report_effect
         if self.fault_table.is_redundant(fault):
             self.vacuous.append(f"{fault.text}: these links were already cut")

@@ -1,4 +1,4 @@
-"""A run's report: its verdict and the supporting numbers."""
+"""A run's report, with its verdict and statistics."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Report:
     violation: Violation | None = None
     taken: list[tuple[int, float]] = field(default_factory=list)
     expectations: int = 0  # number of conditions that were checked and held
-    # Each fault's effect count, where 0 makes the run vacuous.
+    # Each fault's effect count. A count of 0 makes the run vacuous.
     faults: list[tuple[str, int]] = field(default_factory=list)
     judgement: Judgement | None = None  # the result of checking the client histories
     histories: dict[str, list[Operation]] = field(default_factory=dict)  # each client group's operations

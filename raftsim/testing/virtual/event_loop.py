@@ -71,7 +71,7 @@ class _Task(asyncio.Task[Any]):
 class _Deadline(float):
     """A timer's deadline, with ties broken by the order in which the timers were set.
 
-    This matches real time, where the clock advances between calls and so deadlines don't tie.
+    This matches real time, where deadlines never tie because the clock advances between calls.
     """
 
     number: int

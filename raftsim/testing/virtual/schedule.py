@@ -21,9 +21,9 @@ from raftsim.testing.virtual.threads import StandsStill, Threads, Wait, wait
 
 T = TypeVar("T")
 
-MAX_BUSY_TURNS: Final = 1_000_000  # The run fails if the program stays busy for this many turns.
-_FREE_TURNS: Final = 1000  # This many consecutive busy turns take no virtual time.
-_TURN_S: Final = 0.00002  # Each busy turn after that takes this long.
+MAX_BUSY_TURNS: Final = 1_000_000  # maximum number of consecutive busy turns before the run fails
+_FREE_TURNS: Final = 1000  # number of consecutive busy turns that take no virtual time
+_TURN_S: Final = 0.00002  # virtual time consumed by each additional busy turn
 _COLLECT_TURNS: Final = 5000  # turns between garbage collections
 _LINGER_S: Final = 0.0001  # time for localhost peers to notice that the program closed its connections
 _CLOSE_S: Final = 60.0  # time for canceled tasks to finish
@@ -62,7 +62,7 @@ class Schedule:
             raise error
 
     def _wait(self, timeout: float | None) -> None:
-        """Wait on behalf of the program's event loop."""
+        """Block the program's event loop while virtual time advances."""
         self._turns += 1
         if self._turns % _COLLECT_TURNS == 0:
             gc.collect()

@@ -63,7 +63,7 @@ class ServerPorts:
         self._lives: dict[str, Life] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
-        self._unobserved: list[list[Observer]] = []  # observer lists for the event kinds that we're skipping
+        self._unobserved: list[list[Observer]] = []  # observer lists for the event kinds that are currently skipped
         self._world: World
         self._loop: VirtualLoop
 
@@ -73,7 +73,7 @@ class ServerPorts:
         self._loop = loop
         for kind, observers in world.listeners.items():
             if kind not in {START, CRASH}.union(*(life.logged for life in self._lives.values())):
-                observers.remove(self.observe)  # This skips most events, which would be expensive to observe.
+                observers.remove(self.observe)  # Skip most event kinds, because observing them is expensive.
                 self._unobserved.append(observers)
         for name in world.alive:
             loop.call_soon(self._start, name)

@@ -18,7 +18,7 @@ from typing import Final
 
 from raftsim.testing.virtual.isolation import is_simulated, simulated
 
-TURN_TIMEOUT_S: Final = 10.0  # real seconds that a thread can run before it must block or exit
+TURN_TIMEOUT_S: Final = 10.0  # maximum real time that a thread can run without blocking or exiting
 
 # `threads` holds the simulation's threads. `block` lets the other threads run while this one waits.
 _here = threading.local()
@@ -40,7 +40,7 @@ class Wait:
         self._condition = condition
 
     def is_over(self, now: float) -> bool:
-        # The condition can acquire a lock, so don't call it again once it succeeds.
+        # Evaluating the condition can acquire a lock, so don't evaluate it again once it has returned true.
         self.holds = self.holds or self._condition()
         return self.holds or now >= self.deadline
 
@@ -53,7 +53,8 @@ class _Thread:
         self.waits = Wait(lambda: True, inf)
         self.has_exited = False
         self.must_exit = False
-        self._may_run, self._has_run = threading.Lock(), threading.Lock()  # Releasing these signals the other side.
+        # The scheduler and the thread signal each other by releasing these locks.
+        self._may_run, self._has_run = threading.Lock(), threading.Lock()
         self._may_run.acquire()
         self._has_run.acquire()
 
@@ -61,7 +62,7 @@ class _Thread:
         """Let this thread run until it blocks or exits. Called from the event loop's thread."""
         self._may_run.release()
         if not self._has_run.acquire(timeout=TURN_TIMEOUT_S):
-            self.must_exit = True  # Make it exit at the first opportunity.
+            self.must_exit = True  # Make the thread exit at the first opportunity.
             raise StandsStill(
                 f"{self.thread.name} has run for {TURN_TIMEOUT_S:g} s without yielding. It may be waiting for a lock "
                 "that was created before the simulation started and is held by another thread."

@@ -30,7 +30,7 @@ def disk_lost_while_isolated(seed: int) -> None:
 
 
 def majority_lost(seed: int) -> None:
-    """Wipe both followers, with check-quorum off so that the leader doesn't step down."""
+    """Wipe both followers. Check-quorum is disabled so that the leader doesn't step down."""
     faults, _ = _faults(seed, 3, Settings(check_quorum=False))
     faults.lose_majority()
 

@@ -24,7 +24,7 @@ FREQUENT_SNAPSHOTS = NodeSettings(snapshot_threshold_entries=10, trailing_entrie
 
 
 def variable_deleted_while_isolated(seed: int) -> None:
-    """Delete a variable while a follower is isolated, so that the follower catches up from a snapshot without it."""
+    """Delete a variable while a follower is isolated, then have the follower catch up from a snapshot."""
     world = World(3, seed=seed, node_settings=FREQUENT_SNAPSHOTS)
     _request_ok(world, put("doomed", "here"))
     _isolate_follower(world)

@@ -21,7 +21,7 @@ from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.sim.world import World
 from raftsim.trace.events import DELIVER, Event
 
-MAX_IDLE_MESSAGES: Final = 200  # messages per second; ten heartbeat rounds and their replies add up to 40
+MAX_IDLE_MESSAGES: Final = 200  # limit on messages per second (ten heartbeat rounds and their replies account for 40)
 
 
 def power_loss_drops_unsynced_data(seed: int) -> None:
@@ -80,7 +80,7 @@ def torn_write(seed: int) -> None:
 
 
 def old_release_follower_loses_entries(seed: int) -> None:
-    """Lose the last entries on the disk of a follower that ignores the leader's notification about the loss.
+    """Drop the last entries from a follower's disk, and have it ignore the leader's notification about the loss.
 
     From then on, the follower rejects every Append. The leader must not respond to each rejection with another Append.
     """

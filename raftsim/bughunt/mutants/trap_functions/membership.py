@@ -22,7 +22,7 @@ RECOVERY_DEADLINE_S: Final = 20.0
 
 
 def only_learners_replicate(seed: int) -> None:
-    """Replicate an entry to only the non-voters n4 and n5, which must not be enough to commit it."""
+    """Replicate an entry only to the non-voters n4 and n5. The leader must not commit it."""
     world, leader, old = with_two_learners(seed)
     unsent = hold_appends(world, leader, old)
     pending = world.submit(leader, put("key", "value"))

@@ -47,7 +47,7 @@ def no_space_for_a_snapshot(seed: int) -> None:
 
 
 def chunks_from_two_leaders(seed: int) -> None:
-    """Kill the leader after a follower gets a snapshot's first chunk, so the next leader sends a newer snapshot."""
+    """Kill the leader after a follower receives a snapshot's first chunk. The next leader sends a newer snapshot."""
     world, old, follower = start_with_real_log(seed, _snapshot_every(10))
     world.isolate(follower)
     write(world, 20)
