@@ -8,9 +8,7 @@ from typing import Final
 
 MAX_SPEED: Final = 1000.0
 MAX_STEP_S: Final = 60.0
-_MAX_LAG_S: Final = (
-    0.05  # maximum lag to catch up on; a larger jump would be too fast to follow
-)
+_MAX_LAG_S: Final = 0.05  # maximum lag to catch up on; a larger jump would be too fast to follow
 
 
 class Pace:
