@@ -3,8 +3,8 @@
 # identified by its ID, regardless of its address.
 name: addresses-reused
 about: >
-  Three servers swap addresses, and each keeps its place in the cluster. Then one takes over the address of a server
-  that's down, and that server comes back at a new address.
+  Three servers swap addresses, and each keeps its place in the cluster. Then one server takes the address of a stopped
+  server, which later restarts at a new address.
 paper: "hashicorp/consul issues 1580 and 10678: every server in a cluster gets a new address"
 
 cluster: {nodes: 3, raft_protocol: 3}

@@ -1,7 +1,7 @@
 # A network is renumbered, and every server gets a new address. If all the addresses change overnight, the servers can't
 # find each other. They know only the old addresses, so they need a list of the new ones (retry_join) or a handwritten
-# file. If the servers move one at a time, no help is needed. In Raft protocol 3, a server is identified by its ID, so
-# it announces its new address and the leader updates the configuration.
+# file. If the servers move one at a time, no intervention is needed. In Raft protocol 3, a server is identified by its
+# ID, so it announces its new address and the leader updates the configuration.
 name: all-ips-changed
 about: >
   Every server moves to a new address, one at a time, and the cluster stays available. Each comes back with its data and

@@ -7,7 +7,7 @@ name: bridge
 about: >
   A leader that can reach only one other server steps down so that the majority can elect a new one. One of the five
   servers is down. The leader reaches only the bridge, the bridge reaches every server, and the other two reach each
-  other and the bridge. The three that form a majority elect a leader, and the elections stop there.
+  other and the bridge. The three that form a majority elect a leader, and no further elections occur.
 paper: "Raft dissertation section 6.2 (check quorum); openraft issue 2079; Howard and Abraham 2020, Raft does not guarantee liveness"
 
 cluster: {nodes: 5, election: [500ms, 1s], prevote: true, check_quorum: true}

@@ -1,6 +1,6 @@
 # This is an ordinary election. Five servers start simultaneously, each with a random election timeout. The server with
 # the shortest timeout requests votes and wins before any other timer expires. Nearly all elections go this way, with
-# one timeout, one term, and one leader. After that, there are only heartbeats.
+# one timeout, one term, and one leader. After that, the leader just sends heartbeats.
 # With the bug: raftsim run clean-election -mutant=pre-votes-counted
 name: clean-election
 about: >

@@ -4,8 +4,8 @@
 # With the bug: raftsim run delayed-append -mutant=any-append-cuts
 name: delayed-append
 about: >
-  A delayed duplicate of an old message doesn't undo anything. The follower keeps the entries that it has acknowledged
-  since then, which no other follower has. The same holds after another leader has replaced the sender.
+  A delayed duplicate of an old message doesn't truncate the log. The follower keeps the entries that it has
+  acknowledged since then, which no other follower has. This also holds after the sender has been deposed.
 paper: "Raft section 5.3 (log replication), Figure 2: delete an existing entry only if it conflicts with a new one"
 
 cluster: {nodes: 3, election: [500ms, 1s]}

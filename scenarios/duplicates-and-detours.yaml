@@ -1,9 +1,9 @@
 # A real network can duplicate a message, or let a hundred others overtake it. An old Append can therefore arrive among
-# newer ones, with less information than the follower already has. It must not undo anything.
+# newer ones, after the follower's log has moved past it. It must not roll the log back.
 # With the bug: raftsim run duplicates-and-detours -mutant=match-goes-back
 name: duplicates-and-detours
 about: >
-  Duplicated and badly delayed messages don't undo anything. Writes continue through a leader change, matching log
+  Duplicated and badly delayed messages don't roll back any log. Writes continue through a leader change, matching log
   entries are never truncated, and no acknowledged write is lost.
 paper: "Raft section 5.3 and Figure 2 (an existing entry is deleted only if it conflicts with a new one)"
 

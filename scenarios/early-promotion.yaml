@@ -20,7 +20,7 @@ steps:
   - put: 30
     via: chief
 
-  # It's too early. The server is missing half of the log, and there's no telling when it will catch up.
+  # It's too early. The server is missing half of the log, and could take a long time to catch up.
   - change: {new: voter}
     wait: false
   - run: 1s

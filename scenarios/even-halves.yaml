@@ -1,5 +1,5 @@
-# Four servers are no better than three. A majority of four is three, so both clusters tolerate one failure. Four can
-# also be split evenly, in which case neither half has a majority and neither can make progress.
+# Four servers are no better than three. A majority of four is three, so both clusters tolerate one failure. Four
+# servers can also be split evenly, in which case neither half has a majority and neither can make progress.
 # With the bug: raftsim run even-halves -mutant=half-is-enough
 # With the bug: raftsim run even-halves -mutant=half-of-the-votes
 name: even-halves
@@ -21,8 +21,8 @@ steps:
     within: 300ms
     acked: 0
 
-  # The leader hears from only one of its three followers, and the two of them aren't a majority. It steps down instead
-  # of keeping clients waiting.
+  # The leader hears from only one of its three followers, and two servers aren't a majority. It steps down instead of
+  # keeping clients waiting.
   - until: {leader: none}
     within: 3s
   - run: 3s

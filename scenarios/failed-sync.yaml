@@ -1,6 +1,6 @@
 # After a failed sync, the operating system may discard the unwritten data and report success for the next sync. Three
-# databases found this out in 2018. A server therefore never retries a failed sync. It no longer knows what's on its
-# disk, so it stops. After a restart, it reads whatever is actually in the log.
+# databases were found to mishandle this in 2018. A server therefore never retries a failed sync. It no longer knows
+# what's on its disk, so it stops. After a restart, it reads whatever is actually in the log.
 # With the bug: raftsim run failed-sync -mutant=sync-error-swallowed
 name: failed-sync
 about: >

@@ -6,7 +6,7 @@ name: figure-8
 about: >
   An entry from an old term reaches a majority and is still overwritten. A later leader replicates it, and a third
   leader replaces it, so it must not be treated as committed until an entry from the leader's own term is. Clock jumps
-  choose the candidates, and Appends are held back so that each server gets exactly what the figure shows.
+  determine the candidates, and Appends are held back so that each server gets exactly what the figure shows.
 paper: "Raft section 5.4.2 (committing entries from previous terms), Figure 8; dissertation section 3.6.2"
 
 cluster: {nodes: 5, election: [500ms, 1s]}

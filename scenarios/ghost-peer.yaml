@@ -1,6 +1,6 @@
 # A machine was decommissioned long ago, but it's still a voter in the Raft configuration. It counts toward the quorum
-# size without ever voting. Consul and Nomad users have reported this since the earliest versions. Two endpoints deal
-# with it: one lists the servers in the configuration, and the other removes a server.
+# size without ever voting. Consul and Nomad users have reported this since the earliest versions. Two endpoints address
+# it: one lists the servers in the configuration, and the other removes a server.
 name: ghost-peer
 about: >
   A dead server stays in the Raft configuration until an operator removes it. A four-server cluster with one dead server
@@ -16,7 +16,7 @@ steps:
     wipe: true
     as: ghost
 
-  # After a restart, the other servers no longer know the ghost's name, but it's still listed as a voter.
+  # After a restart, the other servers no longer know the dead server's name, but it's still listed as a voter.
   - crash: {others: ghost}
     as: rest
   - restart: rest
@@ -34,7 +34,7 @@ steps:
     status: 500
     body: "was not found in the Raft configuration"
 
-  # Prove that it worked. With four voters, the two remaining servers wouldn't be a majority.
+  # Verify the removal. With four voters, the two remaining servers wouldn't be a majority.
   - crash: leader
     as: second
   - until: {leader: one}

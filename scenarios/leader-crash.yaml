@@ -1,6 +1,6 @@
 # Raft guarantees that a cluster survives the loss of its leader, along with every write acknowledged before, during, or
 # after the failure. It doesn't guarantee a definite result for every request. A write that's in flight when the leader
-# crashes ends as "unknown," because no server can tell the client whether it was committed.
+# crashes has an "unknown" outcome, because no server can tell the client whether it was committed.
 name: leader-crash
 about: >
   The leader of a three-server cluster is killed during a stream of writes. The other two servers elect a new leader,

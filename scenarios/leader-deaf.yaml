@@ -5,7 +5,7 @@
 name: leader-deaf
 about: >
   A leader that can send but not receive steps down. It gives up after an election timeout without replies, which lets
-  the other servers elect a leader that can hear them.
+  the other servers elect a leader that receives their messages.
 paper: "Raft dissertation section 6.2 (a leader steps down if an election timeout passes without a majority)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], check_quorum: true}

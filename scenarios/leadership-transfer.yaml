@@ -1,6 +1,6 @@
 # Before maintenance, a leader transfers leadership so that clients don't have to wait for an election timeout. It stops
 # accepting writes, brings its successor up to date, and tells it to start an election immediately. If the successor
-# doesn't respond, the leader must resume, because waiting indefinitely would be worse than no transfer.
+# doesn't respond, the leader must abort the transfer, because waiting indefinitely would be worse than no transfer.
 # With the bug: raftsim run leadership-transfer -mutant=transfer-never-given-up
 # With the bug: raftsim run leadership-transfer -mutant=writes-during-transfer
 name: leadership-transfer

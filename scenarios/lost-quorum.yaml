@@ -14,7 +14,7 @@ steps:
     within: 5s
   - put: 10
 
-  # Kill a follower and the leader. Between them, any two of the three servers have every acknowledged write.
+  # Kill a follower and the leader. Every acknowledged write is on at least one of any two servers.
   - crash: follower
     as: first
   - crash: leader
@@ -27,7 +27,7 @@ steps:
     within: 5s
   - put: 10
 
-  # Remove the dead server while there's a majority. With three voters, one more failure would lose quorum again.
+  # Remove the dead server while there's a majority. With three voters, quorum can't survive another failure.
   - remove: second
   - until: {leader: one, voters: 2}
     within: 5s

@@ -4,7 +4,7 @@
 name: minority-loss
 about: >
   Autopilot removes two dead servers out of five, so the cluster can tolerate another failure. With five voters, the
-  third failure would have lost quorum.
+  third failure would have caused quorum loss.
 paper: "Raft section 6 (membership changes); Nomad's autopilot, CleanupDeadServers"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,11 +1,11 @@
-# Two of five servers are partitioned from the rest. The other three are a majority and keep working. The risky moment
-# is when the partition heals, because a server that had kept starting elections would come back with a high term and
+# Two of five servers are partitioned from the rest. The other three are a majority and keep working. The risk comes
+# when the partition heals, because a server that had kept starting elections would come back with a high term and
 # depose a healthy leader. With pre-vote, it first asks whether it could win. It can't, so its term doesn't change.
 # With the bug: raftsim run minority-partition -mutant=force-without-a-word
 name: minority-partition
 about: >
   Two of five servers are partitioned off and rejoin without causing an election. The other three keep serving, and the
-  two can't elect a leader. When the partition heals, they follow the same leader in the same term.
+  minority can't elect a leader. When the partition heals, all servers follow the same leader in the same term.
 paper: "Raft section 5.4 (a majority is enough); dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}

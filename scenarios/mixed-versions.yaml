@@ -47,7 +47,7 @@ steps:
   - until: {converged: true}
   - run: 500ms
 
-  # An upgraded leader isn't enough while any server still runs the old version.
+  # Even an upgraded leader rejects locks while any server still runs the old version.
   - transfer: first
   - until: {leader: one, not: [chief]}
   - operator: {node: first, put: /v1/var/job?lock-acquire, send: {}}

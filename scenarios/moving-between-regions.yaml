@@ -3,8 +3,8 @@
 # cluster rejects.
 name: moving-between-regions
 about: >
-  A cluster moves to two other regions amid random faults, and its clients see nothing worse than delays. Two servers
-  join, leadership is transferred, and two servers are removed, including whichever one is the leader at the time.
+  A cluster moves to two other regions during random faults, and its clients see only delays. Two servers join,
+  leadership is transferred, and two servers are removed, including whichever one is the leader at the time.
 paper: "Raft dissertation chapter 4 (membership changes) and section 4.2.3 (disruptive servers)"
 
 vary:

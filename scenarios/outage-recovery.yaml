@@ -1,7 +1,7 @@
 # This is how to recover from losing a majority. Two of the three servers are permanently lost, along with their disks.
-# The third has every committed entry but can't serve, because it can't tell whether the others are still running
-# elsewhere. The operator knows that they aren't, and writes a peers.json file that makes this server the only member
-# the next time it starts. New servers then join one at a time.
+# The third has every committed entry but can't serve requests, because it can't tell whether the others are still
+# running elsewhere. The operator knows that they aren't, and writes a peers.json file that makes this server the only
+# member the next time it starts. New servers then join one at a time.
 #
 # This is a last resort. Entries that the survivor never received are lost, and if another server were still running,
 # you'd have two clusters. As long as you have a majority, remove dead servers through the API instead.

@@ -5,7 +5,7 @@
 name: paused-leader
 about: >
   A paused leader resumes and doesn't serve any stale reads. While it was paused, another leader was elected and
-  accepted writes. The old leader can't get confirmation from a majority, and becomes a follower.
+  accepted writes. The old leader can't confirm its leadership with a majority, and becomes a follower.
 paper: "Raft section 8 and dissertation section 6.4 (a leader confirms its leadership before serving a read)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}

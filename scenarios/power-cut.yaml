@@ -19,7 +19,7 @@ steps:
   # Make the leader's disk by far the slowest, so that the followers store each entry before it does.
   - disk: {node: leader, slow: 20}
     as: dark
-  # The power fails after this many more bytes and operations.
+  # `cut_power` sets the number of bytes and operations until the power fails.
   - disk: {node: dark, cut_power: 1500}
   - put: {count: 60, clients: 3}
     wait: false

@@ -1,7 +1,7 @@
 # In Raft protocol 2, a server is identified by its address. In protocol 3, it's identified by an ID, so its address can
 # change. A server can't switch protocols, so you replace the old servers with new ones. The new servers join with their
-# IDs, and the old ones are removed by address. For a while, the peer list has both kinds, and each kind is removed
-# using its own identifier.
+# IDs, and the old ones are removed by address. For a while, the peer list has both kinds of server, and each is removed
+# using its own protocol's identifier.
 name: protocol-2-to-3
 about: >
   A cluster moves from Raft protocol 2 to 3 without downtime by replacing its servers. Three new servers join while the

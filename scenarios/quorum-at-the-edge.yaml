@@ -3,8 +3,8 @@
 # server was available the whole time.
 name: quorum-at-the-edge
 about: >
-  Two of five servers fail at a time, in a different pair each round. Every server fails at least once and then catches
-  up on what it missed. Writes continue throughout, and no acknowledged write is lost.
+  In each round, a different pair of the five servers fails. Every server fails at least once and then catches up with
+  the leader. Writes continue throughout, and no acknowledged write is lost.
 paper: "Raft section 5.4.3 (any two majorities overlap); the fault atlas in TigerBeetle's simulator"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}

@@ -1,10 +1,10 @@
 # A dead server still counts toward the quorum size as long as it's in the configuration. If two of five servers are
 # dead, the cluster needs all three of the others. When an operator removes the servers that won't come back, the quorum
-# shrinks too. Three servers need only two, so the cluster can tolerate another failure.
+# shrinks too. A three-server cluster has a quorum of two, so it can tolerate another failure.
 name: remove-dead-peer
 about: >
   Two of five servers crash, and an operator removes them with DELETE /v1/operator/raft/peer. The configuration shrinks
-  to three voters, so the cluster survives a third failure that would otherwise have lost quorum. Later, someone
+  to three voters, so the cluster survives a third failure that would otherwise have caused quorum loss. Later, someone
   restarts the removed servers, and they don't disrupt the cluster.
 paper: "Raft section 6 (cluster membership changes); dissertation sections 4.1 and 4.2.3 (disruptive servers)"
 
@@ -26,7 +26,7 @@ steps:
   - remove: second
   - check: {leader: chief, voters: 3}
 
-  # Prove that it worked. Two running servers are a majority of three voters, but they wouldn't be a majority of five.
+  # Verify the removals. Two running servers are a majority of three voters, but they wouldn't be a majority of five.
   - crash: follower
     as: third
   - put: 10

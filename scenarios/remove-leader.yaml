@@ -1,4 +1,4 @@
-# A leader can be asked to remove itself, but it has to finish the job first. It stays leader until its removal is
+# A leader can be asked to remove itself, but it has to commit the change first. It stays leader until its removal is
 # committed by a majority that doesn't include itself, and only then steps down. The other servers stop receiving
 # heartbeats and elect a new leader.
 name: remove-leader
@@ -14,7 +14,7 @@ steps:
     within: 5s
   - put: 10
 
-  # The response arrives once the new configuration is committed, which takes both remaining servers.
+  # The response arrives once the new configuration is committed, which requires both remaining servers.
   - remove: leader
     as: old
   - until: {leader: one, not: [old], voters: 2}

@@ -1,6 +1,6 @@
 # One server applies entries slowly. Its log keeps up, because appending is cheap, but its state lags behind. The other
-# servers aren't slowed down. A client that reads from this server has to wait until its state catches up to the
-# response's index.
+# servers aren't slowed down. A client that reads from this server has to wait until its state catches up to the read
+# index.
 name: slow-follower
 about: >
   A follower that applies entries slowly doesn't hold up the cluster. It takes 50 ms per entry. Writes continue without

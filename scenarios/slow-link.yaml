@@ -3,7 +3,7 @@
 # limited number of Appends and then waits for replies.
 name: slow-link
 about: >
-  A follower on a slow link doesn't hold up the cluster or lose its leader. Its link is limited to 16 kbit/s. Sixty
+  A follower on a slow link doesn't hold up the cluster or start an election. Its link is limited to 16 kbit/s. Sixty
   writes commit at full speed through the other follower, and the slow one receives them all a little later.
 paper: "Raft section 5.3 (a slow follower does not hold up the others); dissertation section 10.2.1 (pipelining)"
 

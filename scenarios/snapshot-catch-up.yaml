@@ -21,7 +21,7 @@ steps:
   - restart: away
   - until: {converged: true}
 
-  # Prove that it caught up. The other two servers were the majority that had every entry, so kill one of them.
+  # Verify that it caught up by killing one of the other two servers, which had formed the majority until now.
   - crash: old
   - until: {leader: one, not: [old]}
   - put: 10

@@ -3,8 +3,8 @@
 # the random timeouts take over again, and their range is much wider than the message delay.
 name: split-vote-storm
 about: >
-  Seven servers campaign at the same instant, three times in a row, and none of them can win. Once they're left to pick
-  random timeouts, they quickly elect a leader.
+  Seven servers campaign at the same instant, three times in a row, and none of them can win. Once their timeouts are
+  random again, they quickly elect a leader.
 paper: "Raft section 9.3, Figure 16 (too little randomness leads to split votes); section 5.6 (timing requirement)"
 
 cluster: {nodes: 7, heartbeat: 100ms, election: [500ms, 1s], prevote: false}

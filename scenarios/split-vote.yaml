@@ -12,7 +12,7 @@ cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
 
 steps:
   - run: 50ms
-  # Each candidate's request reaches a different server first and uses up that server's vote.
+  # Each candidate's request reaches a different server first and gets that server's vote.
   - hold: {kind: vote, from: n1, to: [n2, n4], term: 1}
     as: late-one
   - hold: {kind: vote, from: n2, to: [n1, n3], term: 1}

@@ -3,7 +3,7 @@
 # cluster must work again. One run proves little, but ten thousand prove a lot: raftsim sweep storm -seeds=0..9999
 name: storm
 about: >
-  Everything breaks at random for a while, and the cluster then recovers without losing data. Clients read and write
+  Random faults are injected for a while, and the cluster then recovers without losing data. Clients read and write
   throughout, and their results must be consistent no matter what happened.
 paper: "Raft sections 5.4 (safety at all times) and 5.6 (availability when timing allows); swarm testing, Groce et al. 2012"
 

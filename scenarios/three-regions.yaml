@@ -5,8 +5,8 @@
 name: three-regions
 about: >
   A cluster that spans three regions survives the loss of the leader's region. Two servers are in Europe, two in
-  America, and one in Asia, 45 to 110 ms apart. The European leader commits with America. When Europe goes down, America
-  takes over and commits with Asia.
+  America, and one in Asia, 45 to 110 ms apart. The European leader needs an American server for a quorum. When Europe
+  goes down, an American server takes over and needs the Asian one.
 paper: "Raft section 5.6 (broadcast time must be much shorter than the election timeout)"
 
 cluster:

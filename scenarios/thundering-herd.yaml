@@ -3,7 +3,7 @@
 name: thundering-herd
 about: >
   Five servers start simultaneously under full load and elect a stable leader. Sixty-four clients are waiting to write,
-  and that one leader works through the entire backlog.
+  and the first leader works through the entire backlog.
 paper: "Raft section 5.2 (randomized timeouts); metastable failures, Bronson et al., HotOS 2021"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}

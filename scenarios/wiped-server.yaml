@@ -28,8 +28,8 @@ steps:
   - run: 10s
     throughout: {leader: none}
 
-  # Once the server with the data is back, it's elected. It demotes the wiped server, then promotes it with its new
-  # disk.
+  # Once the server with the data is back, it's elected. It demotes the wiped server, then promotes it again once its
+  # new disk is up to date.
   - restart: memory
   - until: {leader: one, voters: 2}
     within: 20s

@@ -10,7 +10,7 @@ cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
 settings: {fast_failover: false}
 
 steps:
-  - run: 350ms  # short arcs are easier to compare
+  - run: 350ms  # short timer arcs are easier to compare in the UI
   - say: >
       Three servers have just started, and there's no leader yet. Each starts a random timer, shown as a shrinking arc.
   - note: The number inside each server is its term. The table shows the logs, which all start with the member list.

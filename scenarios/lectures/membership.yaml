@@ -14,7 +14,7 @@ steps:
   - join: {count: 2, voter: false}
     as: fresh
   - until: {converged: true}
-  - run: 500ms  # the leader treats them as lagging until it hears from them again
+  - run: 500ms  # the leader treats the new servers as lagging until it hears from them again
   - say: "{fresh} join as non-voters and copy the whole log first."
   - ask: Why not just swap the member list on every server?
   - note: >

@@ -1,4 +1,4 @@
-# Two servers request votes at the same moment and split the vote. Clock jumps choose the two candidates, and their
+# Two servers request votes at the same moment and split the vote. Clock jumps determine the two candidates, and their
 # requests are held back until both have started campaigning.
 name: split-vote
 about: >

@@ -1,7 +1,7 @@
 # A switch partially failed. One etcd server lost its link to the leader and campaigned over and over, while the other
-# follower could still reach the leader. Without pre-vote, each attempt increases the term, and the leader steps down as
-# soon as it sees the higher term. With pre-vote, the server asks first, and the others say no because they have a
-# leader.
+# follower could still reach the leader. Without pre-vote, each election increases the term, and the leader steps down
+# as soon as it sees the higher term. With pre-vote, the server first requests pre-votes, and the others reject them
+# because they have a leader.
 # Prevent it: raftsim run outages/cloudflare-2020 -set=cluster.prevote=true
 # Source: https://blog.cloudflare.com/a-byzantine-failure-in-the-real-world/
 name: cloudflare-2020

@@ -1,4 +1,4 @@
-# One of three members was dead. Its replacement was added before it was removed, and the replacement didn't work. That
+# One of three members was dead. A replacement was added before the dead member was removed, and it failed too. That
 # left two of four members, one short of a majority, so neither dead member could be removed. Since then, etcd's FAQ has
 # said to remove the dead member first. etcd 3.4 rejects the addition with 'unhealthy cluster'.
 # Prevent it: raftsim run outages/etcd-add-before-remove -set='steps.4={remove: dead}'

@@ -7,7 +7,7 @@
 # and https://www.plushcap.com/content/github/blog/github-october-21-post-incident-analysis
 name: github-2018
 about: >
-  The east is isolated for 43 seconds, its applications can't write, and the leader stays far away afterward. No
+  The east zone is isolated for 43 seconds, its applications can't write, and leadership stays in the west afterward. No
   acknowledged write is lost, because the old leader couldn't acknowledge any.
 paper: "GitHub's post-incident analysis of 21 October 2018"
 

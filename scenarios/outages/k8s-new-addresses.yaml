@@ -1,6 +1,6 @@
 # All of a cluster's pods were deleted at once, and came back with their disks but with new addresses. Every server sent
 # its vote requests to addresses that were no longer in use. An operator has to tell the servers where the others are,
-# or `retry_join` can do it at every startup using DNS names. In Consul 1.7, all servers must be told at once.
+# or `retry_join` can do it at every startup using DNS names. In Consul 1.7, all servers must be updated together.
 # Otherwise, a leader elected by two servers removes the other one because its address changed, and loses its majority.
 # Prevent it: raftsim run outages/k8s-new-addresses -set=cluster.retry_join=true
 # Source: https://github.com/hashicorp/consul/issues/1580 and https://github.com/hashicorp/consul/issues/10678

@@ -1,6 +1,6 @@
 # Three servers form a chain, so the two at the ends can't reach each other. One end is the leader, and the other end
-# receives no heartbeats. Nothing happens as long as pre-vote is on and the middle server refuses to vote while it's in
-# contact with a leader. Without those safeguards, the leader is deposed even though it has a majority.
+# receives no heartbeats. The leader is stable as long as pre-vote is on and the middle server refuses to vote while
+# it's in contact with a leader. Without those safeguards, the leader is deposed even though it has a majority.
 # See the outage: raftsim run outages/omni-chained -set=cluster.prevote=false -set=settings.stickiness=false
 # Source: https://omnipaxos.com/blog/how-omnipaxos-handles-partial-connectivity-and-why-other-protocols-cant/
 name: omni-chained

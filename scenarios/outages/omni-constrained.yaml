@@ -1,5 +1,5 @@
 # The only server that can still reach a majority is missing committed writes. In Raft, no server will vote for it, and
-# no other server can win. Writes stop until a link is repaired, here one between two servers that have the writes.
+# no other server can win. Writes stop until a link is restored between two servers that have the writes.
 # Prevent it: raftsim run outages/omni-constrained -set='steps.10.partition=[[hub, rim1, rim2], [hub, rim3]]'
 # Source: https://omnipaxos.com/blog/how-omnipaxos-handles-partial-connectivity-and-why-other-protocols-cant/
 name: omni-constrained

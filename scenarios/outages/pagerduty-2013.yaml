@@ -1,5 +1,5 @@
 # Three data centers were chosen because they had no infrastructure in common. Two of them turned out to share a peering
-# point, and it failed. The third wasn't a majority on its own. Here a server's zone represents its route to the others.
+# point, and it failed. The third site alone had no quorum. Here a server's zone represents its route to the others.
 # Prevent it: raftsim run outages/pagerduty-2013 -set=cluster.nodes.2.zone=east
 # Source: https://www.pagerduty.com/blog/outage-post-mortem-april-13-2013/
 name: pagerduty-2013
