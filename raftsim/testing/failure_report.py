@@ -25,7 +25,7 @@ EVENT_WAIT_S: Final = 3.0  # time to wait for the servers' last events to arrive
 EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
 # Faults are taken from the test's own fault history instead of from these events.
 _REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}
-# Among message events, only failed requests are included in the report.
+# Message deliveries are only reported for unanswered requests.
 _REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, FAULT, DELIVER}
 
 

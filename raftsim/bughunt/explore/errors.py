@@ -1,4 +1,4 @@
-"""The exception for invalid bounds. It has its own module because a compiled class can't extend a built-in exception."""
+"""The exception for invalid bounds. It's separate because a compiled class can't extend a built-in exception."""
 
 from __future__ import annotations
 

@@ -146,7 +146,7 @@ def _failure_position(scenario: Scenario, report: Report, now: float) -> tuple[i
 
 
 async def _passes_without_steps(scenario: Scenario, context: RunContext, failed: RunOutcome) -> bool:
-    """Return whether the run, with its remaining steps skipped, passes the original failure time without a violation."""
+    """Return whether the run has no violation by the original failure time when its remaining steps are skipped."""
     wait_s = max(0.0, failed.time_s - context.target.now())
     try:
         if failed.line is None:

@@ -65,8 +65,7 @@ def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:
 
 
 def _agree(world: World, dead: Collection[str]) -> bool:
-    """Return whether a leader becomes ready. While waiting, stop the servers that the newest log doesn't list as
-    members.
+    """Return whether a leader becomes ready. While waiting, stop servers that aren't members in the newest log.
 
     Those servers may be preventing an election. They're restarted if a later inspection of the logs shows that they're
     needed.

@@ -287,9 +287,7 @@ class Run:
                 world.cut(other, name)
 
     def _transfer_to_broken_server(self) -> None:
-        """Occasionally request a leadership transfer to a broken server. The failed transfer must not stall the
-        cluster.
-        """
+        """Sometimes request a leadership transfer to a broken server. Its failure must not stall the cluster."""
         world, leader = self.world, self.world.leader()
         if leader is not None and self._rng.random() < 0.5:
             world.submit(leader, TransferLeadership(id=world.ids[min(self.broken)]))

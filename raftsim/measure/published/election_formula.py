@@ -43,9 +43,7 @@ class Timing:
 
     @property
     def window_s(self) -> float:
-        """The time from a candidate's timeout until its vote requests arrive, including the time to persist its own
-        vote.
-        """
+        """The time from a candidate's timeout until its vote requests arrive, including its disk write."""
         return self.write_s + self.latency_s
 
     @property

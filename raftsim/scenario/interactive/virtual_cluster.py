@@ -112,7 +112,7 @@ class VirtualCluster:
         report.virtual_s = self.target.now()
         if self.replay is None:
             self._ended(report)
-        self.target.world.start_pings()  # set only after the scenario finishes, so that its events match `raftsim run`
+        self.target.world.start_pings()  # started last, so that the scenario's events match `raftsim run`
         self.context.always = ()
         try:
             await self.context.spend(lambda _: False, inf)
