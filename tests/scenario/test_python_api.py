@@ -219,7 +219,7 @@ def test_async_and_generator_functions_are_rejected(body: str) -> None:
 
 
 def test_steps_accept_the_parameter_name_of_earlier_releases() -> None:
-    cluster = Cluster()
+    cluster = Cluster.simulated({})
     assert not cluster.holds(wish={"leader": "one"})
     cluster.until(wish={"leader": "one"})
     assert cluster.holds({"leader": "one"})
