@@ -9,7 +9,8 @@ from typing import Final
 from raftsim.network.addresses import LOOPBACK
 
 _PROXY_VARIABLES: Final = frozenset({"http_proxy", "https_proxy", "all_proxy"})
-_NO_PROXY_VARIABLES: Final = ("NO_PROXY", "no_proxy")  # programs disagree on which one takes precedence
+# Both spellings are set because programs disagree on which takes precedence.
+_NO_PROXY_VARIABLES: Final = ("NO_PROXY", "no_proxy")
 _LOCAL: Final = (LOOPBACK, "localhost")
 # The variables that Nomad clients read, except for the address and the token from `acl bootstrap`.
 _CLIENT_VARIABLES: Final = (

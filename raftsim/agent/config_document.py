@@ -10,7 +10,7 @@ from raftsim.network.addresses import endpoint, join_address
 if TYPE_CHECKING:
     from raftsim.agent.config import AgentConfig
 
-COLLECTION_INTERVAL_S: Final = 1.0  # how often polled metrics are sampled
+COLLECTION_INTERVAL_S: Final = 1.0  # sampling interval for polled metrics
 
 
 def document(config: AgentConfig) -> dict[str, object]:

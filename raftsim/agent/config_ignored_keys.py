@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-_UNUSED_BY_REASON: Final = {  # keys under "" get a warning without a reason
+_UNUSED_BY_REASON: Final = {  # the warning gives no reason for the keys listed under ""
     "there's no scheduler": """
         server.batch_eval_gc_threshold server.csi_plugin_gc_threshold server.csi_volume_claim_gc_interval
         server.csi_volume_claim_gc_threshold server.default_scheduler_config server.deployment_gc_threshold

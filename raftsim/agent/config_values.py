@@ -29,7 +29,7 @@ MAX_CONNECTIONS = 1 << 16
 MIN_TIMEOUT_S = 1
 MAX_TIMEOUT_S = 86_400
 RETRY_INTERVAL = "30s"  # also used when the interval is set to 0s
-_SHOWN_CHARS = 64  # how much of an invalid duration to quote in the error
+_SHOWN_CHARS = 64  # maximum number of characters of an invalid duration to quote in the error
 _BOOLEANS = {"true": True, "1": True, "false": False, "0": False}
 # Headers that frame a response or identify the server.
 _RESERVED_HEADERS = {"connection", "content-encoding", "content-length", "date", "raftsim", "transfer-encoding"}
@@ -244,7 +244,7 @@ def conns(value: object) -> int:
 
 
 def handshake_timeout(value: object) -> float:
-    """Validate a timeout like `timeout`, except that 0 disables it by selecting the longest allowed value."""
+    """Validate a timeout like `timeout` does, but convert 0 (disabled) to the longest allowed value."""
     return timeout(value) if duration(value) else MAX_TIMEOUT_S
 
 

@@ -12,7 +12,7 @@ from raftsim.network.discovery_request import addresses_of
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import describe_unresolved
 
-CHECK_INTERVAL_S: Final = 1.0  # how often to check whether this server is isolated
+CHECK_INTERVAL_S: Final = 1.0  # interval between checks for whether this server is isolated
 
 _logger: Final = logging.getLogger("raftsim.agent")
 
@@ -50,7 +50,7 @@ class Contacts:
             successor.meet(addresses, done)
 
     async def contact_each(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
-        """Call `contact` for every resolved address. Return an error message for each, or "" where it succeeded."""
+        """Call `contact` for every resolved address, and return an error message for each ("" on success)."""
         outcomes = await asyncio.gather(*(contact_all(contact, target, {}) for target in addresses))
         return [error for errors in outcomes for error in errors.values()]
 
@@ -104,7 +104,7 @@ def _reason(error: Exception) -> str:
 
 
 async def log_progress(waits_for: Callable[[], str | None]) -> None:
-    """Log what the bootstrap is waiting for whenever that changes, until `waits_for` returns None."""
+    """Log what's blocking the bootstrap each time the reason changes, until `waits_for` returns None."""
     logged = ""
     while True:
         await asyncio.sleep(CHECK_INTERVAL_S)

@@ -1,4 +1,4 @@
-"""Defer SIGINT, SIGTERM, and SIGHUP until everything that was started can be stopped cleanly."""
+"""Defer SIGINT, SIGTERM, and SIGHUP until it's safe to shut down cleanly."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ class _Interrupted(BaseException):
 
 
 class DeferredSignals:
-    """A context manager that defers signals until the end of its block, where they have their usual effect.
+    """A context manager that defers signals until its block exits, and then delivers them normally.
 
-    The exception is a function run with `during`, which a signal interrupts immediately. Only the main thread receives
-    signals, so this class does nothing in other threads.
+    Signals aren't deferred while `during` is running a function, so they interrupt that function immediately. Only the
+    main thread receives signals, so this class does nothing in other threads.
     """
 
     def __init__(self) -> None:

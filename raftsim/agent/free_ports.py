@@ -37,7 +37,8 @@ def reserve(host: str, port: int) -> bool:
     with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as listener:
         try:
             listener.bind((host, port))
-            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # the accepted connection inherits it
+            # The accepted connection inherits this option.
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             listener.listen()
         except socket.gaierror:
             raise

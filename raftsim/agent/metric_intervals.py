@@ -67,7 +67,9 @@ class Intervals:
         aggregate.add(value)
 
     def latest(self, now: float) -> tuple[int, Mapping[str, Aggregate]]:
-        """Return the start time and values of the last complete interval, or of the current one if it's the first."""
+        """Return the start time and values of the last complete interval, or of the current interval if none is
+        complete.
+        """
         self._roll(now)
         if self._slot == self._first:
             return self._slot * INTERVAL_S, self._current

@@ -1,4 +1,4 @@
-"""Combine several observers of a server into one. An event that none of them handles costs only a dict lookup."""
+"""Combine several server observers into one. An unhandled event costs only a dict lookup."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Stand in for the server until its cluster is known, running discovery and handling requests without a leader."""
+"""A placeholder server that runs discovery and handles requests until the cluster is known."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     import hashlib
 
 
-TIMEOUT_S = 30.0  # a working server responds sooner, even without a leader (after 5 s)
+TIMEOUT_S = 30.0  # a healthy server responds sooner than this (within 5 s, even with no leader)
 # Applies to each part of a snapshot transfer. Servers write the snapshot to disk before they respond.
 TRANSFER_TIMEOUT_S = 600.0
 TRANSFER_PART_BYTES = 64 << 10
@@ -45,7 +45,8 @@ _NO_LEADER = (
     "this request requires a leader, and electing one requires a majority of the voters. Run 'raftsim operator raft "
     "list-peers -stale' to query a single server, or 'raftsim guide lost-quorum' for recovery steps."
 )
-# Matches the header of a list with a single error. It's removed so that the reason appears on the first line.
+# Matches the header of an error list that has only one error. The header is stripped so that the reason appears on the
+# first line.
 _ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")
 _HINTS = {  # keyed by the error text from Nomad or Go's HTTP server
     "No cluster leader": _NO_LEADER,

@@ -1,4 +1,4 @@
-"""HTTP/1.1 over a socket. `http.client` isn't used because importing it takes longer than most commands run."""
+"""A minimal HTTP/1.1 client. Importing `http.client` would take longer than most commands take to run."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class TimeLimit:
     def left_s(self) -> float:
         """Return the timeout for the next operation.
 
-        After the deadline, it's just long enough to read bytes that have already arrived.
+        Once the deadline has passed, the timeout is just long enough to read bytes that have already arrived.
         """
         return max(self._end - time.monotonic(), 0.001)
 
@@ -89,7 +89,7 @@ class HttpConnection:
         self._headers = {"Host": host, "Accept-Encoding": "identity", **headers}
         self._socket: socket.socket | None = None
         self._reader: BufferedReader | None = None
-        self._closing = False  # the most recent response said that the server will close the connection
+        self._closing = False  # the most recent response indicated that the server will close the connection
 
     def request(
         self, method: str, target: str, headers: Mapping[str, str], body: bytes | BinaryIO = b""

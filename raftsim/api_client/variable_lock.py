@@ -20,7 +20,8 @@ ACQUIRE_EVERY_S: Final = 1.0  # polling interval while another client holds the 
 RETRY_DELAY_S: Final = 1.0  # delay before retrying after an error
 RENEWALS: Final = 3  # per TTL
 
-_FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)  # if a renewal returns one of these, the lock is lost
+# A renewal response with one of these statuses means that the lock is lost.
+_FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)
 
 
 class Lock:

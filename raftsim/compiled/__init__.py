@@ -1,4 +1,4 @@
-"""The compiled build of the simulator: the same modules, compiled to native code by mypyc and several times faster.
+"""The compiled build of the simulator. mypyc compiles the same modules to native code that's several times faster.
 
 - `modules.py` lists the compiled modules and fingerprints their sources.
 - `build.py` implements `raftsim compile`, which writes the build to the state directory.
@@ -9,11 +9,11 @@
 - `import_hook.py` imports the compiled modules instead of the sources, for commands that only run simulations.
 
 raftsim works without a compiler or a compiled build. Live servers always run in pure Python. A simulation has the same
-digest either way.
+digest with or without the compiled build.
 
 Compiled code calls a protocol's methods directly if the class inherits from the protocol. Otherwise, it looks them up
 by name, which is several times slower.
 
-Compiled code behaves differently from Python in a few cases. `tests/compiled/test_rules.py` checks the sources for
-them.
+Compiled code behaves differently from Python in a few cases. `tests/compiled/test_rules.py` checks that the sources
+avoid those cases.
 """

@@ -23,7 +23,7 @@ from raftsim.compiled.class_marks import with_class_marks
 from raftsim.compiled.dataclass_inits import with_written_inits
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
 
-KEPT: Final = 3  # number of builds to keep, so that other checkouts and Python versions don't lose theirs
+KEPT: Final = 3  # number of builds to keep, since each checkout and Python version needs its own
 _SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that only use `bisect_left` on lists of floats
 _PROFILE_GENERATE: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
 _PROFILE_USE: Final = (
@@ -116,7 +116,7 @@ def _collect_profile(work_dir: str, on_progress: Callable[[str], None]) -> Seque
     try:
         _compile(work_dir, "instrumented", _PROFILE_GENERATE, on_progress)
     except CannotBuild:
-        return ()  # if profiling wasn't the problem, the second build will fail and report it
+        return ()  # if the failure isn't related to profiling, the second build will also fail and report it
     on_progress("running simulations")
     instrumented = str(Path(work_dir, "instrumented").resolve())
     # Run next to the full package, because the work directory only has part of it.

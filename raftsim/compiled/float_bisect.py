@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
-_END: Final = 16  # in a simulation under load, three out of four insertions are this close to the end
+# Number of items to check at the end of the list. In a simulation under load, three out of four insertions fall in this
+# range.
+_END: Final = 16
 
 
 def bisect_left(numbers: list[float], number: float) -> int:

@@ -15,7 +15,8 @@ from typing import Any, Final, Protocol, Self
 from raftsim.base import system
 
 CALL_S: Final = 5
-CPU_LIMIT_S: Final = 1.0  # far more CPU time than any call needs, yet short enough to catch an infinite loop quickly
+# CPU time limit per call, which is far more than any call needs but still catches infinite loops quickly.
+CPU_LIMIT_S: Final = 1.0
 _TICK_S: Final = 0.25
 _RETRY_S: Final = 0.05
 _JUMPS_PER_CHECK: Final = 1_000  # number of jumps in the user's loops between clock checks
@@ -40,7 +41,7 @@ class CallLimit:
     def __init__(self, limit_s: int = CALL_S) -> None:
         self._limit_s = limit_s
         self._elapsed_s = 0.0
-        self._cpu_start_s = 0.0  # the process's CPU time at the first alarm during this call
+        self._cpu_start_s = 0.0  # the process's CPU time when the first alarm fired during this call
         self._in_call = False
         self._alarms = _platform_alarms()
 

@@ -92,8 +92,8 @@ def _check_trace(file: str) -> tuple[Clients | None, Rules]:
     complete = bool(limits or is_grader_trace) and not run.unknown
     originally_checked = {} if limits else trace.ending.judged
     # `raftsim test` fills in placeholders for facts that a user's Raft doesn't expose, so checking any other invariants
-    # would report false violations. Its older traces have no `rules` header. For those, infer the exposed facts from
-    # the invariants that were checked at the time.
+    # would report false violations. Older traces have no `rules` header, so infer their exposed facts from the
+    # invariants that were checked at the time.
     facts = {fact for rule in RULES if rule.invariant.name in originally_checked for fact in rule.facts}
     checkable = (header.rules or [rule.name for rule in invariants(facts)]) if is_grader_trace else []
     first, held, untested = run.result(checkable or originally_checked)

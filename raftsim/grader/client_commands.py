@@ -19,7 +19,7 @@ from raftsim.server.requests import Command, Query
 from raftsim.sim.workload import ITEM, NAMESPACE
 from raftsim.trace.event_json import compact
 
-READ: Final = 4  # the entry kind that traces use for reads and the implementation's own entries, which change nothing
+READ: Final = 4  # the entry kind that traces use for no-ops, such as reads and the implementation's own entries
 
 
 class ClientCommands:

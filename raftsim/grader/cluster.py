@@ -17,7 +17,8 @@ from raftsim.sim.network import Network
 from raftsim.sim.server_config import Observer
 from raftsim.sim.virtual_time import Timeline
 
-MAX_CALLS: Final = 5_000  # limit for all servers combined in a tenth of an election timeout; about ten is typical
+# Maximum number of calls across all servers per tenth of an election timeout. About ten calls is typical.
+MAX_CALLS: Final = 5_000
 
 
 class SourceLocator:
@@ -59,14 +60,15 @@ class UserCluster:
     calls: int = 0
     running_server: str = ""  # the server whose code is currently running
     timeout_s: float = 1.0  # the election timeout, once it has been measured
-    stall_s: float = 0.0  # the longest that a program's thread may be stalled before acquiring a free lock
-    _period: tuple[int, int] = -1, 0  # the current tenth of an election timeout, and the call count when it started
+    stall_s: float = 0.0  # maximum time that a program's thread can be stalled before it acquires a free lock
+    # The current rate-limiting period (a tenth of an election timeout), and the call count at its start.
+    _period: tuple[int, int] = -1, 0
 
     def __post_init__(self) -> None:
         self.limit = CallLimit(self.user.limit_s)
 
     def count_call(self) -> None:
-        """Count a call into the user's code. Raises Livelock if calls keep triggering more calls."""
+        """Count a call into the user's code. Raises Livelock if the calls trigger each other endlessly."""
         self.calls += 1
         period = int(self.timeline.now * 10 / self.timeout_s)
         if period != self._period[0]:

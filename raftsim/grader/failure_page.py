@@ -17,7 +17,7 @@ from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, Run
 
-MAX_FILES: Final = 60  # number of files to keep from recent runs, at three files per run
+MAX_FILES: Final = 60  # number of files to keep from recent runs (each run has three)
 
 
 class ReportedRun(NamedTuple):

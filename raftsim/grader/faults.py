@@ -34,7 +34,7 @@ MAX_DURATION: Final = 6.0
 MAX_STALL: Final = 3.0
 DEPOSE_PROBABILITY: Final = 0.3  # fraction of runs that repeatedly depose the leader instead of injecting other faults
 MAX_BURST: Final = 8  # maximum number of commands sent to a deposed leader
-MAX_SAVE_TIME: Final = 0.5  # the longest that a slow disk takes to save a state
+MAX_SAVE_TIME: Final = 0.5  # maximum time that a slow disk takes to save state
 PROBE_WRITE: Final = Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0))  # no client reads this key
 
 
@@ -111,7 +111,7 @@ def draw(rng: Random, names: Sequence[str], *, crashes: bool, stalls: bool) -> P
 
 
 def _depose_leaders(rng: Random, names: Sequence[str]) -> tuple[Fault, ...]:
-    """Generate faults that isolate successive leaders with commands they can't commit, as in Figure 8 of the paper."""
+    """Generate faults that isolate each new leader while it has uncommitted commands, as in Figure 8 of the paper."""
     faults = []
     at = FIRST_FAULT_AT
     while at < FAULT_PHASE:

@@ -113,8 +113,8 @@ def grade(
 ) -> GraderResult:
     """Test an implementation using `workers` processes. `progress` is called frequently with a short status message.
 
-    If `passed` is given, seeds keep running until Ctrl-C, and `passed` is called with the seed count for as long as all
-    of them pass. Raises BadImplementation if the source can't be tested.
+    If `passed` is given, seeds keep running until Ctrl-C or a failure, and `passed` is called with the number of seeds
+    that have passed. Raises BadImplementation if the source can't be tested.
     """
 
     def show_count(count: int) -> None:

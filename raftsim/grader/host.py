@@ -33,7 +33,7 @@ from raftsim.trace import events
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import Event
 
-TIMED_OUT_CALL_COST: Final = 100_000  # a call that times out takes about as long as this many normal calls
+TIMED_OUT_CALL_COST: Final = 100_000  # the cost of a timed-out call, as an equivalent number of normal calls
 
 
 class UserHost:
@@ -66,7 +66,7 @@ class UserHost:
         self._store = KeyValueStore()
         self._applied = 0
         self._snapshot = 0  # index of the last snapshot
-        # Fraction of the next saving call's outputs that take effect before a crash.
+        # The fraction of outputs that take effect before a crash during the next call that saves state.
         self._crash_after: float | None = None
         self._save_s = 0.0  # how long the disk takes to save a state
         self._saving: Iterator[None] | None = None  # the remainder of a call that's waiting for the disk
@@ -368,7 +368,7 @@ class UserHost:
         return self._forms.form(self.id, peer, value, self._received)
 
     def _saved_facts(self, state: Any) -> Facts | None:
-        """Return the facts in a saved state. Anything that the state doesn't reveal is taken from memory."""
+        """Return the facts in a saved state. Facts that are missing from the saved state are read from memory."""
         user = self._cluster.user
         memory = user.reader.read(self.node)
         saved = user.reader.saved(state, None if self.node is None else memory)

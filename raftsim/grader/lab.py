@@ -32,7 +32,7 @@ GET_GO: Final = (
 MAX_FRAMES: Final = 12  # maximum number of stack frames to show for a crash
 
 _GO_SOURCES: Final = Path(__file__).with_name("go")
-# `go/*.go` replaces this standard library package. That way, it doesn't need a module and can import
+# `go/*.go` replaces this standard library package, so that the code doesn't need a module and can import
 # `internal/synctest`.
 _PACKAGE: Final = "testing/synctest"
 _COPY: Final = "overlay-"  # filename prefix for the copies, which is stripped from compiler errors
@@ -46,7 +46,8 @@ _RUNTIME: Final = (
     ("runtime/time.go", "return time_now()", "return seededTime, 0, 0"),
     # Sysmon preempts goroutines.
     ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),
-    # Let virtual time advance while a goroutine waits for a lock, and keep real time from affecting who gets the lock.
+    # Let virtual time advance while a goroutine waits for a lock, and keep real time from affecting which goroutine
+    # acquires it.
     ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true,"),
     ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncRWMutexRLock: true,"),
     ("internal/sync/mutex.go", "starvationThresholdNs = 1e6", "starvationThresholdNs = 1e18"),
@@ -186,9 +187,9 @@ def _stand_in(package: str, declarations: str) -> bytes:
 
 
 def _module(root: Path, code: str) -> dict[Path, bytes]:
-    """Return a go.mod with no requirements, unless the solution imports one of them.
+    """Return a go.mod that omits the required modules, unless the solution imports one of them.
 
-    Otherwise, Go would download the modules that the lab's tester depends on.
+    This keeps Go from downloading the modules that the lab's tester depends on.
     """
     file = next((path for directory in (root, *root.parents) if (path := directory / "go.mod").is_file()), None)
     if file is None:

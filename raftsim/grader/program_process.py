@@ -15,10 +15,11 @@ from typing import Any, ClassVar, Final
 from raftsim.base import system
 from raftsim.grader.call_limit import CALL_S
 
-FIRST_RESPONSE_S: Final = 60.0  # time limit for a process's first response, since `go run` has to compile first
+# Time limit for a process's first response, which is longer because `go run` has to compile first.
+FIRST_RESPONSE_S: Final = 60.0
 EXIT_S: Final = 1.0  # how long a program has to exit after its stdin is closed
 MAX_RESPONSE_BYTES: Final = 64 << 20  # bytes
-MAX_PRINTED: Final = 64 << 10  # keep only this many bytes from the end of each call's stderr output
+MAX_PRINTED: Final = 64 << 10  # number of bytes to keep from the end of each call's stderr output
 _POLL_S: Final = 0.5
 _CHUNK: Final = 64 << 10  # bytes
 _MAX_QUOTED: Final = 100  # number of characters of an invalid response to quote in the error

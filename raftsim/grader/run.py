@@ -52,7 +52,7 @@ LAB_TIMEOUT_S: Final = 0.3  # minimum election timeout for the MIT lab, where a 
 RECOVERY_DEADLINE: Final = 60.0  # deadline for serving a request after all faults have ended
 STABLE_LEADER_TIME: Final = 5.0  # how long a server must remain leader to be considered stable
 CLIENT_DEADLINE: Final = 16.0  # how long a client waits before giving up
-ATTEMPT_TIMEOUT: Final = 4.0  # how long a client waits before trying another server
+ATTEMPT_TIMEOUT: Final = 4.0  # how long a client waits before it tries another server
 
 ELECTIONS: Final = "elections"  # no commands and no crashes
 REPLICATION: Final = "replication"  # no crashes ("persistence" adds crashes, but not snapshots)

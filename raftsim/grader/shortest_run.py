@@ -34,7 +34,7 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
-MAX_CALLS: Final = 200_000  # limit on calls into the user's code per search; a typical run makes fewer than 1,000
+MAX_CALLS: Final = 200_000  # maximum calls into the user's code per search; a typical run makes fewer than 1,000
 MAX_LAB_CALLS: Final = 50_000  # calls into a lab solution are slower
 TRIES: Final = 4  # number of variants to try for each smaller plan
 LAST_PRINTED: Final = 10  # number of output lines to keep

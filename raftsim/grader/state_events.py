@@ -3,10 +3,10 @@
 Within a call, state changes are reported before outputs. Saving a state produces a WRITE that's immediately durable.
 Only a leader may send entries while it's still writing them, in which case the WRITE precedes the message.
 
-A leader's ROLE event and any COMMIT event can depend on a saved state. They're emitted just before the first message or
-applied entry, which in turn can depend on them. So if a server crashes earlier in the call, it never became leader and
-never reached that commit index. All other ROLE events precede the WRITE, because a leader that steps down may truncate
-its log.
+A leader's ROLE event and any COMMIT event can depend on a saved state. These events are emitted just before the first
+message or applied entry, since either can depend on them. As a result, a server that crashes earlier in the call isn't
+reported as having become leader or reached that commit index. All other ROLE events precede the WRITE, because a leader
+that steps down may truncate its log.
 
 When a log's first index increases, the earlier entries must be covered by a snapshot. If the server didn't already have
 the same entries, it must have received the snapshot, which is reported as a WRITE with a chunk.

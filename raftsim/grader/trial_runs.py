@@ -84,7 +84,7 @@ def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:
         if not with_snapshots.violation:
             first_indexes = {host.saved and unpacked(host.saved).get("first_index") for host in with_snapshots.hosts}
             if first_indexes == {1}:
-                facts -= {SNAPSHOT}  # Snapshot is still the lab's empty stub
+                facts -= {SNAPSHOT}  # the solution hasn't implemented the lab's Snapshot stub yet
     sent = {subject for _, _, kind, subject in first.events if kind == SEND}
     if "Vote" in sent and ("VoteReply" in sent or "CustomMessage" not in sent):
         facts |= {MESSAGES}

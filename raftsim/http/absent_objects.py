@@ -26,7 +26,7 @@ class AbsentKind:
     not_found_message: str = ""  # what the Nomad command prints for an unknown name, with {} as the placeholder
     # Descriptions of the objects that every Nomad cluster has, keyed by name.
     built_in: Mapping[str, str] = field(default_factory=dict)
-    index: int = 0  # the index that an empty Nomad cluster reports for the last change
+    index: int = 0  # the last-modified index that an empty Nomad cluster reports
     has_uuids: bool = False  # objects are identified by UUID, so Nomad validates the `prefix` parameter
     list_accepts_writes: bool = False  # Nomad accepts methods other than GET at `list_paths`
     enterprise: bool = False  # only Nomad Enterprise has these objects
@@ -41,7 +41,7 @@ class CommandResult(NamedTuple):
 
     message: str
     exit_code: int
-    only_on_raftsim: bool  # the message is true of raftsim, but may be wrong for a real Nomad cluster
+    only_on_raftsim: bool  # the message is accurate for raftsim, but may be wrong for a real Nomad cluster
 
 
 ABSENT: Final = (

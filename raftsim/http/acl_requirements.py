@@ -124,7 +124,7 @@ def _events(access: Access, request: HttpRequest) -> bool:
 
 
 NO_TOKEN: Final = Requirement(None)
-# Accepts any valid token, or none. The endpoint returns only what the caller is allowed to see.
+# Accepts requests with any valid token or no token. The endpoint returns only what the caller is allowed to see.
 ANY_TOKEN: Final = Requirement(_anyone)
 MANAGEMENT_ONLY: Final = Requirement(_management)
 OWN_ROLE: Final = by_method(_management, GET=_anyone)  # a token can read its own roles

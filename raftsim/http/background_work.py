@@ -20,7 +20,7 @@ from raftsim.server.requests import Outcome, Request
 T = TypeVar("T")
 
 MAX_TRANSFERS: Final = 4
-# After waiting this long for its client, a transfer may be canceled to free its slot for a new one.
+# Time that a transfer can wait on its client before it may be canceled to make room for a new transfer.
 CLIENT_S: Final = 60.0
 
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 from raftsim.http.params import ReadParams
 from raftsim.server import requests
 
-MAX_WAIT_S: Final = 300.0  # the longest a query can block, and the default if the client omits `wait`
+MAX_WAIT_S: Final = 300.0  # maximum blocking time, which is also the default for `wait`
 _JITTER_DIVISOR: Final = 16  # add up to 1/16 of the wait as jitter, so that clients don't all retry at the same time
 
 

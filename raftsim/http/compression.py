@@ -10,8 +10,8 @@ from typing import Final
 from raftsim.http.request_response import HttpResponse
 from raftsim.machine.base import Slices
 
-MAX_CODED_BYTES: Final = 1 << 20  # larger bodies aren't compressed
-SLICE_BYTES: Final = 64 << 10  # about a millisecond of work
+MAX_CODED_BYTES: Final = 1 << 20  # maximum size of a body to compress
+SLICE_BYTES: Final = 64 << 10  # takes about a millisecond to compress
 _WINDOWS: Final = {"gzip": 31, "deflate": -15}  # zlib's wbits for each encoding; deflate is raw, with no header
 _LEVEL: Final = 1  # fastest compression
 # This is how Go compresses an empty body. zlib's output is three bytes shorter, and some clients check the length.

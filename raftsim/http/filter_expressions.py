@@ -20,8 +20,8 @@ from raftsim.http.errors import ErrorAfterAuthorization
 from raftsim.http.go_values import parse_bool, parse_uint, quote
 
 MAX_CHARS: Final = 2048
-MAX_DEPTH: Final = 32  # nesting depth of parentheses and `not`
-MAX_BRANCHES: Final = 3  # the number of repetitions and alternatives in a regular expression
+MAX_DEPTH: Final = 32  # maximum nesting depth of parentheses and `not`
+MAX_BRANCHES: Final = 3  # maximum number of repetitions and alternatives in a regular expression
 
 Predicate = Callable[[Mapping[str, Any]], bool]
 

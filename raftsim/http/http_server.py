@@ -22,8 +22,8 @@ from raftsim.network.listening import stop_listening
 from raftsim.network.tls.handshake_errors import TLS_REQUIRED
 from raftsim.network.tls.ports import TlsPorts
 
-STOP_TIMEOUT_S: Final = 1.0  # aiohttp shuts down in two phases, and each can take up to half of this
-LINGER_S: Final = 1.0  # keep reading a rejected body for this long, so that the client receives the response
+STOP_TIMEOUT_S: Final = 1.0  # total shutdown timeout, split evenly between aiohttp's two shutdown phases
+LINGER_S: Final = 1.0  # time to spend draining a rejected request's body, so that the client receives the response
 BACKLOG: Final = 1024
 NO_CLEARTEXT: Final = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
 _TICK_S: Final = 1.0

@@ -22,7 +22,7 @@ class Attempt:
 
 @dataclass(frozen=True, slots=True)
 class WithFallback:
-    """A request that earlier releases don't support, with a fallback to send while any server is still running one."""
+    """A request that earlier releases don't support, plus a fallback to send until all servers are upgraded."""
 
     request: Request
     older: Request

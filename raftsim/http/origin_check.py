@@ -26,7 +26,7 @@ _PORTS: Final = {"http": 80, "https": 443}
 def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (), allowed: str = "") -> str:
     """Return the header that reveals a cross-origin request, such as `Origin: http://a.example`, or "" if none does.
 
-    `host` and `origin` are the header values, or "" if missing. The server listens on `port` and is known by `names`.
+    `host` and `origin` are the header values, or "" if missing. `port` and `names` are the server's port and hostnames.
     `allowed` is an origin whose pages may use this server, or ANY. The port in `host` can differ from `port` because of
     a proxy or port forwarding.
     """

@@ -93,7 +93,7 @@ def read_params(query: Query) -> ReadParams:
 
 
 def regional_params(request: HttpRequest, info: ServerInfo) -> ReadParams:
-    """Call `read_params` and then `check_region`, for endpoints that have nothing to check in between."""
+    """Call `read_params` and then `check_region`. Use this if an endpoint has nothing else to validate."""
     params = read_params(request.query)
     check_region(request.query, info)
     return params

@@ -60,7 +60,7 @@ class Route(NamedTuple):
 
 
 ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its whole subtree
-    # Subtrees are tried in order, so the first one matches fastest.
+    # Subtrees are tried in order, so the first one listed is the fastest to match.
     variables.PREFIX: Route("", needs.VARIABLE, variables.handle_variable),
     "/v1/vars": Route("GET", needs.ANY_TOKEN, variables.list_variables),
     "/ui/": Route("GET HEAD", needs.NO_TOKEN, cluster_page.page),  # the page's own API requests carry a token
@@ -101,7 +101,7 @@ ROUTES: Final[dict[str, Route]] = {  # a path with a trailing slash matches its 
     "/v1/raftsim/fault": Route("GET PUT", needs.FAULTS, faults.fault),
     "/v1/raftsim/fault/link": Route("GET PUT", needs.FAULTS, faults.link_fault),
     "/v1/raftsim/members": Route("GET PUT", needs.MANAGEMENT_ONLY, membership.members),
-    # These two are needed before the first token exists. Neither exposes any secrets or variables.
+    # These two endpoints are needed before the first token exists. Neither exposes any secrets or variables.
     "/v1/raftsim/openapi.json": Route("GET", needs.NO_TOKEN, openapi.openapi),
     "/v1/raftsim/status": Route("GET", needs.NO_TOKEN, status.status),
     "/v1/regions": Route("GET", needs.NO_TOKEN, status.regions),

@@ -76,7 +76,7 @@ class ServerInfo(Protocol):
 
     @property
     def regions(self) -> Mapping[str, OtherRegion]:
-        """The other regions in which this server knows of a running server, keyed by name."""
+        """The other regions that are known to have a running server, keyed by name."""
 
     @property
     def datacenter(self) -> str: ...

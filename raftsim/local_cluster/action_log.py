@@ -19,7 +19,7 @@ READDRESS: Final = "readdress"
 ISOLATE: Final = "isolate"
 HEAL: Final = "heal"  # applies to all servers, although the entry names only one
 
-MAX_BYTES: Final = 1 << 20  # tens of thousands of actions; any more aren't logged
+MAX_BYTES: Final = 1 << 20  # size limit, which is enough for tens of thousands of actions; later actions aren't logged
 _FILE: Final = "doings.jsonl"
 
 

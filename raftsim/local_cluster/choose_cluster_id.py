@@ -18,8 +18,9 @@ from raftsim.server.storage.inspection import inspect
 
 
 def choose_cluster_id(servers: Sequence[Server], data_dirs: Sequence[Path]) -> str:
-    """Return a new ID, the ID in a majority of `data_dirs`, or "" if the servers must learn it from each other.
+    """Return the cluster ID to use.
 
+    This is a new ID, the ID stored in a majority of `data_dirs`, or "" if the servers must learn it from each other.
     Raises ClusterError if the directories contain part of an earlier cluster, but not enough to restart it.
     """
     stored = _stored_identities(data_dirs)
@@ -50,7 +51,7 @@ def _stored_identities(data_dirs: Sequence[Path]) -> dict[Path, Identity]:
 
 
 def _can_elect_leader(data_dir: Path, stored: Mapping[Path, Identity]) -> bool:
-    """Return whether `stored` has a quorum of the cluster in `data_dir`, or an operator is recovering that cluster."""
+    """Return whether the cluster in `data_dir` has a quorum in `stored` or is being recovered by an operator."""
     if (data_dir / "server" / "raft" / "peers.json").exists():
         return True
     try:

@@ -362,7 +362,7 @@ class LocalCluster:
                     f"can't restart {node.plan.name}: the process that owns the cluster isn't responding"
                 )
             time.sleep(_POLL_S)
-        if not self.directory.exists():  # a drill ends as soon as the cluster is healthy
+        if not self.directory.exists():  # a drill destroys its cluster as soon as it's healthy
             raise ClusterError(f"cluster {self.directory.name} has shut down, along with its servers")
         if node.process() == old_process or node.state() == DEAD:
             raise ClusterError(f"{node.plan.name} failed to start: {node.failure()}")

@@ -17,7 +17,7 @@ from raftsim.server.faults.fault_json import difference, parse_model
 
 CUT: Final = "cut"
 _NO_FAULTS: Final = parse_model({})
-_INDEFINITE_S: Final = 1e9  # a stall longer than this is treated as indefinite
+_INDEFINITE_S: Final = 1e9  # threshold above which a stall is treated as indefinite
 LinkFaults = Mapping[tuple[str, str], str]  # maps (source name, target name) to CUT or a description of the fault
 
 
@@ -39,7 +39,8 @@ def link_faults(cluster: LocalCluster) -> LinkFaults:
 
 
 def link_changes(before: LinkFaults, now: LinkFaults) -> Iterator[list[str]]:
-    """Yield the `fault` events that turn `before` into `now`. A trace can only heal all cuts together."""
+    """Yield the `fault` events that turn `before` into `now`. A trace can't heal one cut without healing all of them.
+    """
     cuts = {link for link, fault in now.items() if fault == CUT}
     cut_before = {link for link, fault in before.items() if fault == CUT}
     if cut_before - cuts:

@@ -21,7 +21,7 @@ from raftsim.raft.settings import Settings
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the agent configuration key for the state machine
-BACKEND_HOST = "127.0.0.2"  # another product's server listens for peers on this address (see relay.py)
+BACKEND_HOST = "127.0.0.2"  # the address on which another product's server listens for peers (see relay.py)
 _FILE = "cluster.json"
 _DEFAULTS = Settings()
 
@@ -166,7 +166,7 @@ def make_plan(spec: ClusterSpec, directory: Path, *, ids_are_names: bool = False
 
 
 def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
-    """Return the cluster ID for the servers' configuration, which is new unless their data already has one."""
+    """Return the cluster ID for the servers' configuration. Generate a new ID unless their data already has one."""
     # A lone server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
     if spec.program or len(nodes) == 1:
         return ""

@@ -28,7 +28,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.server_starters import Child, Start, execute
 
 KILL_WAIT_S = 10.0
-_MAX_LOG_BYTES = 10 << 20  # a larger log is rotated to agent.log.1 on the next start
+_MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
 _TAIL_BYTES = 4096
 _TAIL_LINES = 5
 BLOCKED: Final = "blocked.json"
@@ -39,7 +39,7 @@ _MAX_BODY_BYTES: Final = 64 << 20  # large enough for a snapshot
 
 
 class ClusterNode:
-    """A node's files and process. A `tied` node exits with the process that started it, however that process exits."""
+    """A node's files and process. A `tied` node exits whenever the process that started it exits, for any reason."""
 
     def __init__(self, plan: NodePlan, directory: Path, *, tied: bool) -> None:
         self.plan = plan

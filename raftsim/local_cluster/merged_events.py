@@ -29,15 +29,15 @@ from raftsim.trace.recent_events import RecentEvents, encode_unnumbered
 from raftsim.trace.state_checkpoint import StateCheckpoint
 
 PATH: Final = "/v1/raftsim/events"
-REPORT_DELAY_S: Final = 0.09  # servers report an event within this time plus one window
+REPORT_DELAY_S: Final = 0.09  # maximum delay before a server reports an event, not counting the batching window
 WINDOW_S: Final = 0.03
 POLL_S: Final = 0.2  # how often another product's status is polled
 FAULT_POLL_S: Final = 0.25  # how often to check for fault changes
-IDLE_WINDOW_S: Final = 0.25  # with no web UI connected, fewer and larger batches save most of the CPU time
-BACKLOG_LATENCY_S: Final = 0.005  # a response faster than this means that the server already had events waiting
+IDLE_WINDOW_S: Final = 0.25  # batching window when no web UI is connected; larger batches save most of the CPU time
+BACKLOG_LATENCY_S: Final = 0.005  # response time below which the server is assumed to have had events queued
 IDLE_POLL_S: Final = 1.0
 READ_TIMEOUT_S: Final = 40.0  # a server sends a keepalive at least every 15 s
-_NEWS_KINDS: Final = (None, ROLE, CONFIG, COMMIT)  # None is a message with a server's full state
+_NEWS_KINDS: Final = (None, ROLE, CONFIG, COMMIT)  # None stands for a message that contains a server's full state
 _MAX_LINE_BYTES: Final = 64 << 20
 _READ_BYTES: Final = 1 << 20
 
@@ -174,8 +174,8 @@ class MergedEvents:
         """Stream the events after the ID `last`.
 
         Returns the latest ID when the first web UI client connects or the last one disconnects, so that the caller can
-        reconnect. Heartbeats are only requested while a client is connected, because streaming them costs more than
-        running an idle cluster.
+        reconnect. Heartbeats are only requested while a client is connected, because streaming them uses more CPU than
+        the idle cluster itself.
         """
         followed = self._buffer.followed
         read_started = time.monotonic()

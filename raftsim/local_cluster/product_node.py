@@ -37,7 +37,7 @@ Response = tuple[int, bytes]  # a response's status and body
 
 FAILURES: Final = (OSError, HTTPException, ValueError, LookupError, TypeError)  # a missing or unexpected response
 PATIENCE_S: Final = 60.0  # how long a product may take to form its cluster or add a server
-REQUEST_S: Final = 15.0  # longer than the products wait for a leader
+REQUEST_S: Final = 15.0  # longer than any supported product waits for a leader
 PROBE_KEY: Final = "raftsim/probe"  # a key that raftsim deletes to check that a majority is responding
 _RETRY_S: Final = 0.1
 # Other variables could point to proxies, cloud accounts, or real clusters.

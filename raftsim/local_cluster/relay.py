@@ -28,13 +28,13 @@ from raftsim.server.faults.fault_json import parse_model
 from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
 
 _POLL_S: Final = 0.05
-_RELOAD_S: Final = 0.5  # how often to reload the faults that other commands set
+_RELOAD_S: Final = 0.5  # interval for reloading the faults that other commands set
 _AF_NETLINK: Final = 16
 _NETLINK_SOCK_DIAG: Final = 4
 _SOCK_DIAG_BY_FAMILY: Final = 20
-_CONNECT_S: Final = 15.0  # the products give up on a connection before this
+_CONNECT_S: Final = 15.0  # longer than any supported product's connection timeout
 _CHUNK_BYTES: Final = 1 << 16
-_QUEUE_CHUNKS: Final = 64  # the most chunks in flight in each direction of a connection
+_QUEUE_CHUNKS: Final = 64  # maximum number of chunks in flight in each direction of a connection
 
 
 class Relay(Thread):

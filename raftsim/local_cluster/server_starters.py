@@ -53,7 +53,8 @@ class _AdoptedChild:
             if self._code is None:
                 try:
                     pid, status = os.waitpid(self.pid, options)
-                except ChildProcessError:  # already reaped, e.g. because SIGCHLD is ignored, so the code is lost
+                # The exit code is lost because the process was already reaped, for example if SIGCHLD is ignored.
+                except ChildProcessError:
                     pid, status = self.pid, 0
                 if pid:
                     self._code = os.waitstatus_to_exitcode(status)
@@ -78,7 +79,7 @@ def execute(arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
 
 
 class ForkingProcess(AbstractContextManager["ForkingProcess"]):
-    """A context manager that forks servers. They start running and become this process's children when it exits.
+    """A context manager that forks servers. When the block exits, they start running as this process's children.
 
     An exception inside the block kills them all.
     """
@@ -113,7 +114,8 @@ class ForkingProcess(AbstractContextManager["ForkingProcess"]):
         self._requests.settimeout(_IMPORT_TIMEOUT_S)
         with child_socket:
             return subprocess.Popen(
-                # Each server overwrites these arguments with its own for `ps`, so they must be at least as long.
+                # Each server overwrites these arguments so that `ps` shows its own, so they must be at least as long as
+                # the server's.
                 [*RUN_MODULE, "raftsim.cli.forked_agents", *arguments],
                 stdin=child_socket.fileno(),
                 stdout=log,

@@ -31,7 +31,7 @@ class StatusChanges:
         """Return one line for each change since the last call.
 
         Pass `news=False` if the servers haven't reported any change. They're then queried only if a process's state has
-        changed or the last status is QUIET_S old, because constant polling costs more than running an idle cluster.
+        changed or the last status is QUIET_S old, because constant polling uses more CPU than the idle cluster itself.
         """
         if not news and time.monotonic() < self._next_query_s:
             states = {name: state for name, (_, state) in self._processes.items()}

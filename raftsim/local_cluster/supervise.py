@@ -13,7 +13,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.status_changes import StatusChanges
 
 _POLL_S: Final = 0.1
-_QUIET_AFTER_S: Final = 3.0  # polling slows down after this long without activity
+_QUIET_AFTER_S: Final = 3.0  # idle time after which polling slows down
 _QUIET_POLL_S: Final = 0.5
 
 

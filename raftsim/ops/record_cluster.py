@@ -110,7 +110,7 @@ class ScenarioFromLog(RecordedSteps):
     def _members(self, detail: str) -> Iterator[Step]:
         current, previous = history.membership(detail), self._membership
         if current is None or (previous is not None and current.index <= previous.index):
-            return  # a server logs its stored configuration on startup, and that one may be stale
+            return  # a server logs its stored configuration on startup, which may be stale
         self._membership = current
         if previous is None:
             return
@@ -119,7 +119,7 @@ class ScenarioFromLog(RecordedSteps):
                 yield step
                 continue
             (name,), voter = step["join"]["ids"], step["join"]["voter"]
-            # `join` starts a new server, so use `change` to set the role of a server that the cluster has had before.
+            # `join` starts a new server, so use `change` to set the role of a current or former member.
             yield {"change": {name: "voter" if voter else "non-voter"}} if name in self._known else step
             self._known.add(name)
 

@@ -12,7 +12,7 @@ from raftsim.report.client_waits import OK, UNKNOWN, TimedRequest, latencies, lo
 from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 
-MAX_ILLEGAL: Final = 30  # show at most this many operations, counting from the end
+MAX_ILLEGAL: Final = 30  # maximum number of operations to show, starting from the last
 
 
 def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement | None, end_s: float) -> Clients | None:

@@ -13,9 +13,9 @@ from raftsim.report.report_model import Client, Latency, WriteStall
 OK: Final = "ok"
 REFUSED: Final = "refused"
 UNKNOWN: Final = "unknown"
-MAX_CLIENTS: Final = 12  # a report lists only the clients with the longest waits
+MAX_CLIENTS: Final = 12  # number of clients to list, starting with the longest wait
 READS: Final = frozenset({"read", "get", "list"})
-RETRY_WINDOW_S: Final = 0.5  # a client that retries this soon after a failure is treated as still waiting
+RETRY_WINDOW_S: Final = 0.5  # maximum delay between a failure and a retry for both to count as one continuous wait
 
 
 @dataclass(slots=True)

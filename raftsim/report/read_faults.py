@@ -20,7 +20,7 @@ LINK: Final = "link"
 DISK: Final = "disk"
 CLOCK: Final = "clock"
 SLOW: Final = "slow"
-RATE_TOLERANCE = 1e-9  # smaller deviations in clock rate are ignored
+RATE_TOLERANCE = 1e-9  # smallest deviation in clock rate that's reported
 
 
 class Faults:
@@ -133,7 +133,7 @@ def _peers(name: str, pairs: Iterable[tuple[str, str]]) -> set[str]:
 
 
 def _cut_span(name: str, pairs: Sequence[tuple[str, str]], from_s: float, to_s: float | None) -> Span:
-    """Describe how these cut links affect one server."""
+    """Describe how the cut links affect one server."""
     outgoing = {dst for src, dst in pairs if src == name}
     incoming = {src for src, dst in pairs if dst == name}
     both_ways = outgoing & incoming

@@ -16,9 +16,10 @@ from raftsim.trace.server_names import Names
 
 BEFORE: Final = 6  # messages to show before a scene's first event
 AFTER: Final = 6  # messages per server to show after a scene's last event
-MAX_MESSAGES: Final = 12  # per server, per scene
-GAP_S: Final = 0.02  # after a gap this long, the next event may start a new scene
-SPLIT_THRESHOLD: Final = 24  # a scene ends at a gap once its messages, plus GAP_WEIGHT per gap, add up to this
+MAX_MESSAGES: Final = 12  # maximum number of messages per server in each scene
+GAP_S: Final = 0.02  # minimum gap before an event can start a new scene
+# Scene size at which the next gap ends the scene. The size is the number of messages plus GAP_WEIGHT for each gap.
+SPLIT_THRESHOLD: Final = 24
 GAP_WEIGHT: Final = 4
 MAX_FIRST: Final = 6  # scenes to keep from the start of the run
 MAX_LAST: Final = 8  # scenes to keep from the end of the run

@@ -86,7 +86,8 @@ class Span:
     to_s: float | None
     term: int | None = field(default=None, metadata=_INTERNAL)  # set for a leader or a candidate
     cut_from: tuple[str, ...] = field(default=(), metadata=_INTERNAL)  # peers with a cut link in either direction
-    cut_both_ways: bool = field(default=False, metadata=_INTERNAL)  # true if that applies to at least one peer
+    # True if at least one peer's link is cut in both directions.
+    cut_both_ways: bool = field(default=False, metadata=_INTERNAL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,7 +124,7 @@ class Client:
 
 @dataclass(frozen=True, slots=True)
 class Latency:
-    """Latency statistics for the successful requests of one function."""
+    """Latency statistics for one type of request, counting only successful requests."""
 
     function: str
     count: int

@@ -18,7 +18,7 @@ from raftsim.report.report_model import Facts, OutputLine, Run
 from raftsim.report.run_diagram import timeline
 from raftsim.report.story import live_summary, omitted_text, story, summary
 
-MAX_DRAWN_RUNS: Final = 20  # with more runs than this, passing runs don't get message diagrams
+MAX_DRAWN_RUNS: Final = 20  # number of runs above which passing runs don't get message diagrams
 EXPLANATIONS: Final = {
     "invalid": "This run proves nothing, because a step couldn't be carried out.",
     "unknown": "The checker couldn't determine whether this run is correct.",
@@ -78,8 +78,8 @@ def _index(runs: Sequence[Run], plan: Sequence[PlanRun]) -> Html:
 def _run(run: Run, number: int, *, alone: bool, drawn: bool) -> Html:
     """Render one run.
 
-    Unless it's the only run, its headings are one level lower, below the index. `drawn` enables the message diagrams
-    and the link to the player.
+    If the report has several runs, the headings are nested one level below the index. `drawn` enables the message
+    diagrams and the link to the player.
     """
     id = f"run-{number}"
     title_tag, section_tag = ("h1", "h2") if alone else ("h2", "h3")

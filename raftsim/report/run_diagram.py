@@ -15,7 +15,7 @@ LEFT: Final = 56
 RIGHT: Final = 14
 TOP: Final = 30
 LANE: Final = 46
-MAX_SPANS: Final = 2000  # applies separately to roles and to faults
+MAX_SPANS: Final = 2000  # maximum number of spans to draw, counted separately for roles and faults
 CHAR_WIDTH: Final = 6.6  # estimated character width, in pixels
 ROLES: Final = {"pre-candidate": "candidate", "candidate": "candidate", "leader": "leader"}
 

@@ -20,7 +20,7 @@ from raftsim.report.report_model import (
 from raftsim.report.widgets import table, timed_line
 from raftsim.trace.sentences import loss_text
 
-MAX_OUTPUT_LINES = 40  # output lines per step; longer output is cut in the middle
+MAX_OUTPUT_LINES = 40  # maximum output lines per step; longer output is truncated in the middle
 
 
 def schedule(facts: Facts) -> Html:

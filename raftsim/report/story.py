@@ -13,11 +13,11 @@ from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED
 from raftsim.report.read_roles import LEADER
 from raftsim.report.report_model import Facts, OutputLine, Span, Trace, WriteStall
 
-MAX_SENTENCES: Final = 6  # sentences per summary
+MAX_SENTENCES: Final = 6  # maximum number of sentences in a summary
 HARMLESS_STEPS: Final = frozenset(  # steps that don't disrupt the cluster
     {"until", "put", "get", "check", "pick", "run", "save", "say", "ask", "note", "expect"}
 )
-MIN_STALL_S: Final = 0.01  # a shorter wait is just normal write latency
+MIN_STALL_S: Final = 0.01  # shortest wait to report, since anything shorter is normal write latency
 
 _Weighted = tuple[float, OutputLine]  # a sentence and the duration that it describes; the shortest are omitted first
 
@@ -70,7 +70,7 @@ def live_summary(facts: Facts) -> tuple[list[OutputLine], int]:
 
 
 def _matters(line: OutputLine) -> bool:
-    """Return whether a line belongs in the summary. Harmless steps and roles other than leader don't."""
+    """Return whether a line belongs in the summary. Harmless steps and non-leader role changes are excluded."""
     if line.role:
         return line.role == LEADER
     return line.verb not in HARMLESS_STEPS

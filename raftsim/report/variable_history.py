@@ -1,10 +1,10 @@
 """Convert a trace's requests to a history of variable operations for the linearizability check.
 
 A trace may start while the cluster is already running, and a busy server's trace may be missing requests. A write whose
-request is missing is still known if it was applied or a client read its value. It becomes an open operation, which may
-take effect at any time. Missing requests can therefore hide a violation, but can never cause one.
+request is missing can still be inferred if it was applied or a client read its value. It becomes a pending operation,
+which may take effect at any time. Missing requests can therefore hide a violation, but can never cause one.
 
-A complete trace records every applied entry, so in that case, a version that no entry wrote is a phantom.
+A complete trace records every applied entry. In such a trace, a version that no entry wrote is a phantom value.
 """
 
 from __future__ import annotations
@@ -179,7 +179,7 @@ def _write(attempts: Sequence[Call], change: _Change, written: Mapping[Version, 
 
 
 def _operation(client: str, change: _Change, called: int) -> Operation:
-    """Build an open operation for an unconditional change."""
+    """Build a pending operation for an unconditional change."""
     return Operation(client, "delete" if change.value is None else "put", change.key, change.value, None, called)
 
 

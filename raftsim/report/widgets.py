@@ -9,8 +9,8 @@ from raftsim.report.formatting import clock
 from raftsim.report.html import Child, Html, tag
 from raftsim.report.report_model import OutputLine
 
-MAX_ROWS: Final = 500  # longer tables are truncated
-MAX_OPEN: Final = 15  # longer tables are collapsed
+MAX_ROWS: Final = 500  # row count above which a table is truncated
+MAX_OPEN: Final = 15  # row count above which a table is collapsed
 
 
 def table(caption: str, headers: Iterable[str], rows: Iterable[Iterable[Child]], *, fold: bool = True) -> Html:

@@ -37,13 +37,13 @@ from raftsim.web.trace_parts import TraceParts
 
 PAGE: Final = "/ui/"
 MAX_VIEWERS: Final = 16
-MAX_CALLS: Final = 32  # concurrent actions and tour runs
-WINDOW_S: Final = 0.03  # events within this window are sent as one batch
+MAX_CALLS: Final = 32  # maximum number of concurrent actions and tour runs
+WINDOW_S: Final = 0.03  # batching window for events
 MAX_STEP_BYTES: Final = 1 << 16
 MAX_HISTORY_BYTES: Final = 1 << 25  # largest client history that can be checked
 TRACE_TYPE: Final = "application/octet-stream"
 IDLE_TIMEOUT_S: Final = 60  # how long to wait for a browser that has stopped sending or reading
-SHUTDOWN_TIMEOUT_S: Final = 0.1  # on shutdown, responses that are still unfinished after this long are canceled
+SHUTDOWN_TIMEOUT_S: Final = 0.1  # grace period on shutdown, after which unfinished responses are canceled
 
 # A feed yields new trace lines. It never blocks, and yields an empty list if there are none.
 Feed = Callable[[], Generator[list[str], None, None]]
@@ -263,7 +263,7 @@ async def _redirect(_: web.Request) -> web.Response:
 
 
 async def _send_document(document: str, _: web.Request) -> web.Response:
-    # This is the only directive that a document can't set for itself.
+    # This is the only CSP directive that a document can't set for itself.
     headers = {"Content-Security-Policy": "frame-ancestors 'none'"}
     return web.Response(text=document, content_type="text/html", headers=headers)
 

@@ -15,7 +15,7 @@ from raftsim.trace.file import GZIP, Ending, TraceReader
 from raftsim.trace.trace_parts import SCHEMA, Part, parts_file, tail
 
 PARTS_PER_READ: Final = 2
-MAX_READ_BYTES: Final = 1 << 28  # limit on the decompressed size of one read; anything beyond it is truncated
+MAX_READ_BYTES: Final = 1 << 28  # maximum decompressed size of one read; any excess is truncated
 
 
 class TraceParts:

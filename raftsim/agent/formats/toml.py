@@ -1,4 +1,7 @@
-"""Parse TOML. The standard library doesn't report line numbers, so this module scans the text for tables and keys."""
+"""Parse TOML.
+
+The standard library doesn't report line numbers, so this module finds them by scanning the text for tables and keys.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Parse YAML 1.2, in which `no` is a string and `012` is twelve. Aliases and deep nesting are rejected."""
+"""Parse YAML 1.2, in which `no` is a string and `012` is decimal 12. Aliases and deep nesting are rejected."""
 
 from __future__ import annotations
 
@@ -91,5 +91,6 @@ def yaml_scalar(kind: str, text: str) -> Any:
         return int(digits, 0) if digits.lstrip("+-")[:2] in {"0x", "0o", "0b"} else int(digits)
     if kind == "float":
         word = text.lower().replace("_", "").lstrip("+-.")
-        return math.nan if word in {"inf", "nan"} else float(text.replace("_", ""))  # no key accepts infinity
+        # Infinity isn't a valid value for any key.
+        return math.nan if word in {"inf", "nan"} else float(text.replace("_", ""))
     return text

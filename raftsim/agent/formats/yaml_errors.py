@@ -1,6 +1,6 @@
-"""Explain the YAML parser's errors, and find characters that it misreads as part of a word.
+"""Explain the YAML parser's errors, and find misparsed characters.
 
-Those characters are tabs, Unicode spaces, and typographic quotes.
+The parser can treat tabs, Unicode spaces, and typographic quotes as part of a word.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from raftsim.agent.formats.document import Unreadable
 from raftsim.base.text_files import QUOTES, SPACES, lookalike
 
 _TAB: Final = re.compile(r"[ ]*\t\s*\S")
-_SPACE: Final = re.compile(rf"\s*[{SPACES}]|[^#]*?[:\-,\[{{][{SPACES}]")  # a Unicode space where YAML needs ASCII
+# A Unicode space where YAML requires an ASCII space.
+_SPACE: Final = re.compile(rf"\s*[{SPACES}]|[^#]*?[:\-,\[{{][{SPACES}]")
 _WORD: Final = re.compile(rf"[{SPACES}]|[\w.$-]+:[{SPACES}]|[{QUOTES}][^{QUOTES}]*[{QUOTES}]$")
 
 

@@ -32,7 +32,7 @@ type lock interface {
 
 var (
 	solutionDir = os.Args[1]          // the solution's directory
-	places      = map[string]string{} // where the role, commit index, reply, and applyCh were last written
+	places      = map[string]string{} // source locations that last wrote the role, commit index, reply, and applyCh
 	locks       []lock
 	stalled     []*stall
 )
@@ -86,7 +86,7 @@ func holdReply(request map[string]any) {
 	wait(replyHoldFactor*current.Stall, "a reply", func(bool) bool { return leads && ledTerm > request["term"].(int) })
 }
 
-// wait blocks until isWorst reports that this is the worst time to continue, or for at most longest seconds.
+// wait blocks until isWorst reports the worst possible time to continue. It gives up after longest seconds.
 func wait(longest float64, what string, isWorst func(stateChanged bool) bool) {
 	waiter, start := &stall{time.NewTimer(seconds(longest)), isWorst}, time.Now()
 	stalled = append(stalled, waiter)

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// A solution may hold its lock during an RPC, but holding it for this long is treated as a deadlock.
+// The time after which a held lock is treated as a deadlock. It's long because a solution may hold its lock during an
+// RPC.
 const deadlockAfter = 10 * time.Second
 
 // The CPU time limit for one incarnation, in seconds. It stops an infinite loop even if raftsim itself has been killed.
@@ -119,7 +120,7 @@ func nextTimer() (time.Duration, bool) {
 }
 
 func start(makeRaft reflect.Value) {
-	calls = int(current.Seed) << 20 // so that replies to an earlier incarnation don't match a new call
+	calls = int(current.Seed) << 20 // keep replies to an earlier incarnation from matching a new call
 	names = slices.Sorted(slices.Values(append(current.Peers, current.ID)))
 	me = slices.Index(names, current.ID)
 	peers := []*ClientEnd{}

@@ -260,8 +260,8 @@ func (p *Persister) SnapshotSize() int                           { return len(p.
 func (p *Persister) SaveRaftState(state []byte)                  { p.Save(state, p.Snapshot) }
 func (p *Persister) SaveStateAndSnapshot(state, snapshot []byte) { p.Save(state, snapshot) }
 
-// Save stores the state and snapshot. It reports nothing if the bytes are unchanged, because any field that has changed
-// since the last call isn't part of them and so hasn't been saved.
+// Save stores the state and snapshot. It reports nothing if the bytes are unchanged. In that case, any field that has
+// changed since the last call isn't included in the bytes, so it hasn't been saved.
 func (p *Persister) Save(state, data []byte) {
 	if bytes.Equal(state, p.State) && bytes.Equal(data, p.Snapshot) {
 		return

@@ -41,8 +41,8 @@ def store(token: Token) -> Generator[Request | WithFallback, Outcome, dict[str, 
     older_command = Command(create_command(token))
     result: dict[str, Any] = (yield WithFallback(Command(add_command(token)), older_command)).value
     if result["result"] == acl_machine.FULL:
-        # The leader removes expired tokens after a delay, or never if leadership changes often. The older command
-        # removes them itself, which frees up space for the new token.
+        # The leader removes expired tokens only after a delay, and may never do so if leadership changes often. The
+        # older command removes them itself, which frees up space for the new token.
         result = (yield older_command).value
     if result["result"] == acl_machine.TAKEN:
         raise HttpError(400, "another token already uses this accessor ID or secret ID; nothing was changed")

@@ -108,12 +108,12 @@ def _visible(batch: Batch, access: Access) -> Batch | None:
     return Batch(batch.index, changes) if changes else None
 
 
-@lru_cache(maxsize=2 * BATCHES_PER_READ)  # all subscribers are at roughly the same position
+@lru_cache(maxsize=2 * BATCHES_PER_READ)  # subscribers are all at roughly the same position in the stream
 def _line(batch: Batch, *, locks: bool) -> bytes:
     """Encode a batch as a JSON line.
 
-    Variable locks are included only if `locks` is true. Lock IDs are secret, because any client that knows the ID holds
-    the lock.
+    Variable locks are included only if `locks` is true. Lock IDs are secret, because any client that knows the ID can
+    act as the lock holder.
     """
     events = [_event(change, locks=locks) for change in batch.changes]
     return encode_variables({"Events": events, "Index": batch.index}) + b"\n"

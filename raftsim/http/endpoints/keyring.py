@@ -1,4 +1,4 @@
-"""Handle /v1/operator/keyring/ and /.well-known/jwks.json, using a single root key that's never used for anything.
+"""Handle /v1/operator/keyring/ and /.well-known/jwks.json with a single placeholder root key.
 
 The key doesn't encrypt or sign any data. It exists because operators rehearse key rotation, and because clients wait
 for a public key to appear.

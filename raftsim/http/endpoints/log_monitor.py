@@ -25,7 +25,7 @@ from raftsim.server.failure_detector import LEFT
 from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
 
 LOGGER: Final = logging.getLogger("raftsim.http")
-FRAME_BYTES: Final = 1024  # the most log text in a single frame
+FRAME_BYTES: Final = 1024  # maximum size of the log text in one frame
 _HEARTBEAT: Final = b"{}"
 _HEARTBEAT_WINDOWS: Final = 5  # one heartbeat per second
 
@@ -155,5 +155,5 @@ async def _frames(windows: Windows) -> AsyncGenerator[bytes, None]:
 
 
 def _frame(text: bytes) -> bytes:
-    # Nomad uses the key FileEvent. Earlier raftsim releases used File, so it's still sent, as the last key.
+    # Nomad uses the key FileEvent. Earlier raftsim releases used File, so also send that as the last key.
     return encode({"Data": base64.b64encode(text).decode(), "FileEvent": "log", "File": "log"}, sort_keys=False)

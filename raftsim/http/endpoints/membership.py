@@ -1,6 +1,6 @@
 """Handle /v1/raftsim/members, which reads and changes the voters and non-voters.
 
-In Nomad, only autopilot can change them.
+Nomad has no such endpoint, because only its autopilot can make these changes.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _KEYS: Final = ("op", "id", "address")
 
 @node_handler
 def members(request: HttpRequest, info: ServerInfo) -> Steps:
-    """List the members, or with PUT, apply all the changes in the body atomically and respond once they commit."""
+    """List the members. For PUT, apply the changes in the body atomically and respond once they're committed."""
     if request.method == "GET":
         stale = regional_params(request, info).stale
         return json_response(request, (yield ReadMembership(stale=stale)).value)

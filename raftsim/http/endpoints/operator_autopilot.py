@@ -60,7 +60,7 @@ def health(request: HttpRequest, info: ServerInfo) -> Steps:
         leader = (yield ReadStatus(leader=True)).value
     report = leader["autopilot"]
     members = leader["configuration"]["servers"]
-    if not report:  # neither a deposed leader nor a new leader that isn't ready has health data
+    if not report:  # health data isn't available on a deposed leader, or on a new leader that isn't ready yet
         report = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
     # Nomad sends the 429 response as text/plain, because it writes the status before setting the content type.
     status, content_type = (200, JSON) if report["healthy"] else (429, TEXT)
@@ -128,7 +128,7 @@ def _health(report: Mapping[str, Any], alive: Collection[str], *, pretty: bool) 
         "Servers": [] if servers else None,
         "Voters": report["voters"],
     }
-    # The servers are encoded differently from the rest, so splice them into the empty list.
+    # The servers use a different encoding from the rest of the report, so splice them into the empty list.
     if pretty:
         key = b'"Servers": '
         items = b"\n        " + b",\n        ".join(servers) + b"\n    "

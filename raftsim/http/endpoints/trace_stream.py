@@ -24,7 +24,7 @@ from raftsim.trace.server_event_buffer import EventsMissed
 
 TRACE_HEARTBEAT_S: Final = 15.0
 TRACE_HEARTBEAT: Final = b":\n\n"
-TRACE_WINDOW_S: Final = 0.05  # records within this window are sent as a batch
+TRACE_WINDOW_S: Final = 0.05  # batching window for records
 BATCH_RECORDS: Final = 500
 
 

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
     from raftsim.ops.drill.session import DrillRecord
 
 
-DETECTION_LIMIT_S: Final = 60.0  # taking longer than this to detect the outage lowers the grade
-REPAIR_LIMIT_S: Final = 300.0  # taking longer than this to repair it lowers the grade
-OUTAGE_S: Final = 1.5  # a longer gap between successful writes counts as downtime
-GRADES: Final = "ABCD"  # slow detection, a slow repair, and wrong commands each cost one grade
+DETECTION_LIMIT_S: Final = 60.0  # maximum time to detect the outage without lowering the grade
+REPAIR_LIMIT_S: Final = 300.0  # maximum time to repair the outage without lowering the grade
+OUTAGE_S: Final = 1.5  # gap between successful writes above which the cluster is considered down
+GRADES: Final = "ABCD"  # slow detection, a slow repair, and wrong commands each lower the grade by one level
 FAILED: Final = "F"  # the cluster wasn't repaired
 _FAULT_REQUEST: Final = "path=/v1/raftsim/fault"  # fault requests, which 'raftsim cluster' also logs as actions
 _STOPS: Final = (action_log.KILL, action_log.STOP)

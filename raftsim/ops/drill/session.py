@@ -64,7 +64,7 @@ class NoDrill(ValueError):
 
 
 def cut_before_repair(scenario: Scenario, warmup_s: float) -> Scenario:
-    """Cut the scenario off after the last fault that precedes its first repair.
+    """Truncate the scenario after the last fault that precedes its first repair.
 
     Adds `warmup_s` seconds of normal service before the first fault. Raises NoDrill.
     """
@@ -151,7 +151,7 @@ class Drill:
             self._client.join()
 
     def _write_loop(self) -> None:
-        """Write a variable continuously, trying first the server that accepted the last write and then the others."""
+        """Write a variable continuously. Try the server that accepted the previous write first, and then the others."""
         last = ""
         while not self._closed.wait(_WRITE_INTERVAL_S):
             for name in sorted(self.cluster.nodes, key=last.__ne__):
@@ -213,7 +213,7 @@ def is_healthy(statuses: Mapping[str, Mapping[str, Any] | None], write_times: Se
 
 
 def first_address(cluster: LocalCluster) -> str:
-    """Return the HTTP address that the trainee should start with."""
+    """Return the HTTP address that the trainee should connect to first."""
     return entry_point(cluster.status()).http_address
 
 

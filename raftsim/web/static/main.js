@@ -193,7 +193,7 @@ if (embeddedTrace?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) 
     () => viewer?.extend(),
     (title, reason) => {
       if (start && !start.isOver) return start.fail(`${title}. ${reason}`);
-      if (viewer?.run.count) return viewer.lose(); // keep showing its history
+      if (viewer?.run.count) return viewer.lose(); // keep showing the cluster's history
       welcome(title, reason);
     },
   );

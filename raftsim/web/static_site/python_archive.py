@@ -16,7 +16,7 @@ from raftsim.web.search_commands import COMMANDS, JUDGE
 
 ARCHIVE: Final = "python.zip"
 _PACKAGES: Final = ("raftsim", "click", "msgpack", "ruamel")
-_REQUIRED: Final = "raftsim.cli.page.worker_entry"  # the worker cannot start without it
+_REQUIRED: Final = "raftsim.cli.page.worker_entry"  # the worker can't start without this module
 _ENTRIES: Final = (
     _REQUIRED,
     *(f"raftsim.cli.commands.{command}" for command in (*COMMANDS, JUDGE)),

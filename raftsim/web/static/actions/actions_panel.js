@@ -33,7 +33,7 @@ export class ActionsPanel {
   #drawn = "";
   #faults = 0;
   #chosen = "";
-  /** The server whose first action should get the focus once it's drawn. */
+  /** The server whose first action button should receive focus once it's drawn. */
   #focusServer = "";
 
   /**

@@ -13,7 +13,8 @@ const CATCHABLE_TYPES = new Set([
   "InstallReply",
   "TimeoutNow",
 ]);
-const MAX_FIELD_LENGTH = 100; // Longer fields, such as snapshot chunks, aren't needed to identify a message.
+// Maximum length of a field used to identify a message. Longer fields, such as snapshot chunks, aren't needed.
+const MAX_FIELD_LENGTH = 100;
 
 /** Each message kind's scenario keyword and label. @type {readonly (readonly [string, string])[]} */
 export const KINDS = [

@@ -11,7 +11,7 @@ import { newestConfig } from "../cluster/quorum.js";
  */
 
 const CLOCK_JUMP = "5s"; // longer than an election timeout
-const LINK_DELAY = "20ms"; // so the vote requests cross in flight even if the clocks don't jump simultaneously
+const LINK_DELAY = "20ms"; // keeps the vote requests in flight together, even if the clocks don't jump simultaneously
 
 /** The actions offered when no server is selected. @type {import("./server_actions.js").ServerAction[]} */
 export const LEADER_ACTIONS = [

@@ -7,7 +7,7 @@ import { byId, h, setText, svg } from "../page/dom.js";
 /** @typedef {import("../drawing/geometry.js").Point} Point */
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-const MIN_LINE_LENGTH = 60; // in diagram units; anything shorter is treated as a click
+const MIN_LINE_LENGTH = 60; // minimum line length in diagram units; a shorter drag is treated as a click
 
 export class PartitionControls {
   #overlay = new Overlay("line");

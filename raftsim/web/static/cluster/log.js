@@ -19,7 +19,7 @@ const MAX_ENTRIES = 1_000_000; // how many entries to remember before evicting t
 const MAX_WRITES = 2000; // how many write commands to remember
 const WRITE = 1; // entry kind
 export const CONFIG = 2;
-const MAX_WRITE_DIGITS = 400; // longest write to remember, in hex digits
+const MAX_WRITE_DIGITS = 400; // maximum length of a write to remember, in hex digits
 const SEARCH_DEPTH = 30; // how many entries to search for the last write
 
 /** @type {Log} */

@@ -7,7 +7,7 @@ import { agree, at, EMPTY } from "./log.js";
 /** @typedef {import("./cluster_state.js").Server} Server */
 /** @typedef {import("../trace/names.js").Names} Names */
 
-const MAX_LISTED = 7; // longer lists of servers are shown as a count
+const MAX_LISTED = 7; // maximum number of servers to list by name; longer lists are shown as a count
 
 /**
  * Return the most recently appended configuration that a server is using. Running servers take precedence over dead

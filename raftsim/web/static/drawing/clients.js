@@ -20,7 +20,8 @@ const FONT = 16;
 const BOLD = `650 ${FONT}px system-ui, sans-serif`;
 const PILL = { height: 11, margin: 5 };
 const VALUE_OFFSET = RADIUS + 19; // distance from a server's center to its value
-const MAX_REQUESTS = 100; // a run with more requests than this is generating load, so its clients aren't drawn
+// Maximum number of requests for which clients are drawn. A run with more is treated as a load test.
+const MAX_REQUESTS = 100;
 
 /** Remove the spaces from a write such as "x = 5". @param {string} write */
 export const short = (write) => write.replace(" = ", "=");

@@ -22,11 +22,11 @@ import { ZONE_MARGIN, ZoneAreas } from "./zone_areas.js";
 const TIMER_RADIUS = RADIUS + 6;
 const LEASE_RADIUS = RADIUS + 10;
 const GAUGE_WIDTH = 30;
-const MAX_WITH_ICON_TEXT = 6; // with more servers than this, there's no space for text next to the icons
+const MAX_WITH_ICON_TEXT = 6; // maximum number of servers that leaves space for text next to the icons
 const PROGRAM = { ...newServer(), up: true, role: "program" };
 const MARGIN = 6; // space above and below the diagram
 const PLAIN_MARGIN = 14; // labels sit farther out in the opening lessons
-const SERVER_CLEARANCE = 70; // space to leave to the side of and above a server's center when it has no label there
+const SERVER_CLEARANCE = 70; // side and top margins around a server's center, where it has no label
 
 export class ClusterDiagram {
   /**

@@ -15,13 +15,13 @@ export const CENTER = { x: WIDTH / 2, y: 180 };
 export const RADIUS = 31; // server radius
 export const LABEL = { width: 96, height: 32 }; // size of the longest label
 const RING = { x: 158, height: 224 };
-// With more servers than this, the ring is taller, the servers are smaller, and the labels move to the sides.
+// Server count above which the ring gets taller, the servers get smaller, and the labels move to the sides.
 export const CROWDED_ABOVE = 7;
 const CROWDED_RING = { x: 148, height: 300 };
 const TIMER = 11; // distance from a server's edge to the outer edge of its election timer
 const GAP = 4; // distance from the timer to the label
 const MESSAGE_CLEARANCE = 19; // how far messages can extend from the line between two servers
-const STEEP = 0.75; // in a crowded ring, labels go above or below once the sine of the angle exceeds this
+const STEEP = 0.75; // sine of the angle above which a crowded ring's labels go above or below the server
 
 /** @type {Record<string, string>} */
 export const SHAPES = {
@@ -46,7 +46,8 @@ export function serverPoints({ state, run: { zones } }) {
 /** @param {number} place @param {number} count @returns {Place} */
 function onRing(place, count) {
   const ring = count > CROWDED_ABOVE ? CROWDED_RING : RING;
-  const lowest = count % 2 ? Math.cos(Math.PI / count) : 1; // with an odd count, two servers share the bottom
+  // With an odd count, two servers sit side by side at the bottom.
+  const lowest = count % 2 ? Math.cos(Math.PI / count) : 1;
   const radius = count > 1 ? ring.height / (1 + lowest) : 0;
   const at = (/** @type {number} */ number) => {
     const angle = (2 * Math.PI * number) / count - Math.PI / 2;

@@ -13,8 +13,8 @@ import { RADIUS } from "./geometry.js";
  */
 /** @typedef {Pick<LinkFault, "classes" | "text" | "description">} Appearance */
 
-const OFFSET = 6; // a one-way fault is offset this far to the sender's right
-const LABEL_POSITION = 0.36; // how far along the link its label goes, to avoid the opposite direction's label
+const OFFSET = 6; // offset of a one-way fault's line, to the sender's right
+const LABEL_POSITION = 0.36; // label position along the link, chosen to avoid the opposite direction's label
 const GAP = 15; // half the width of the gap in a cut link
 const ARROWHEAD = "M-4-5L5 0L-4 5z";
 /** @type {Appearance} */

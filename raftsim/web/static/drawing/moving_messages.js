@@ -18,15 +18,15 @@ import { RADIUS } from "./geometry.js";
  * @typedef {{seq: number, src: string, dst: string, count: number}} Dot
  */
 
-const MAX_DOTS = 40; // with more messages than this, each link gets a single dot
-const OFFSET = 10; // separates the two directions of a link
-const LESSON_OFFSET = 15; // a wider offset for lessons, which show words
-const SLOW_FACTOR = 3; // a message that takes this many times longer than usual pauses halfway
+const MAX_DOTS = 40; // message count above which each link gets a single dot
+const OFFSET = 10; // offset that separates the two directions of a link
+const LESSON_OFFSET = 15; // a wider offset for lessons, which label messages with words
+const SLOW_FACTOR = 3; // multiple of the usual flight time at which a message is shown pausing halfway
 const PULSE_PERIOD = 3; // a pulse's period, as a multiple of a message's display time
 const PULSE_TRAVEL = 0.7; // the fraction of that period during which the pulse is moving
 const LETTER_SCALE = 2; // scale factor for letters in presentation mode
 const WORD_SCALE = 1.5;
-const FAST_S = 0.05; // heartbeats would overlap if messages were shown for longer than this
+const FAST_S = 0.05; // longest message display time at which heartbeats don't overlap
 
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 

@@ -12,7 +12,7 @@ const MARKS = /** @type {const} */ ([
 ]);
 const FOOTER_HEIGHT = 10; // height reserved for markers
 const CHART_HEIGHT = 12; // height of the commit chart, which sits above the markers
-const BUCKET_WIDTH = 4; // commits are counted in buckets this many pixels wide
+const BUCKET_WIDTH = 4; // width of a commit bucket, in pixels
 
 export class Overview {
   /** @param {HTMLCanvasElement} canvas */

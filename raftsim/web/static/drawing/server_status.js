@@ -10,7 +10,7 @@ import { diskText } from "../trace/sentences.js";
  * @typedef {{kind: string, text: string, description: string}} Status
  */
 
-const MIN_CLOCK_OFFSET_S = 0.001; // smaller clock offsets aren't shown
+const MIN_CLOCK_OFFSET_S = 0.001; // smallest clock offset to show
 /** @type {Record<string, string>} */
 const DISK_LABELS = {
   stall: "hung",

@@ -16,8 +16,8 @@ import { colors } from "./canvas.js";
  */
 /** @typedef {{x: number, end: number, node: string, outcome: string}} Bar */
 
-const MAX_EVENTS = 3000; // with more visible events than this, only election and snapshot messages are drawn
-const LOOKBACK = 4; // a message sent this many axis units before the visible range may still extend into it
+const MAX_EVENTS = 3000; // number of visible events above which only election and snapshot messages are drawn
+const LOOKBACK = 4; // how far before the visible range to look for messages that extend into it, in axis units
 const WIDTH_FACTOR = 2; // the offscreen image's width, as a multiple of the visible width
 const BAR_OFFSET = 9; // distance from a lane to its request bars, in pixels
 const BAR_HEIGHT = 3; // height of a request bar
@@ -40,7 +40,8 @@ export class TimelineMessages {
     const pixelRatio = devicePixelRatio;
     const imageWidth = WIDTH_FACTOR * width;
     if (from < this.#from || (from - this.#from) * scale > imageWidth - width) this.#from = from;
-    const isFilled = axis.end > this.#from + imageWidth / scale + LOOKBACK; // if so, new events fall outside the image
+    // In that case, new events fall outside the image.
+    const isFilled = axis.end > this.#from + imageWidth / scale + LOOKBACK;
     const names = hostNames(state);
     const inputs = [
       this.#from,

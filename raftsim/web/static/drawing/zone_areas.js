@@ -9,7 +9,8 @@ import { CENTER, LABEL } from "./geometry.js";
 const PADDING = 44; // distance from the center of a server or label to the edge of its area
 const LINE = 2; // outline width
 const NAME_HEIGHT = 12; // height of a zone's name
-const PATTERNS = ["M0 10L10 0", "M0 0L10 10", "M0 5H10", "M5 0V10", "M5 4V6"]; // partitions cycle through these
+// Fill patterns, assigned to partitions in rotation.
+const PATTERNS = ["M0 10L10 0", "M0 0L10 10", "M0 5H10", "M5 0V10", "M5 4V6"];
 export const ZONE_MARGIN = PADDING - LABEL.height / 2 + NAME_HEIGHT; // space outside the labels for areas and their names
 
 export class ZoneAreas {

@@ -30,7 +30,7 @@ import { answerText } from "./stops.js";
 
 const MAX_MOVES = 15; // scenarios are limited to 200 steps
 const FIRST_VALUE = 11; // larger than any value that the lessons write
-const SETTLE_TIME = "5x"; // an election almost always finishes within this many election timeouts
+const SETTLE_TIME = "5x"; // number of election timeouts to wait, which is almost always enough for an election
 
 /** Return the event that follows the last step of a lesson or move. @param {Run} run */
 export const lastStep = ({ markers }) => markers.by.caption.at(-1) ?? 0;

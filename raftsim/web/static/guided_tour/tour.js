@@ -32,7 +32,7 @@ export class Tour {
   #stops = [];
   /** Null when no tour is active. @type {RunView | null} */
   #viewer = null;
-  /** A request counter, used to ignore runs that finish loading too late. */
+  /** A request counter, used to ignore runs that finish loading after a newer request. */
   #request = 0;
   /** Cached runs by name, including the prefetched next one. @type {Map<string, Promise<Run>>} */
   #runs = new Map();
@@ -137,7 +137,7 @@ export class Tour {
   handle(command) {
     if (!this.#viewer || (command !== "advance" && command !== "return")) return false;
     if (command === "return") this.#back();
-    // Stay on the last stop, in case the presenter presses the key once too often.
+    // Stay on the last stop, in case the presenter presses the key one time too many.
     else if (this.#hasNext && !this.#stops[this.#stopIndex].choices.length) this.#next();
     return true;
   }

@@ -22,7 +22,10 @@ const STOPPED =
  */
 
 export class OwnRaftPanel {
-  /** Started ahead of time. Each worker runs only one test, because the user's code can modify its interpreter. */
+  /**
+   * The worker is started ahead of time. Each worker runs only one test, because the user's code can modify its
+   * interpreter.
+   */
   #worker;
   #progress = h("p", {});
   #result = h("div", { role: "status" }, h("div", {}, ...INTRO.map((text) => h("p", {}, text))));

@@ -1,6 +1,8 @@
 /**
- * Every request that the web UI makes. The backend is either the UI's HTTP server or a static site written by `raftsim
- * site`. A static site's index.html has the `data-site` attribute.
+ * All of the web UI's backend requests.
+ *
+ * The backend is either the UI's HTTP server or a static site written by `raftsim site`. A static site's index.html has
+ * the `data-site` attribute.
  */
 
 import { pageServer } from "./page_server.js";

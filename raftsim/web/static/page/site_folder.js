@@ -8,7 +8,7 @@
 import { PythonWorker } from "./python_worker.js";
 
 const acts = document.documentElement.dataset.site === "live";
-const TRACE_PREFIX = '{"schema"'; // every trace starts with this
+const TRACE_PREFIX = '{"schema"'; // the prefix of every trace
 /** @type {PythonWorker | undefined} */
 let cluster;
 /** @type {PythonWorker | undefined} */

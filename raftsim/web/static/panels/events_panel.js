@@ -11,7 +11,7 @@ import { root } from "../trace/sentences.js";
 
 const MAX_CAUSES = 40; // how many of the most recent causes to show
 const CONTEXT_EVENTS = 40; // how many events to list before and after the current one
-const EXPLAINED_EVENTS = 200; // Raft terms are explained only within this many initial events
+const EXPLAINED_EVENTS = 200; // number of initial events in which Raft terminology is explained
 
 export class EventsPanel {
   #drawn = "";

@@ -1,6 +1,7 @@
 /**
- * Splits the servers' logs into index ranges that look the same on each server from start to end. Even long logs have
- * only a few such ranges.
+ * Splits the logs into index ranges within which each server's entries are displayed identically.
+ *
+ * Even long logs have only a few such ranges.
  */
 
 import { at } from "../cluster/log.js";

@@ -1,4 +1,4 @@
-/** Displays one run. All panels draw the same moment, and commands move that moment through the run. */
+/** Displays one run. All panels show the same point in the run, and commands change that point. */
 
 import { ClusterDiagram } from "../drawing/cluster_diagram.js";
 import { saveSvg } from "../drawing/diagram_file.js";
@@ -324,7 +324,7 @@ export class RunView {
     const updatesText = !playing || now - this.#drawnAt >= TEXT_UPDATE_MS;
     if (updatesText) {
       this.#drawnAt = now;
-      this.#drawPanels(moment); // this goes first because it can resize the diagrams
+      this.#drawPanels(moment); // update this first, because it can resize the diagrams
     }
     this.timeline.draw(moment, this.interval.part, this.bookmarks.visible);
     this.diagram.move(moment);

@@ -11,17 +11,24 @@
  * @typedef {{first: number, last: number, won: boolean, heard: boolean, failed: number}} Attempt
  */
 
-const SAME_ATTEMPT_S = 0.02; // servers that campaign within this time of a vote are competing in the same attempt
-const LATE_S = 0.5; // a vote that arrives more than this long after the others isn't part of any attempt
-// How many consecutive failed attempts to show. Slowing down for all of them would stall playback.
+// Maximum gap between a vote and a new campaign for both to belong to the same election attempt.
+const SAME_ATTEMPT_S = 0.02;
+const LATE_S = 0.5; // Maximum gap between the events of one election attempt. Later votes are ignored.
+// How many consecutive failed election attempts to show. Slowing down for all of them would stall playback.
 const MAX_FAILED_SHOWN = 2;
 
 export class Elections {
-  /** All attempts, in order. @type {Attempt[]} */
+  /**
+   * All election attempts, in order.
+   * @type {Attempt[]}
+   */
   attempts = [];
-  /** Each candidate's role in the latest attempt. @type {Map<string, string>} */
+  /**
+   * Each candidate's role in the latest election attempt.
+   * @type {Map<string, string>}
+   */
   #candidates = new Map();
-  #time = 0; // time of the last event that was part of an attempt
+  #time = 0; // time of the last event in an election attempt
 
   /** @param {TraceEvent} event */
   note({ seq, time, node, kind, fields }) {
@@ -50,7 +57,10 @@ export class Elections {
     this.#time = time;
   }
 
-  /** Return the first attempt worth showing that hasn't finished by this event. @param {number} seq */
+  /**
+   * Return the first election attempt that's worth showing and hasn't finished by this event.
+   * @param {number} seq
+   */
   after(seq) {
     let index = this.attempts.length;
     while (index > 0 && this.attempts[index - 1].last > seq) index -= 1;
@@ -59,7 +69,10 @@ export class Elections {
     );
   }
 
-  /** Discard the attempts that started at or before this event. @param {number} first */
+  /**
+   * Discard the election attempts that started at or before this event.
+   * @param {number} first
+   */
   forget(first) {
     this.attempts = this.attempts.filter((attempt) => attempt.first > first);
   }

@@ -24,12 +24,13 @@ const MAX_LAG_S = 0.05; // how far playback may lag behind the latest event, in 
 const MIN_LAG_S = 0.003; // minimum lag in slow motion, because a message's arrival must be known in advance
 const QUIET_S = 0.1; // how far simulated time advances when there are no events
 const SEEN_S = 0.4;
-const SLOW = 0.1; // below this speed, messages are shown for their actual duration so the user can intercept them
+// Speed below which messages are shown for their actual duration, so that the user can intercept them.
+const SLOW = 0.1;
 const ANIMATION_S = 1.5; // how long it takes to animate to another event
-const PLAY_S = 75; // the initial speed is the slowest one that plays the whole run in less than this time
-const JUMP_S = 1; // if playback lags the cluster by more than this, it jumps ahead and skips any elections
-const STEADY_S = 0.1; // a jump ends once the lag is no more than this
-const LATE_S = 20; // if a replay lags the cluster by more than this, it jumps to the present
+const PLAY_S = 75; // Target playback time for the whole run. The initial speed is the slowest that finishes within it.
+const JUMP_S = 1; // Maximum lag behind the cluster before playback jumps ahead and skips any elections.
+const STEADY_S = 0.1; // lag at which a jump is complete
+const LATE_S = 20; // maximum lag behind the cluster before a replay jumps to the present
 /** The playback speeds, in seconds of the run per second of real time. */
 export const SPEEDS = [
   ...[0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5],
@@ -61,7 +62,7 @@ export class Player {
   #idle_s = 0; // how long the followed cluster has gone without events, in seconds of the run
   #nextFrame = 0; // animation frame request ID
   #frameTime = 0; // timestamp of the previous frame
-  #reached = 0; // the time playback has reached; with reduced motion, the last event before it is shown
+  #reached = 0; // the current playback time; with reduced motion, the last event before this time is shown
   #seen_s = 0;
   #since = 0; // when `#seen_s` took effect
   #reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");

@@ -15,14 +15,20 @@ import { compressGap, medianFlightTime } from "./time_scale.js";
 const VOTE_S = 1; // how long a vote is shown in flight
 const ELECTION_S = 10; // maximum playback time for one election attempt
 const QUIET_S = 2; // maximum playback time for an idle period
-const FASTEST = 10; // above this speed, the user wants an overview, so there's no slow motion
+const FASTEST = 10; // speed above which slow motion is disabled, because the user wants an overview
 
 export class PlayingTime {
-  /** The attempt being shown in slow motion, or null at normal speed. @type {Attempt | null} */
+  /**
+   * The election attempt being shown in slow motion, or null at normal speed.
+   * @type {Attempt | null}
+   */
   election = null;
   /** The length of the idle period being compressed, in seconds of the run, or 0 if there isn't one. */
   quiet_s = 0;
-  /** The attempt that the user chose to skip. @type {Attempt | null} */
+  /**
+   * The election attempt that the user chose to skip.
+   * @type {Attempt | null}
+   */
   #skipped = null;
   /** @type {{attempt: Attempt | null, last: number, pace: Pace}} */
   #cached = { attempt: null, last: 0, pace: { unit_s: 1, step_s: 1 } };
@@ -81,7 +87,10 @@ export class PlayingTime {
     return reached;
   }
 
-  /** Return the first unfinished attempt, unless the user skipped it. @param {number} seq */
+  /**
+   * Return the first unfinished election attempt, unless the user skipped it.
+   * @param {number} seq
+   */
   #nextAttempt(seq) {
     const election = this.run.markers.elections.after(seq);
     return election === this.#skipped ? null : election;

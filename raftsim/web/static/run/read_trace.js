@@ -8,7 +8,7 @@ const MAX_LINE = 64 << 20; // in characters
 const MAX_BYTES = 2 ** 30; // after decompression
 const SLICE_MS = 30; // how long to read before letting the browser render
 const FIRST_REPORT_MS = 100; // delay before the first progress report
-// Each report redraws the whole page, so the elapsed time must grow by this factor between reports.
+// Factor by which the elapsed time must grow between progress reports, since each report redraws the whole page.
 const REPORT_BACKOFF = 2;
 
 /**

@@ -38,7 +38,7 @@ const CACHE_SIZE = 4096; // how many parsed events to cache
 export class Run {
   /** The trace's last line, or null until it has been read. @type {import("../trace/trace_format.js").Ending | null} */
   ending = null;
-  /** The available part of the run starts after this event. It's 0 if nothing has been discarded. */
+  /** The last event before the available part of the run, or 0 if nothing has been discarded. */
   first = 0;
   variants = new EntryVariants();
   /** Whether this is the history of a cluster that has stopped responding. */

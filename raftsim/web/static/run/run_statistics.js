@@ -14,7 +14,7 @@
  *   Statistics
  */
 
-const RETRY_WINDOW_S = 0.5; // a client that retries this soon after a failure is treated as waiting the whole time
+const RETRY_WINDOW_S = 0.5; // maximum delay between a failure and a retry for both to count as one continuous wait
 
 /** Return the statistics between two times, inclusive. @param {Run} run @param {number} from_s @param {number} to_s */
 export function statistics(run, from_s, to_s) {

@@ -9,7 +9,7 @@
 
 const SAMPLE_SIZE = 500; // how many messages to sample
 const DEFAULT_FLIGHT_S = 0.001;
-const RECENT_UNITS = 12; // an event is considered recent for this many units, or for RECENT_S seconds on a linear axis
+const RECENT_UNITS = 12; // how long an event is considered recent, in axis units (a linear axis uses RECENT_S instead)
 const RECENT_S = 2;
 
 export class TimeScale {

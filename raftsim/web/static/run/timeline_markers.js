@@ -41,9 +41,9 @@ export class TimelineMarkers {
   /** The vote rejections that each current candidate has received. @type {Map<string, Record<string, string>>} */
   #refusals = new Map();
   #term = 0;
-  #lastCutTime = -1; // time of the previous event, if it cut a link
+  #lastCutTime = -1; // time of the previous event if it was a link cut
   #isAnyCut = false;
-  #committer = ""; // if the last interesting event was a commit, the server that committed
+  #committer = ""; // the server that committed, if the last interesting event was a commit
   /** @type {Map<string, string>} */
   #roles = new Map();
 

@@ -5,10 +5,10 @@
 
 import { decode } from "./msgpack.js";
 
-const MAX_DECODED_BYTES = 10_000; // for longer commands, only the length is shown
-const MAX_CHARACTERS = 100; // longer descriptions are truncated
-const MAX_LABEL_LENGTH = 14; // the most characters that a value's label can have in the diagram
-const TIME_THRESHOLD = 1e6; // integers this large are assumed to be times in nanoseconds and are omitted
+const MAX_DECODED_BYTES = 10_000; // maximum size of a command to decode; only the length of a larger command is shown
+const MAX_CHARACTERS = 100; // maximum length of a description before it's truncated
+const MAX_LABEL_LENGTH = 14; // maximum length of a value's label in the diagram
+const TIME_THRESHOLD = 1e6; // threshold at which an integer is assumed to be a nanosecond timestamp and is omitted
 const PREFIX = 0xc1; // first byte of session commands and of named commands for state machine wrappers
 const TEXT = /^[ -~]+$/;
 const NAME = /^[a-z]+/;

@@ -25,7 +25,7 @@ export const SCHEMA = "raftsim.trace/2";
 /** The kinds of lecture caption. A trace records captions as fault events. */
 export const CAPTIONS = new Set(["say", "ask", "note"]);
 
-export const MAX_SERVERS = 500; // every copy of the state includes every server
+export const MAX_SERVERS = 500; // limited because every copy of the state includes all servers
 export const TOO_MANY_SERVERS = `the trace has more than ${MAX_SERVERS} servers`;
 const MAX_NAME = 253; // the maximum length of a hostname
 const MAX_DEPTH = 1000; // nesting is limited because values are processed recursively
