@@ -67,8 +67,9 @@ class Intervals:
         aggregate.add(value)
 
     def latest(self, now: float) -> tuple[int, Mapping[str, Aggregate]]:
-        """Return the start time and values of the last complete interval, or of the current interval if none is
-        complete.
+        """Return the start time and values of the last complete interval.
+
+        If no interval has completed yet, return the current one.
         """
         self._roll(now)
         if self._slot == self._first:

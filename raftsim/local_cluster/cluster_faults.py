@@ -39,7 +39,7 @@ def link_faults(cluster: LocalCluster) -> LinkFaults:
 
 
 def link_changes(before: LinkFaults, now: LinkFaults) -> Iterator[list[str]]:
-    """Yield the `fault` events that turn `before` into `now`. A trace can't heal one cut without healing all of them."""
+    """Yield the `fault` events that turn `before` into `now`. A trace can only heal all cuts at once."""
     cuts = {link for link, fault in now.items() if fault == CUT}
     cut_before = {link for link, fault in before.items() if fault == CUT}
     if cut_before - cuts:

@@ -112,7 +112,7 @@ def _format_lock(match: re.Match[bytes]) -> bytes:
 
 
 def without_secrets(variable: Metadata, access: Access) -> Metadata:
-    """Omit the variable's lock unless the caller has a management token, since the lock ID grants control of the lock."""
+    """Omit the lock unless the caller has a management token, since the lock ID grants control of the lock."""
     return variable if access.management else {key: field for key, field in variable.items() if key != "Lock"}
 
 
