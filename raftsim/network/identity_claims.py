@@ -3,7 +3,7 @@
 Each process has a random process ID. If a peer shows up with a different ID than before, it was either restarted,
 moved, or duplicated. The previous connection can't settle the question, because it may look alive long after a crash.
 Instead, this server queries the previous process at its address. If that process responds, the new one is rejected. If
-it has exited, no process will respond with its ID.
+it has exited, nothing responds with that server ID.
 """
 
 from __future__ import annotations

@@ -72,7 +72,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, ends
             "  - crash: all\n  - run: 1s\n    throughout: {term: unchanged}\n",
             INVALID,
             6,
-            "throughout {term: unchanged} has no initial value to compare against",
+            "the 'throughout' condition {term: unchanged} has no initial value to compare against",
         ),
         ("  - check: {acked: present}\n", INVALID, 5, "no write was acknowledged"),
         # vacuous

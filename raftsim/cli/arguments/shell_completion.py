@@ -1,7 +1,7 @@
 """Completes command lines for bash's `complete -C`: reads COMP_LINE and prints one candidate per line.
 
 Options are offered with one dash. Options that take a value omit the `=`, because bash starts a new word after it.
-The functions that offer argument values, such as scenario names, never use the network or raise an error.
+Completion functions, such as the one for scenario names, never access the network or raise exceptions.
 """
 
 from __future__ import annotations

@@ -61,7 +61,7 @@ class Run:
             if pinned is None:
                 raise Ended(
                     INVALID,
-                    f"throughout {condition.text} has no initial value to compare against",
+                    f"the 'throughout' condition {condition.text} has no initial value to compare against",
                     state=view.describe(),
                 )
             throughout.append(pinned)
