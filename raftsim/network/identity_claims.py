@@ -3,7 +3,7 @@
 Each process has a random process ID. If a peer shows up with a different ID than before, it was either restarted,
 moved, or duplicated. The previous connection can't settle the question, because it may look alive long after a crash.
 Instead, this server queries the previous process at its address. If that process responds, the new one is rejected. If
-it has exited, no process will respond with its ID.
+it has exited, nothing responds with that server ID.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from raftsim.server.discovery import DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.roster import MAX_SEEN
 
-ANSWER_S: Final = 2.0  # a process that doesn't respond within this time is assumed to have exited
+ANSWER_S: Final = 2.0  # How long to wait for the previous process to respond before assuming that it has exited.
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class _Claim:
 
 
 class IdentityClaims:
-    """Tracks which process is running as each server, to the best of this server's knowledge."""
+    """Tracks the last known process for each server ID."""
 
     def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
         self._request = DiscoveryRequest(DiscoveryView(own_hello.info, own_hello.cluster_id, process=own_hello.process))

@@ -20,7 +20,7 @@ from raftsim.report.report_model import (
 from raftsim.report.widgets import table, timed_line
 from raftsim.trace.sentences import loss_text
 
-MAX_OUTPUT_LINES = 40  # output lines per step; longer output is cut in the middle
+MAX_OUTPUT_LINES = 40  # maximum output lines per step; longer output is truncated in the middle
 
 
 def schedule(facts: Facts) -> Html:
@@ -157,7 +157,7 @@ def invariants(trace: Trace) -> Html:
 
 
 def _invariant(invariant: Invariant) -> Html:
-    return join(invariant.name, tag("small", invariant.description))
+    return join(invariant.name, tag("small", invariant.says))
 
 
 def _result(invariant: Invariant) -> Html:
@@ -174,7 +174,7 @@ def _evidence(invariant: Invariant, violation: Violation) -> Html:
     )
     return tag(
         "div",
-        tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.description, "."),
+        tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.says, "."),
         tag("p", violation.sentence),
         tag(
             "p",

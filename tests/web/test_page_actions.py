@@ -47,7 +47,7 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
         ("demo", "", "", "unknown search 'demo'; expected one of: inevitable, shrink, run"),
         ("inevitable", SHORT, "", "the scenario: seed 1 doesn't cause a violation"),
         ("run", "", "", "the scenario:1:1: error: the file is empty"),
-        ("run", SHORT, "none", "-mutant: unknown mutant 'none'. Run 'raftsim mutants' for a list."),
+        ("run", SHORT, "none", "-mutant: unknown mutant 'none'. Run 'raftsim mutants -list' to see the IDs."),
     ):
         answer = search(address, name, scenario, mutant)
         assert (answer.status, json.loads(answer.body)) == (200, {"error": why})
@@ -70,7 +70,7 @@ def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
 def test_a_trace_that_grows_too_long_ends_the_run(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(background_commands, "MAX_TRACE_BYTES", 100_000)
     answer = search(address, "run", ENDLESS)
-    assert json.loads(answer.body) == {"error": "the trace cannot be written: File too large"}
+    assert json.loads(answer.body) == {"error": "can't write the trace: File too large"}
 
 
 @pytest.mark.parametrize("name", ["inevitable", "run"])
