@@ -67,16 +67,16 @@ def identified(servers: Servers, options: GivenOptions) -> Servers:
     If no server is reachable, all tokens are removed.
     """
     matches: list[Servers] = []
-    trusted: list[Servers] = []  # not identified yet, but they accept a product's certificates
+    responsive: list[Servers] = []  # not identified yet; `product` is the owner of the certificates that worked
 
     def probe(owner: str, client: Client, clients: Sequence[Client]) -> None:
         anonymous = client.without_nomad({}).within(_PROBE_TIMEOUT_S)
         reordered = replace(servers, clients=[client, *(other for other in clients if other is not client)])
         with suppress(ApiError):
             for product in _probe(anonymous):
-                if product is None and owner:
-                    trusted.append(replace(reordered, product=owner))
-                elif product and owner in ("", product):
+                if product is None:
+                    responsive.append(replace(reordered, product=owner))
+                elif owner in ("", product):
                     matches.append(replace(reordered, product=product))
 
     def has_certain_match() -> bool:
@@ -87,8 +87,11 @@ def identified(servers: Servers, options: GivenOptions) -> Servers:
     for owner, clients in _with_certificates(servers.clients, options):
         for client in clients:
             tasks.start(client, partial(probe, owner, client, clients))
-    if not tasks.wait(time.monotonic() + _PROBE_TIMEOUT_S, lambda: bool(matches)):
-        matches += trusted[:1]
+    finished = tasks.wait(time.monotonic() + _PROBE_TIMEOUT_S, lambda: bool(matches))
+    if not finished and responsive:  # a slow server deserves more time than a silent one
+        tasks.wait(time.monotonic() + _PROBE_TIMEOUT_S, lambda: bool(matches))
+    if not matches:
+        matches += [candidate for candidate in responsive if candidate.product][:1]
     # Any web server passes for the fallback product, so give the other addresses a moment to show a better match.
     tasks.wait(time.monotonic() + (_BETTER_MATCH_S if matches else 0), has_certain_match)
     if not matches:

@@ -1,4 +1,4 @@
-"""`raftsim why` about real servers: no alarm under load, and the broken server by its name after a fault."""
+"""Test `raftsim why` on live servers. It must raise no false alarms under load, and must identify a broken server."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from raftsim.ops.why.collect_status import look
-from raftsim.ops.why.status_verdict import Verdict
 
 from raftsim.api_client.client import Client
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.ops.why.diagnosis import Diagnosis, Health
+from raftsim.ops.why.watch import watch
+from raftsim.products.servers import Servers
 from tests.acceptance.load import until_acked, writers
 from tests.agent.processes import raftsim, wait_until
 
@@ -21,16 +22,20 @@ pytestmark = [pytest.mark.live, pytest.mark.slow]
 
 @pytest.fixture(autouse=True)
 def _from_outside(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The command does not know the processes of the cluster, as with servers on other machines."""
+    """Hide the cluster's processes from the command, as if the servers ran on other machines."""
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path / "home"))
 
 
-def why(cluster: LocalCluster, name: str) -> Verdict:
-    return look(Client(f"http://{cluster.nodes[name].plan.http_address}"))[1]
+def why(cluster: LocalCluster, name: str) -> Diagnosis:
+    return watch(Servers([Client(f"http://{cluster.nodes[name].plan.http_address}")]))
 
 
-def is_well(cluster: LocalCluster, name: str) -> bool:
-    return why(cluster, name).ok
+def summaries(diagnosis: Diagnosis) -> str:
+    return " ".join(finding.summary for finding in diagnosis.findings)
+
+
+def is_healthy(cluster: LocalCluster, name: str) -> bool:
+    return why(cluster, name).health is Health.HEALTHY
 
 
 @pytest.mark.parametrize("calls", [30, pytest.param(100, marks=pytest.mark.soak)])
@@ -39,7 +44,7 @@ async def test_no_alarm_under_load(cluster: LocalCluster, calls: int) -> None:
         await until_acked(load, 50)
         found = [await asyncio.to_thread(why, cluster, ("n1", "n2", "n3")[call % 3]) for call in range(calls)]
         await until_acked(load, 50)
-    assert [verdict for verdict in found if not verdict.ok] == []
+    assert [summaries(diagnosis) for diagnosis in found if diagnosis.health is not Health.HEALTHY] == []
 
 
 def test_a_broken_server_is_named(new_cluster: Callable[..., LocalCluster]) -> None:
@@ -49,24 +54,24 @@ def test_a_broken_server_is_named(new_cluster: Callable[..., LocalCluster]) -> N
         (cluster.pause, cluster.resume),
         (cluster.isolate, lambda _: cluster.heal()),
     ]
-    for breaks, mends in faults:
+    for inject, repair in faults:
         for selector in ("follower", "leader"):
-            broken = breaks(selector)
+            broken = inject(selector)
             asked = next(name for name in cluster.nodes if name != broken)
             found = why(cluster, asked)
-            assert not found.ok
-            assert broken in found.text
-            mends(broken)
-            wait_until(partial(is_well, cluster, asked))
+            assert found.health is not Health.HEALTHY
+            assert broken in summaries(found)
+            repair(broken)
+            wait_until(partial(is_healthy, cluster, asked))
 
 
 def test_the_cause_is_known_without_the_processes(new_cluster: Callable[..., LocalCluster]) -> None:
     cluster = new_cluster()
-    frozen = cluster.pause("follower")
-    asked = next(name for name in cluster.nodes if name != frozen)
-    assert f"{frozen} runs, but does not answer: continue or restart its process" in why(cluster, asked).text
-    cluster.resume(frozen)
-    wait_until(partial(is_well, cluster, asked))
+    paused = cluster.pause("follower")
+    asked = next(name for name in cluster.nodes if name != paused)
+    assert f"{paused} is paused or hung" in summaries(why(cluster, asked))
+    cluster.resume(paused)
+    wait_until(partial(is_healthy, cluster, asked))
 
     removed = cluster.kill("follower")
     asked = next(name for name in cluster.nodes if name != removed)
@@ -74,4 +79,4 @@ def test_the_cause_is_known_without_the_processes(new_cluster: Callable[..., Loc
     api = {"NOMAD_ADDR": f"http://{cluster.nodes[asked].plan.http_address}"}
     assert raftsim("operator", "raft", "remove-peer", f"-peer-address={address}", env=api).returncode == 0
     cluster.restart(removed)
-    assert f"{removed} is no member of the cluster: it was removed. Add it" in why(cluster, removed).text
+    assert f"{removed} is running but isn't a member" in summaries(why(cluster, removed))

@@ -46,8 +46,8 @@ def why(capsys: pytest.CaptureFixture[str]) -> Why:
 
 def test_a_healthy_cluster(start: Start, why: Why) -> None:
     cluster = start()
-    assert why(cluster, "e1") == f"{cluster.leader} leads, 3 of 3 run. Nothing is wrong; 1 more may fail.\n"
-    assert why(cluster, "e1", cluster.leader) == f"{cluster.leader} leads and answers.\n"
+    assert why(cluster, "e1") == f"Healthy: leader {cluster.leader}, 3/3 servers up, tolerates 1 failure\n"
+    assert why(cluster, "e1", cluster.leader) == f"{cluster.leader} is the leader.\n"
 
 
 @pytest.mark.parametrize("fault", ["kill", "freeze"])
@@ -59,9 +59,10 @@ def test_one_member_is_broken(fault: str, leads: bool, start: Start, why: Why) -
     id = f"{cluster.status(broken)['header']['member_id']:x}"
     getattr(cluster, fault)(broken)
     text = why(cluster, asked)
-    assert re.match(rf"e[123] leads, 2 of 3 answer\. {broken} does not answer; without it, the next failure", text)
-    assert text.endswith(f"if it is gone for good: etcdctl member remove {id}\n")
-    assert not text.startswith(broken)
+    assert re.match(
+        rf"Degraded: leader (?!{broken})e\d, 2/3 servers \w+, no fault tolerance\n\n{broken} is (down|paused)", text
+    )
+    assert text.endswith(f"    etcdctl member remove {id}\n") == (fault == "kill")
 
 
 def test_a_follower_that_lost_its_data_ends(start: Start, why: Why) -> None:
@@ -72,7 +73,7 @@ def test_a_follower_that_lost_its_data_ends(start: Start, why: Why) -> None:
     cluster.start(broken)
     assert cluster.processes[broken].wait(60) != 0
     text = why(cluster, cluster.leader)
-    assert text.startswith(f"{cluster.leader} leads, 2 of 3 answer. {broken} does not answer; without it, the next")
+    assert text.startswith(f"Degraded: leader {cluster.leader}, 2/3 servers up, no fault tolerance\n\n{broken} is down")
 
 
 def test_a_leader_that_lost_its_data_gets_it_from_the_next_one(start: Start, why: Why) -> None:
@@ -81,7 +82,7 @@ def test_a_leader_that_lost_its_data_gets_it_from_the_next_one(start: Start, why
     cluster.lose_data(lost)
     cluster.start(lost)
     assert cluster.await_leader() != lost
-    assert "leads, 3 of 3 run. Nothing is wrong" in why(cluster, lost)
+    assert why(cluster, lost).startswith("Healthy: ")
 
 
 @pytest.mark.parametrize("fault", ["kill", "freeze"])
@@ -89,16 +90,14 @@ def test_two_of_three_are_broken(fault: str, start: Start, why: Why) -> None:
     cluster = start()
     getattr(cluster, fault)("e1", "e2")
     text = why(cluster, "e3")
-    assert text.startswith("No leader: 1 of 3 answers, 2 needed. Bring back ")
-    assert "snapshot restore FILE" in text
+    assert text.startswith("No leader: quorum lost (1/3 servers ")
+    assert ("snapshot restore FILE" in text) == (fault == "kill")
 
 
 def test_two_of_five_are_dead(start: Start, why: Why) -> None:
     cluster = start(5)
     cluster.kill("e1", "e2")
-    assert re.match(
-        r"e[345] leads, 3 of 5 answer\. .* do not answer; without them, the next failure", why(cluster, "e3")
-    )
+    assert re.match(r"Degraded: leader e[345], 3/5 servers up, no fault tolerance", why(cluster, "e3"))
 
 
 @pytest.mark.parametrize("learner", [False, True])
@@ -109,8 +108,8 @@ def test_a_new_member_was_never_started(learner: bool, start: Start, why: Why) -
     cluster.ctl("member", "add", "e4", f"--peer-urls={url}", *["--learner"] * learner)
     place = url.removeprefix("http://")
     text = why(cluster, "e1")
-    assert f"{place} was added, but never started" in text
-    assert ("3 of 3 voters run" if learner else "3 of 4 answer") in text
+    assert f"{place} is down. It was added but never started" in text
+    assert ("3/3 voters up" if learner else "3/4 servers up") in text
     assert "etcdctl member remove " in text
 
 
@@ -120,7 +119,7 @@ def test_a_learner_waits_for_its_vote(start: Start, why: Why) -> None:
     cluster.ctl("member", "add", "e4", f"--peer-urls={cluster.new_member('e4')}", "--learner")
     cluster.start("e4")
     wait_until(lambda: cluster.status("e4").get("isLearner"))
-    assert "3 of 3 voters run. e4 has no vote yet. Once it has caught up: etcdctl member promote " in why(cluster, "e1")
+    assert "e4 is a non-voter. To promote it, run:\n    etcdctl member promote " in why(cluster, "e1")
 
 
 def test_the_disk_quota_is_used_up(start: Start, why: Why) -> None:
@@ -131,7 +130,7 @@ def test_the_disk_quota_is_used_up(start: Start, why: Why) -> None:
         return "NOSPACE" in cluster.ctl("alarm", "list")
 
     wait_until(is_full)
-    assert re.search(r"alarm:NOSPACE\. See: etcdctl alarm list\n", why(cluster, "e1"))
+    assert re.search(r"(?s)^Outage: .*\(NOSPACE\).*    etcdctl alarm disarm\n", why(cluster, "e1"))
 
 
 def test_tls_and_a_user(

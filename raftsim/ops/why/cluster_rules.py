@@ -14,7 +14,7 @@ from raftsim.products.observation import Reach, Source
 
 
 def cluster_findings(case: Case) -> Iterator[Finding]:
-    for rule in (_no_quorum, _no_leader, _unreachable_leader, _alarms, _missing_permission, _tls_failures):
+    for rule in (_no_quorum, _no_leader, _unreachable_leader, _alarms, _missing_permission, _unusable_addresses):
         yield from rule(case)
 
 
@@ -87,7 +87,7 @@ def _alarms(case: Case) -> Iterator[Finding]:
         steps = [Step("List the alarms", repairs.list_alarms)]
         if is_quota:
             condition = "no client needs old revisions"
-            steps = [Step("Compact the history", repairs.compact, destructive=True, condition=condition)]
+            steps.append(Step("Compact the history", repairs.compact, destructive=True, condition=condition))
             steps += (Step(text, repair_steps.with_addresses(command, case)) for text, command in repairs.free_space)
         reason = "The database has exceeded its quota" if is_quota else "An alarm is active"
         yield Finding(
@@ -114,8 +114,15 @@ def _missing_permission(case: Case) -> Iterator[Finding]:
         )
 
 
-def _tls_failures(case: Case) -> Iterator[Finding]:
+def _unusable_addresses(case: Case) -> Iterator[Finding]:
     for observation in case.cluster.observations:
+        if observation.reach is Reach.INVALID and observation.source is Source.GIVEN:
+            yield Finding(
+                cause=Cause.UNREACHABLE,
+                summary=f"{observation.error}.",
+                confidence=Confidence.SYMPTOM,
+                steps=(Step("Check that this is the API address of a server in the cluster"),),
+            )
         if observation.reach is Reach.TLS and observation.source is Source.GIVEN:
             yield Finding(
                 cause=Cause.TLS,

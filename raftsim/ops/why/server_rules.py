@@ -12,7 +12,7 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.evidence import evidence_about
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.roster import Server
-from raftsim.ops.why.server_state import State
+from raftsim.ops.why.server_state import MISCONFIGURED, State
 from raftsim.products.observation import Reach, Source
 
 
@@ -150,7 +150,7 @@ def _foreign(server: Server, case: Case) -> _Problem:
 def _other_problem(server: Server, case: Case) -> _Problem | None:
     """Report what's wrong with a server whose state alone doesn't show a problem."""
     api, cluster = server.observation, case.cluster
-    if api and api.source is Source.GIVEN and not api.responded and api.reach is not Reach.TLS:
+    if api and api.source is Source.GIVEN and not api.responded and api.reach not in MISCONFIGURED:
         step = Step(f"Check the address and {case.name(server)}'s API listener")
         return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"isn't responding at {api.address}", (step,))
     if cluster.has_quorum or not server.response:

@@ -38,6 +38,7 @@ class State(StrEnum):
 
 WORKING: Final = (State.LEADER, State.FOLLOWER)
 CANNOT_VOTE: Final = (State.DOWN, State.PAUSED, State.SEALED, State.UNINITIALIZED, State.FOREIGN, State.NOT_A_MEMBER)
+MISCONFIGURED: Final = (Reach.TLS, Reach.INVALID)  # something responded, so this says nothing against the server
 _STATE_BY_REACH: Final = {Reach.REFUSED: State.DOWN, Reach.SILENT: State.PAUSED}
 
 
@@ -58,7 +59,7 @@ def state_of(server: Server, context: Context) -> State:
     if server.listed:
         return _state_of_silent_member(server, context)
     reach = server.observation.reach if server.observation else Reach.UNREACHABLE
-    return State.UNKNOWN if reach is Reach.TLS else _STATE_BY_REACH.get(reach, State.UNREACHABLE)
+    return State.UNKNOWN if reach in MISCONFIGURED else _STATE_BY_REACH.get(reach, State.UNREACHABLE)
 
 
 def follower_report(server: Server, claim: Claim | None) -> FollowerReport | None:
@@ -163,7 +164,7 @@ def _state_of_silent_member(server: Server, context: Context) -> State:
     if server.port is Reach.OK:
         return State.UNKNOWN
     is_cut_off = context.trusts_timeouts and server.port is Reach.UNREACHABLE
-    api_failed = api is not None and api.reach is not Reach.TLS
+    api_failed = api is not None and api.reach not in MISCONFIGURED
     return State.UNREACHABLE if is_cut_off or api_failed or server.failed_in_gossip else State.UNKNOWN
 
 

@@ -19,7 +19,7 @@ from raftsim.products.observation import LocalProcess, Source, Survey
 from raftsim.products.servers import Servers
 from raftsim.products.survey import MALFORMED, Surveyor
 
-TIME_LIMIT_S: Final = 10.5  # identifying the product can add another 4 s
+TIME_LIMIT_S: Final = 10.5  # identifying the product adds up to 4 s, or 7 s for a very slow server
 PATIENCE_S: Final = LEASE_S + 1  # how long to wait for an election, or for missing evidence
 RECORD_VARIABLE: Final = "RAFTSIM_WHY_RECORD"  # the file to save the survey in, so that a test can replay it
 _INTERVAL_S: Final = 0.5

@@ -80,7 +80,7 @@ def lost_majority(folder: Path, product: str) -> Iterator[Row]:
         servers.signal(signal.SIGKILL, *(servers.processes.keys() - {left}))
         words = FACTS[product].restore  # without a leader Vault tells no members, so only `explain` has these words
         _said(
-            "No leader" if product == "vault" else re.escape(words),
+            "^Unknown" if product == "vault" else re.escape(words),
             lambda: raftsim("why", env=servers.environment(left)),
         )
         look = subprocess.run(
@@ -141,8 +141,8 @@ def protocol_2(folder: Path) -> Iterator[Row]:
     with Consul(folder, raft_protocol=2, autopilot={"cleanup_dead_servers": False}) as servers:
         leader, other, dead = roles(servers)
         servers.signal(signal.SIGKILL, dead)
-        said = _said("for good: ", lambda: raftsim("why", env=servers.environment(other)))
-        servers.type(command := said.partition("for good: ")[2], other)
+        said = _said("permanently lost", lambda: raftsim("why", env=servers.environment(other)))
+        servers.type(command := _command(said, "consul operator raft remove-peer"), other)
         yield Row("a dead server in protocol 2", "it is removed", command, len(servers.members(leader)) == 2)
 
 
@@ -161,9 +161,9 @@ def vault_init(folder: Path) -> Iterator[Row]:
             servers.type(f"vault operator unseal -- {key}", "n1")
         yield Row("not initialized", "it takes writes", init, servers.writes())
         servers.start("n2")
-        join = _said("To add it", lambda: raftsim("why", env=servers.environment("n2"))).partition("one: ")[2]
+        join = _command(_said("Join ", lambda: raftsim("why", env=servers.environment("n2"))), "vault operator")
         servers.type(join.replace("LEADER_ADDRESS", servers.address("n1")), "n1")
-        _said("Unseal it", lambda: raftsim("why", env=servers.environment("n2")))
+        _said("is sealed", lambda: raftsim("why", env=servers.environment("n2")))
         for key in keys[:3]:
             servers.type(f"vault operator unseal -- {key}", "n2")
         yield Row("a new server, asked at it", "it joins", join, _happens(lambda: servers.member("n2", "n1")))
@@ -180,6 +180,11 @@ def _shell(cluster: Etcd, command: str, name: str) -> str:
             return done.stdout + done.stderr
         assert time.monotonic() < end, f"{command}: {done.stderr[-300:]}"
         time.sleep(1)
+
+
+def _command(output: str, start: str) -> str:
+    """Return the printed command that starts with `start`."""
+    return next(line.strip() for line in output.splitlines() if line.strip().startswith(start))
 
 
 def _etcd_says(pattern: str, cluster: Etcd, name: str) -> str:
@@ -207,7 +212,7 @@ def etcd_lost_majority(folder: Path) -> Iterator[Row]:
             look,
             cluster.clients["e3"] in _shell(cluster, f"{look} 2>/dev/null; true", "e3"),
         )
-        words = _etcd_says("disks are lost", cluster, "e3").partition("disks are lost, ")[2]
+        words = _etcd_says("disks are lost", cluster, "e3").partition("disks are lost, ")[2].splitlines()[0]
         save, restore = (
             command.replace("NAME", "e3").replace("URL", cluster.peers["e3"])
             for command in re.findall("`(.*?)`", words)
@@ -221,9 +226,9 @@ def etcd_lost_majority(folder: Path) -> Iterator[Row]:
         cluster.peers = {"e3": cluster.peers["e3"]}
         _shell(cluster, f"etcdctl member add e4 --learner --peer-urls={cluster.new_member('e4')}", "e3")
         cluster.start("e4")
-        _shell(cluster, promote := _etcd_says("caught up: ", cluster, "e3").partition("caught up: ")[2], "e3")
+        _shell(cluster, promote := _command(_etcd_says("promote", cluster, "e3"), "etcdctl member promote"), "e3")
         _shell(cluster, "etcdctl put key new", "e4")
-        yield Row("a new member after that", "it votes", promote, bool(_etcd_says("2 of 2 run", cluster, "e3")))
+        yield Row("a new member after that", "it votes", promote, bool(_etcd_says("2/2 servers up", cluster, "e3")))
 
 
 def etcd_members(folder: Path) -> Iterator[Row]:
@@ -247,8 +252,10 @@ def etcd_members(folder: Path) -> Iterator[Row]:
         ):
             yield Row("a look", "it answers", command, cluster.clients[other] in _shell(cluster, command, other))
         cluster.kill(follower)
-        _shell(cluster, remove := _etcd_says("for good: ", cluster, other).partition("for good: ")[2], other)
-        yield Row("a dead member", "it is removed", remove, bool(_etcd_says("2 of 2 run", cluster, other)))
+        _shell(
+            cluster, remove := _command(_etcd_says("permanently lost", cluster, other), "etcdctl member remove"), other
+        )
+        yield Row("a dead member", "it is removed", remove, bool(_etcd_says("2/2 servers up", cluster, other)))
 
 
 def etcd_quota(folder: Path) -> Iterator[Row]:
@@ -256,7 +263,7 @@ def etcd_quota(folder: Path) -> Iterator[Row]:
         wait_until(
             lambda: "OK" not in cluster.ctl("put", "key", "x" * 100_000, check=False) and cluster.ctl("alarm", "list")
         )
-        look = _etcd_says("NOSPACE", cluster, "e1").partition("See: ")[2]
+        look = _command(_etcd_says("NOSPACE", cluster, "e1"), "etcdctl alarm list")
         yield Row("the quota is used up", "it lists the alarm", look, "NOSPACE" in _shell(cluster, look, "e1"))
         compact, defrag, disarm, _ = re.findall("`(.*?)`", words := CAUSE_TABLE["quota"]["next"])
         _shell(cluster, compact.replace("REVISION", str(cluster.status("e1")["header"]["revision"])), "e1")
@@ -264,7 +271,7 @@ def etcd_quota(folder: Path) -> Iterator[Row]:
             _shell(cluster, defrag, name)
         _shell(cluster, disarm, "e1")
         _shell(cluster, "etcdctl put key value", "e1")
-        yield Row("the advice for it", "writes go on", words, bool(_etcd_says("Nothing is wrong", cluster, "e1")))
+        yield Row("the advice for it", "writes go on", words, bool(_etcd_says("^Healthy", cluster, "e1")))
 
 
 def _sent(folder: Path, state: str, env: Mapping[str, str] | None, *words: str) -> Row:

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from raftsim.products.registry import PRODUCTS as FACTS
 from tests.cli.real_products import PRODUCTS, Refused, Servers, Vault, wait_until
 
-HEALTHY = r"n\d leads, 3 of 3 run\. Nothing is wrong; 1 more may fail\.$"
+HEALTHY = r"^Healthy: leader n\d, 3/3 servers up, tolerates 1 failure$"
 CONSUL_ACL = {"enabled": True, "default_policy": "deny", "tokens": {"master": "root", "agent": "root"}}
 
 
@@ -49,12 +49,12 @@ def asked(case: str, real: str, right: str, env: Mapping[str, str], *words: str)
 
 def without(name: str) -> str:
     """A leader and one follower are left. The autopilot may have removed the third."""
-    silent = rf"2 of 3 answer\. {name} does not answer( this machine)?; without it, the next failure"
-    return rf"^(?!{name})n\d leads, ({silent}|2 of 2 run)"
+    silent = rf"2/3 servers \w+, no fault tolerance\n\n{name} is"
+    return rf"^\w+: leader (?!{name})n\d, ({silent}|2/2 servers up)"
 
 
 def _electing(name: str) -> str:
-    return without(name) + rf"|(No leader yet, 2 of 3 answer\. {name} does not|No leader( answers)?:) .* election"
+    return without(name) + r"|^(No leader|Unknown)(?s:.*) election"
 
 
 def _settle(servers: Servers) -> None:
@@ -79,7 +79,7 @@ def followers(folder: Path, product: str) -> Iterator[Row]:
         leader, other, broken = roles(servers)
         servers.signal(signal.SIGTERM, broken)
         yield (row := asked("follower stopped", "2 run", without(broken), servers.environment(other)))
-        if advice := re.search(r"for good: (.*) \(", row.said):
+        if advice := re.search(r"permanently lost, .*:\n +(.*) \(", row.said):
             with suppress(Refused):  # the autopilot of Consul may have been faster, which the next line accepts
                 servers.type(advice[1], other)
             yield Row("the advice for it", "it is removed", advice[1], not servers.member(broken, leader))
@@ -100,10 +100,10 @@ def leaders(folder: Path, product: str, fault: str) -> Iterator[Row]:
 def majority(folder: Path, product: str) -> Iterator[Row]:
     with PRODUCTS[product](folder) as servers:
         servers.signal(signal.SIGKILL, "n1", "n2")
-        right = r"^No leader: 1 of 3 answers, 2 needed\. Bring back n[12] or n[12]"
+        right = r"^No leader: quorum lost \(1/3 servers up(?s:.*)bring back n1 or n2"
         for case in ("two of 3 killed, asked at once", "two of 3 killed, later"):
             yield asked(
-                case, "1 runs", "No leader(:| answers:) " if product == "vault" else right, servers.environment("n3")
+                case, "1 runs", "^(No leader|Unknown)" if product == "vault" else right, servers.environment("n3")
             )
             time.sleep(10)
 
@@ -114,12 +114,12 @@ def seals(folder: Path) -> Iterator[Row]:
         servers.signal(signal.SIGTERM, sealed)
         servers.start(sealed)
         wait_until(lambda: servers.ask(sealed, "/v1/sys/seal-status"))
-        yield (row := asked("sealed, asked at it", "sealed", "is sealed.*Unseal it", servers.environment(sealed)))
-        servers.type(f"{re.findall('Unseal it: (.*) [(]', row.said)[0]} -- {servers.key}", leader)
+        yield (row := asked("sealed, asked at it", "sealed", "is sealed(?s:.*)Unseal ", servers.environment(sealed)))
+        servers.type(f"{re.findall('vault operator unseal [^ ]+', row.said)[0]} -- {servers.key}", leader)
         _settle(servers)
         servers.take({"remove": removed})
         wait_until(lambda: (servers.ask(removed, "/v1/sys/seal-status") or {}).get("sealed"))
-        right = "was removed.*empty.*raft join"
+        right = "(?s)was removed.*aside.*raft join"
         yield asked("removed while it runs, asked at it", "sealed for good", right, servers.environment(removed))
         servers.signal(signal.SIGTERM, removed)
         (folder / removed).rename(folder / "old")
@@ -160,12 +160,12 @@ def tokens(folder: Path, product: str) -> Iterator[Row]:
             return servers.environment("n3") | {servers.variables[1]: token}
 
         for case, token in (("none", ""), ("wrong", "11111111-2222-3333-4444-555555555555")):
-            yield asked(f"token: {case}", "403", f"403.*{needed}", env(token))
+            yield asked(f"token: {case}", "403", f"(?s)403.*{needed}", env(token))
         yield asked(f"token: {needed}", "it is enough", HEALTHY, env(least))
         yield asked("token: also the second right", "it is enough", HEALTHY, env(more))
         if product != "vault":
             servers.signal(signal.SIGKILL, "n1", "n2")
-            yield asked(f"token: {needed}, two of 3 killed", "1 runs", "^No leader: 1 of 3 answers", env(least))
+            yield asked(f"token: {needed}, two of 3 killed", "1 runs", "^No leader: ", env(least))
 
 
 def tls(folder: Path) -> Iterator[Row]:

@@ -261,7 +261,7 @@ def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
         if node["process"] != "dead":
             ok("node", "kill", node["name"])
     ok("node", "restart", "n1")  # it has met none of the others since
-    command = why(nodes()[0]["http_address"]).partition("raftsim cluster ")[2].partition(";")[0]
+    command = why(nodes()[0]["http_address"]).partition("raftsim cluster ")[2].splitlines()[0]
     assert command.startswith("node restart n")
     ok(*command.split())
 

@@ -137,8 +137,8 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
         found = debrief(course, read_history(directory, running.cluster.plan), course.repaired_at, MARK)
     assert not directory.exists()
     assert found.wrong == 0
-    restart = f"Start {' or '.join(down)}: raftsim cluster node restart {down[0]}; if their disks are lost: "
-    assert said[0].startswith(f"No leader: 1 of 3 runs, 2 needed. {restart}raftsim guide lost-quorum\n")
+    assert said[0].startswith("No leader: quorum lost (1/3 servers up, 2 required)\n")
+    assert all(f"    raftsim cluster node restart {name}\n" in said[0] for name in down)
     assert said[1].startswith("==> Cluster drill-0: 2 of 3 servers started")
     assert {f"restarted {name}" for name in down} & {text for _, text in found.timeline}
 
