@@ -167,4 +167,5 @@ def _is_raftsim(client: Client) -> bool:
 def _choice(chosen: str, address: str, *, ignored: Sequence[str]) -> str:
     names = [PRODUCTS[product].address_variable for product in ignored]
     verb = "is" if len(names) == 1 else "are"
-    return f"Reading {chosen}, {address}. {' and '.join(names)} {verb} set, too: -address=${names[0]} reads that one."
+    advice = f"To query it instead, pass -address=${names[0]}."
+    return f"Reading {chosen}, {address}. {' and '.join(names)} {verb} also set. {advice}"

@@ -46,7 +46,7 @@ class Member:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Neighbor:
-    """A server that another one knows of outside Raft, for example through gossip. It may not be a member."""
+    """A server that the observed server knows of outside Raft, for example through gossip. It may not be a member."""
 
     member: Member
     alive: bool

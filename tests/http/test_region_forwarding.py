@@ -80,6 +80,7 @@ async def test_streams_arrive_as_they_are_made(there: tuple[FakeAgent, str]) -> 
 
 async def test_what_is_about_this_agent_stays_here(there: tuple[FakeAgent, str]) -> None:
     here = knowing(there[1])
+    assert (await asked(here, "/v1/raftsim/status?region=nowhere"))[:2] == (500, "No path to region")
     assert (await asked(here, "/v1/regions?region=b"))[:2] == (200, '["a","b"]')
     assert json.loads((await asked(here, "/v1/agent/members?region=b"))[1])["ServerRegion"] == "a"
 

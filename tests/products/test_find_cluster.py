@@ -141,8 +141,8 @@ def test_the_first_of_several_variables_is_named(
     monkeypatch.setenv("CONSUL_HTTP_ADDR", consul.address)
     monkeypatch.setenv("VAULT_ADDR", vault.address)
     assert main(["twin"]) == 0
-    note = f"Reading CONSUL_HTTP_ADDR, {consul.address}. VAULT_ADDR is set, too: -address=$VAULT_ADDR reads that one.\n"
-    assert capsys.readouterr().err.startswith(note)
+    note = f"Reading CONSUL_HTTP_ADDR, {consul.address}. VAULT_ADDR is also set."
+    assert capsys.readouterr().err.startswith(f"{note} To query it instead, pass -address=$VAULT_ADDR.\n")
     assert not vault.requests
 
 
@@ -155,7 +155,7 @@ def test_a_raftsim_server_at_the_default_address_comes_first(
     _set_default(monkeypatch, default.address)
     monkeypatch.setenv("VAULT_ADDR", vault.address)
     assert main(["twin"]) == 0
-    assert f"Reading a raftsim server, {default.address}. VAULT_ADDR is set" in capsys.readouterr().err
+    assert f"Reading a raftsim server, {default.address}. VAULT_ADDR is also set" in capsys.readouterr().err
     assert not vault.requests
 
 

@@ -27,7 +27,7 @@ def ask_cluster(servers: Servers) -> list[Observed]:
 
 
 def describe_cluster(diagnosis: Diagnosis) -> Observed:
-    """Convert a diagnosis. A member that runs but can't take part in Raft counts as down. Raises ApiError."""
+    """Convert a diagnosis. A member that runs but can't take part in Raft is treated as down. Raises ApiError."""
     case = diagnosis.case
     cluster = case.cluster
     if not diagnosis.seen_from:

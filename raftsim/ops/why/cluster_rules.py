@@ -30,6 +30,8 @@ def _no_quorum(case: Case) -> Iterator[Finding]:
     else:
         needed = case.names(unavailable) if missing == len(unavailable) else f"{missing} of {case.names(unavailable)}"
     steps = [Step(f"To restore quorum, bring back {needed}")]
+    # A firewall can make a running server look like it's down.
+    is_firsthand = all(server.process or server.response for server in unavailable)
     intact = cluster.in_state([State.PAUSED, State.SEALED], unavailable)
     if len(intact) < missing:
         steps.append(repair_steps.recover_quorum(case))
@@ -38,7 +40,7 @@ def _no_quorum(case: Case) -> Iterator[Finding]:
         servers=keys_of(unavailable),
         summary=f"Writes are failing without {case.names(unavailable)}.",
         evidence=(f"At most {available} of the {len(cluster.voters)} voters can vote, and {cluster.quorum} must.",),
-        confidence=Confidence.PROVEN,
+        confidence=Confidence.PROVEN if is_firsthand else Confidence.LIKELY,
         steps=tuple(steps),
     )
 

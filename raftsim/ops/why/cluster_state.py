@@ -72,7 +72,9 @@ class ClusterState:
     @property
     def is_fully_verified(self) -> bool:
         """Whether there's positive evidence that writes commit and that every member works."""
-        return bool(self.writable and self.voters) and self.in_state(WORKING, self.members) == self.members
+        if not self.writable or not self.voters or any(server.just_timed_out for server in self.servers):
+            return False
+        return self.in_state(WORKING, self.members) == self.members
 
 
 def prove(

@@ -1,4 +1,4 @@
-"""Turns a survey into a diagnosis by running every rule on every cluster. No rule can suppress another one."""
+"""Turns a survey into a diagnosis by running every rule on every cluster. No rule can suppress other rules."""
 
 from __future__ import annotations
 

@@ -77,6 +77,7 @@ def find_claim(survey: Survey, observations: Sequence[Observation]) -> Claim | N
         return None
     newest = max(claimants, key=lambda seen: (_term(seen) or 0, bool(seen.report), _commit_index(seen)))
     keys = _leader_keys(newest)
+    keys = keys.union(*(other for other in map(_leader_keys, claimants) if other & keys))
     addresses = {observation.address for observation in observations}
     term = _term(newest)
     history: list[tuple[Observation, ...]] = []
@@ -93,7 +94,7 @@ def find_claim(survey: Survey, observations: Sequence[Observation]) -> Claim | N
 
 
 def best_configuration(claim: Claim | None, observations: Sequence[Observation]) -> tuple[Member, ...]:
-    """Return the leader's configuration, or else that of the server with the most recent log."""
+    """Return the leader's configuration, or else the one from the server with the most recent log."""
     from_leader = claim.current if claim else ()
 
     def rank(observation: Observation) -> tuple[bool, bool, bool, int]:
@@ -111,9 +112,9 @@ def _leader_keys(observation: Observation) -> set[str]:
     if observation.report:
         leader = observation.report.leader
         keys = {leader, *(member.address for member in observation.report.members if member.id == leader)}
-    elif observation.is_leader:
-        keys = {observation.id, observation.raft_address, observation.leader or ""}
-    elif observation.read_confirmed:
+    if observation.is_leader and (not keys or keys & {observation.id, observation.leader}):
+        keys |= {observation.id, observation.raft_address, observation.leader or ""}
+    elif observation.read_confirmed and not keys:
         keys = {observation.leader or ""}
     return keys - {""}
 

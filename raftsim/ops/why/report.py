@@ -29,6 +29,8 @@ def headline(diagnosis: Diagnosis) -> str:
     if health is Health.UNKNOWN:
         vantage = f"as seen from {listed(diagnosis.seen_from)}" if diagnosis.seen_from else "no server responded"
         details = [leader, "writes commit"] if diagnosis.writable else []
+        if diagnosis.other_cases:
+            details.append(f"{len(diagnosis.other_cases) + 1} different clusters")
         return f"Unknown, {vantage}" + (f": {', '.join(filter(None, details))}" if details else "")
     if health is Health.OUTAGE and cluster.lost_quorum:
         return f"No leader: quorum lost ({_count(case)}, {cluster.quorum} required)"
@@ -39,7 +41,7 @@ def headline(diagnosis: Diagnosis) -> str:
 
 
 def reporting_status(diagnosis: Diagnosis) -> ServerStatus | None:
-    """Return the raftsim status that `reasons` describes: the leader's, or else that of the first given server."""
+    """Return the raftsim status that `reasons` describes: the leader's, or else the first given server's."""
     return next(iter(statuses(diagnosis.case)), None)
 
 

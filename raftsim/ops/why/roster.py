@@ -18,6 +18,7 @@ class Server:
     foreign: Observation | None = None  # from a server of another cluster that has this server's address
     port: Reach | None = None  # the state of its Raft port
     process: LocalProcess | None = None
+    just_timed_out: bool = False  # a request timed out that worked in the previous round, so it may only be slow
     failed_in_gossip: bool = False  # every server that reports on it has lost contact with it
 
     @property
@@ -74,7 +75,12 @@ def build_roster(
     servers += [Server(member=_identity(seen, own), listed=False, observation=seen) for seen in outsiders.values()]
     ports = survey.rounds[-1].ports
     return [
-        replace(server, port=ports.get(server.member.address), process=_process_of(server, survey.processes))
+        replace(
+            server,
+            port=ports.get(server.member.address),
+            just_timed_out=_just_timed_out(server.observation, survey),
+            process=_process_of(server, survey.processes),
+        )
         for server in servers
     ]
 
@@ -82,6 +88,15 @@ def build_roster(
 def _failed_in_gossip(member: Member, observations: Sequence[Observation]) -> bool:
     neighbors = [neighbor for observation in observations for neighbor in observation.neighbors]
     return {neighbor.alive for neighbor in neighbors if neighbor.member.address == member.address} == {False}
+
+
+def _just_timed_out(current: Observation | None, survey: Survey) -> bool:
+    if current is None or len(survey.rounds) < 2:
+        return False
+    previous = [seen for seen in survey.rounds[-2].observations if seen.address == current.address]
+    if current.reach in (Reach.SILENT, Reach.UNREACHABLE):
+        return any(seen.responded for seen in previous)
+    return current.read_confirmed is False and any(seen.read_confirmed for seen in previous)
 
 
 def _preference(observation: Observation) -> tuple[bool, bool, bool]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from itertools import combinations
 from shlex import quote
 from typing import Final, NamedTuple
 
@@ -50,7 +49,10 @@ def _paused(server: Server, case: Case) -> _Problem:
     steps = (repair_steps.resume(server, case),)
     if server.process:
         return _Problem(Cause.PAUSED, Confidence.PROVEN, "is paused", steps)
-    return _Problem(Cause.PAUSED, Confidence.LIKELY, f"is paused or hung{_membership_remark(server, case)}", steps)
+    remark = _membership_remark(server, case)
+    if server.port is None:  # a server that's waiting for a quorum at startup can also leave its API silent
+        return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"is paused, hung, or still starting{remark}", steps)
+    return _Problem(Cause.PAUSED, Confidence.LIKELY, f"is paused or hung{remark}", steps)
 
 
 def _unreachable(server: Server, case: Case) -> _Problem:
@@ -150,9 +152,13 @@ def _foreign(server: Server, case: Case) -> _Problem:
 def _other_problem(server: Server, case: Case) -> _Problem | None:
     """Report what's wrong with a server whose state alone doesn't show a problem."""
     api, cluster = server.observation, case.cluster
+    if server.just_timed_out:
+        return None
     if api and api.source is Source.GIVEN and not api.responded and api.reach not in MISCONFIGURED:
         step = Step(f"Check the address and {case.name(server)}'s API listener")
         return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"isn't responding at {api.address}", (step,))
+    if api and api.raft_address not in ("", server.member.address) and server.port is Reach.REFUSED:
+        return _moved(server, case)  # a leader keeps working at a new address, because it opens the connections
     if cluster.has_quorum or not server.response:
         return None
     steps = (repair_steps.check_network(f"{case.name(server)} and the other servers", case),)
@@ -164,10 +170,9 @@ def _other_problem(server: Server, case: Case) -> _Problem | None:
 
 
 def _is_isolated(server: Server, case: Case) -> bool:
-    """Return whether a server has lost all running servers, while two of those still reach each other."""
+    """Return whether a server has lost all running servers. If only two are running, that applies to both."""
     others = [other for other in case.cluster.members if other.response and other is not server]
-    has_lost_all = all(_reaches(server, other) is False for other in others)
-    return has_lost_all and any(_reaches(a, b) and _reaches(b, a) for a, b in combinations(others, 2))
+    return bool(others) and all(_reaches(server, other) is False for other in others)
 
 
 def _reaches(server: Server, other: Server) -> bool | None:

@@ -54,6 +54,8 @@ class Context:
 
 
 def state_of(server: Server, context: Context) -> State:
+    if server.just_timed_out and not server.process:
+        return State.UNKNOWN
     if server.response:
         return _state_of_responding(server, server.response, context)
     if server.listed:

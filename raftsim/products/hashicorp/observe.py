@@ -39,7 +39,7 @@ _FAILED: Final = ("failed", 4)
 
 
 class AgentObserver(Observer):
-    """Uses whichever endpoints the token can read. The leader's address and the peers' addresses need no token."""
+    """Uses whichever endpoints the token can read. Anyone can read the leader's and the peers' addresses."""
 
     guesses_api_addresses = True
     stats_key: ClassVar[str]  # the section of the agent's statistics that has the leader's address

@@ -1,4 +1,4 @@
-"""Observes a raftsim server through its status, which needs no token."""
+"""Observes a raftsim server through its status, which doesn't require a token."""
 
 from __future__ import annotations
 

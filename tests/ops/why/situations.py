@@ -16,7 +16,7 @@ SITUATIONS: Final[list[dict[str, Any]]] = json.loads(Path(__file__).with_name("h
 
 
 def situation(servers: int, steps: list[tuple[str, Any]], *observers: Observer) -> World:
-    """A cluster that n1 leads, after these steps: a method of `World` and its argument."""
+    """A cluster whose leader is n1, after these steps: a method of `World` and its argument."""
     world = World(servers, seed=1, observers=observers)
     world.start_pings()
     assert elected(world) == "n1"

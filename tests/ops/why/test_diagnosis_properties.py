@@ -155,3 +155,11 @@ def test_the_order_of_the_addresses_does_not_matter(cluster: tuple[Model, list[i
 def test_a_survey_survives_json(cluster: tuple[Model, list[int], int]) -> None:
     model, order, _ = cluster
     assert load_survey(dump_survey(model.survey(order))) == model.survey(order)
+
+
+def test_one_timeout_blames_no_server() -> None:
+    healthy, paused = (Model(("ok", "ok", third), 3, has_alarm=False).survey([0, 1, 2]) for third in ("ok", "paused"))
+    once = diagnose(replace(healthy, rounds=(*healthy.rounds[:2], paused.rounds[2])))
+    twice = diagnose(replace(healthy, rounds=(healthy.rounds[0], *paused.rounds[1:])))
+    assert (once.health, once.findings) == (Health.UNKNOWN, ())
+    assert [(finding.cause, finding.servers) for finding in twice.findings] == [(Cause.PAUSED, ("id2",))]

@@ -12,10 +12,7 @@ from tests.trials.outages.recordings import RECORDINGS, load, replay
 
 PATHS = sorted(RECORDINGS.glob("*.json.gz"))
 
-KNOWN_VIOLATIONS = {
-    "vault-own-cluster+moved-2075": "a leader at a new address is diagnosed as a network fault",
-    "etcd-leader-isolated+wiped-2289": "a server that waits for quorum at startup is diagnosed as paused",
-}
+KNOWN_VIOLATIONS: dict[str, str] = {}  # The reason for each, by name.
 
 
 def as_parameter(path: Path) -> object:
