@@ -62,8 +62,8 @@ PLANS: Final = {
     ),
     "replace one of three, the old one first": Known(3, "remove n3; stop n3; add n4; promote n4", (1, 0, 0, 0, 1), 1),
     "replace one of five under its name": Known(5, "remove n2; stop n2; add n2; promote n2", (2, 1, 1, 1, 2)),
-    "stop two of five at once": Known(5, "stop [n4, n5]", (2, 0), 1),
-    "remove two of five at once": Known(5, "change {n4: remove, n5: remove}; stop [n4, n5]", (2, 1, 1)),
+    "stop two of five simultaneously": Known(5, "stop [n4, n5]", (2, 0), 1),
+    "remove two of five simultaneously": Known(5, "change {n4: remove, n5: remove}; stop [n4, n5]", (2, 1, 1)),
     "stop one of four": Known(4, "stop n4", (1, 0), 1),
     "remove one of four": Known(4, "remove n4; stop n4", (1, 1, 1)),
     "restart a non-voter": Known(
@@ -86,7 +86,7 @@ PLANS: Final = {
     "upgrade two of five with a transfer": Known(
         5, "stop n2; start n2; transfer n2; stop n1; start n1", (2, 1, 2, 2, 1, 2)
     ),
-    "begin with a dead server": Known(
+    "start with a dead server": Known(
         [{"id": "n1"}, {"id": "n2"}, {"id": "n3", "up": False}], "remove n3; add n4; promote n4", (0, 0, 0, 1), 0
     ),
 }

@@ -20,7 +20,7 @@ from tests.ops.plan.plans import PLANS, model, plan, typed_plan
 WRITE = [LEADER, {"put": 1, "via": "leader"}]
 UNSAFE = [name for name, known in PLANS.items() if known.unsafe is not None]
 # Each needs other real events: a stopped server, a removed one, a full disk
-FEW = ("stop two of five at once", "replace one of three, the old one first", "fill the disk of one of three")
+FEW = ("stop two of five simultaneously", "replace one of three, the old one first", "fill the disk of one of three")
 
 
 @cache

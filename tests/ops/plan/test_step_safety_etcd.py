@@ -70,10 +70,10 @@ MAINTENANCES: Final = {
     "three to five with learners": Maintenance(3, "add n4; promote n4; add n5; promote n5", (SURVIVES, 0), 2),
     "stop the leader": Maintenance(3, "stop n1", (DEATH, 1)),
     "addresses one by one": Maintenance(3, "readdress n1; readdress n2; readdress n3", (DEATH, 1), 1),
-    "all addresses at once": Maintenance(3, "readdress n1 n2 n3", (STOPS, 1)),
+    "all addresses simultaneously": Maintenance(3, "readdress n1 n2 n3", (STOPS, 1)),
     "one stopped, then a zone of two is lost": Maintenance(5, "stop n5", (SURVIVES, 0), 1, lost_zone="eu"),
     "add a voter and forget to start it": Maintenance(3, "add n4 voter", (DEATH, 1)),
-    "two learners at once": Maintenance(3, "add n4; add n5", (REFUSED, 2), 1),
+    "two learners simultaneously": Maintenance(3, "add n4; add n5", (REFUSED, 2), 1),
     "restart a server while another is dead": Maintenance(5, "restart n2", (DEATH, 1), 1, down="n5"),
     "add a learner while a member is dead": Maintenance(5, "add n6", (REFUSED, 1), 1, down="n5"),
 }
@@ -128,7 +128,7 @@ def reality(maintenance: Maintenance, cluster: EtcdCluster) -> tuple[str, int]:
 
 
 def survives(cluster: EtcdCluster, servers: Sequence[str]) -> bool:
-    """Whether writes go on after the death of these servers, which start again."""
+    """Return whether writes continue after these servers are killed. Restarts them afterward."""
     for name in servers:
         cluster.kill(name)
     works = cluster.writes()
