@@ -14,7 +14,7 @@ from ruamel.yaml import YAML
 from tests.trials.cluster import Json
 from tests.trials.maintenance.steps import Step, label, plan_text
 
-_MODEL_FILE = "model.yaml"
+MODEL_FILE = "model.yaml"
 _INVALID_INPUT = 2
 
 
@@ -31,10 +31,10 @@ class User:
         paths = [self.directory / f"output{number}.txt" for number in range(len(files))]
         for path, text in zip(paths, files, strict=True):
             path.write_bytes(text.encode())
-        result = self._raftsim("twin", *(path.name for path in paths), *options, f"-out={_MODEL_FILE}")
+        result = self._raftsim("twin", *(path.name for path in paths), *options, f"-out={MODEL_FILE}")
         record = {"exit_code": result.returncode, "output": result.stdout + result.stderr, "cluster": None}
         if result.returncode == 0:
-            cluster = YAML(typ="safe").load(self.directory / _MODEL_FILE)["cluster"]
+            cluster = YAML(typ="safe").load(self.directory / MODEL_FILE)["cluster"]
             nodes = [node | {"server": self._real_server(node)} for node in cluster["nodes"]]
             record["cluster"] = cluster | {"nodes": nodes}
         return record
@@ -45,7 +45,7 @@ class User:
         if twin["cluster"] is None:
             return {"text": text, "outcome": "no-model", "errors": "", "report": {}}
         self._add_zones(twin["cluster"]["nodes"], zones)
-        result = self._raftsim("plan", _MODEL_FILE, f"-do={text}", "-json", "-j=1", *options)
+        result = self._raftsim("plan", MODEL_FILE, f"-do={text}", "-json", "-j=1", *options)
         try:
             report = json.loads(result.stdout)
         except ValueError:
@@ -64,10 +64,10 @@ class User:
             return
         yaml = YAML()
         yaml.preserve_quotes = True
-        model = yaml.load(self.directory / _MODEL_FILE)
+        model = yaml.load(self.directory / MODEL_FILE)
         for entry, node in zip(model["cluster"]["nodes"], nodes, strict=True):
             entry["zone"] = zones[node["server"] or 0]
-        yaml.dump(model, self.directory / _MODEL_FILE)
+        yaml.dump(model, self.directory / MODEL_FILE)
 
     def _raftsim(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
