@@ -124,7 +124,7 @@ def test_a_failed_test_reports_what_happened(pytester: pytest.Pytester) -> None:
             r"n\d  down",
             r"Recent faults, elections, and failed requests:",
             r" +\d+\.\d{3}s  kill n\d",
-            r" +\d+\.\d{3}s  n\d answers (unknown|refused): .*",
+            r" +\d+\.\d{3}s  n\d responds with (unknown|refused): .*",
             r"Full trace: .*test_no_quorum\.jsonl",
             r"n\d  down: .*: Input/output error .*",
             r" +\d+\.\d{3}s  clock n\d rate=1.5 jump_s=0",

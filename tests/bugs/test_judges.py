@@ -241,7 +241,7 @@ def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypat
 
     def observe_and_note(self, event):
         observe(self, event)
-        checked.update(self.judged)
+        checked.update(self.first_checked)
 
     def judge_and_note(history, views, place, step, old):
         checked.update(rule for rule in STATES if AT_STAKE[rule](history, views, step, old))

@@ -175,7 +175,7 @@ def config_survives_snapshot() -> None:
 
     Source: Raft section 7; openraft#1808
     """
-    keep = "raft.configs if not later and raft.config_index > meta.config_index"
+    keep = "raft.configs if not later_configs and raft.config_index > meta.config_index"
     edit(snapshots, "install_snapshot", ("raft.configs = [", f"raft.configs = {keep} else ["))
 
 
@@ -275,7 +275,7 @@ def not_found_before_commit() -> None:
 
     Source: Raft dissertation section 4.1 (a configuration takes effect before it's committed, and may be replaced)
     """
-    is_absent = "isinstance(request, RemovePeer) and isinstance(named(self._raft.config, request), Outcome)"
+    is_absent = "isinstance(request, RemovePeer) and isinstance(find_member(self._raft.config, request), Outcome)"
     edit(
         MembershipRequests,
         "change",

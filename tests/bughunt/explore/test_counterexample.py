@@ -67,7 +67,7 @@ def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
         text = counterexample_for(bounds)
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[plant]}")
-        patch.setattr("raftsim.sim.world.Judges", partial(Checkers, invariants=(JUDGES[invariant], Durability)))
+        patch.setattr("raftsim.sim.world.Checkers", partial(Checkers, invariants=(JUDGES[invariant], Durability)))
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {JUDGES[invariant].name}")
     for seed in range(3):

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import builtins
+import dis
+
 import pytest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE, MUTANT_MODULES
 from raftsim.bughunt.mutants.mutant import Mutant
-from raftsim.bughunt.mutants.run_with_mutant import check_trap, trap_file
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, check_trap, trap_file
 
 KNOWN = {
     "B01", "B02", "B03", "B04", "B05", "B07", "B09", "B12", "B13", "B15", "B16", "B21", "B24", "B25",
@@ -34,6 +37,26 @@ def test_every_mutant_has_a_title_source_and_description(id: str) -> None:
     assert mutant.title
     assert mutant.source
     assert len(mutant.description) > 40
+
+
+def test_every_patch_applies_and_uses_only_defined_names(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Patches are strings, so ruff and mypy don't notice when a rename breaks one."""
+    package = MutatedPackage(next(iter(CATALOGUE)))
+    patched = []
+    monkeypatch.setattr(package.module("bughunt.mutants.mutant"), "replace", lambda *args: patched.append(args[2]))
+    try:
+        for mutant in package.module("bughunt.mutants.catalogue").CATALOGUE.values():
+            mutant.inject()
+    finally:
+        package.close()
+    undefined = [
+        (function.__name__, instruction.argval)
+        for function in patched
+        for instruction in dis.get_instructions(function)
+        if instruction.opname == "LOAD_GLOBAL" and instruction.argval not in {*function.__globals__, *vars(builtins)}
+    ]
+    assert len(patched) > len(CATALOGUE) / 2
+    assert undefined == []
 
 
 @pytest.mark.slow

@@ -73,7 +73,7 @@ def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, cap
     report = tmp_path / "plan.html"
     assert main(["plan", mine, "-do=add n4; stop n4; promote n4; stop n3", "-seeds=1", f"-report={report}"]) == 1
     first = capsys.readouterr().out.splitlines()[0]
-    assert first.startswith("Not possible at step 3 (promote n4): promote n4 via n1 was rejected: 500 refused")
+    assert first.startswith("Not possible at step 3 (promote n4): promote n4 via n1 was rejected: 500 request rejected")
     assert "behind, and its last contact was" in first
     planned, failure = json.loads(report.with_suffix(".json").read_text())["plan"]
     assert [step["status"] for step in planned["steps"]] == ["1 may fail"] * 3 + ["refused", "not reached"]
