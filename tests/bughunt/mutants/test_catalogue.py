@@ -43,9 +43,11 @@ def test_every_patch_applies_and_uses_only_defined_names(monkeypatch: pytest.Mon
     """Patches are strings, so ruff and mypy don't notice when a rename breaks one."""
     package = MutatedPackage(next(iter(CATALOGUE)))
     patched = []
-    monkeypatch.setattr(package.module("bughunt.mutants.mutant"), "replace", lambda *args: patched.append(args[2]))
+    patching = package.module("bughunt.mutants.mutant")
+    monkeypatch.setattr(patching, "replace", lambda *args: patched.append(args[2]))
     try:
         for mutant in package.module("bughunt.mutants.catalogue").CATALOGUE.values():
+            patching.restore()
             mutant.inject()
     finally:
         package.close()
