@@ -20,7 +20,7 @@ import pytest
 
 from raftsim import __version__
 from raftsim.bughunt.explore import cluster_states, invariants
-from raftsim.bughunt.explore.dead_ends import GOALS
+from raftsim.bughunt.explore.dead_ends import GOAL_LABELS, GOALS
 from raftsim.bughunt.explore.invariants import History
 from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 from raftsim.bughunt.swarm import final_repair
@@ -340,7 +340,7 @@ def test_a_dead_end_fails(goal, broken, monkeypatch, capsys):
 
     goals = [replace(one, holds=holds) if one is goal else one for one in GOALS]
     monkeypatch.setattr("raftsim.bughunt.explore.dead_ends.GOALS", goals)
-    judges("explore", capsys, "-terms=1 -entries=0 -reachable", broken=broken, rule=goal.name * broken)
+    judges("explore", capsys, "-terms=1 -entries=0 -reachable", broken=broken, rule=GOAL_LABELS[goal.name] * broken)
     assert answers == {True, False}
 
 
