@@ -17,6 +17,7 @@ from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
 from raftsim.base.errors import Failure
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.finder import Finder, variable
+from raftsim.products.observer import AUTHORIZATION, ask_through_proxy
 from raftsim.products.parallel_tasks import ParallelTasks
 from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
@@ -73,7 +74,7 @@ def identified(servers: Servers, options: GivenOptions) -> Servers:
         anonymous = client.without_nomad({}).within(_PROBE_TIMEOUT_S)
         reordered = replace(servers, clients=[client, *(other for other in clients if other is not client)])
         with suppress(ApiError):
-            for product in _probe(anonymous):
+            for product in _probe(anonymous, client.headers.get(AUTHORIZATION, "")):
                 if product is None:
                     responsive.append(replace(reordered, product=owner))
                 elif owner in ("", product):
@@ -122,10 +123,10 @@ def _with_certificates(clients: Sequence[Client], options: GivenOptions) -> Iter
             yield product, [Client(client.address, token=client.headers.get(TOKEN, ""), tls=tls) for client in clients]
 
 
-def _probe(client: Client) -> Iterator[str | None]:
+def _probe(client: Client, proxy_login: str) -> Iterator[str | None]:
     """Yield None for each response that doesn't identify the server, and finally its product. Raises ApiError."""
     finders = _finders()
-    ask = cache(client.ask)  # a fork has the same probes as its original
+    ask = cache(partial(ask_through_proxy, client, proxy_login))  # a fork has the same probes as its original
     for product in sorted(finders, key=lambda key: finders[key].probe_order):
         for path in finders[product].probe_paths:
             response = ask(path)

@@ -57,7 +57,7 @@ class Alarm:
     """A condition that makes the whole cluster reject writes."""
 
     name: str
-    raised_by: str  # a server's ID
+    raised_by: str  # a server's ID, or "" if the alarm doesn't name one
     out_of_space: bool = False
 
 

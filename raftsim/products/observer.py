@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any, ClassVar, Final
@@ -14,6 +14,7 @@ from raftsim.products.registry import load
 
 REQUEST_TIMEOUT_S: Final = 2.5  # a working server responds sooner; without a leader, Nomad responds after 5 s
 MAX_MEMBERS: Final = 100  # the most servers to read from one response
+AUTHORIZATION: Final = "Authorization"
 _VISIT_TIMEOUT_S: Final = 4.0  # for all requests to one server
 _MAX_REASON_CHARS: Final = 200
 
@@ -25,21 +26,31 @@ class NotThisProduct(Exception):
 class Visit:
     """Sends the requests for one observation, within a shared time limit."""
 
-    def __init__(self, client: Client, token: str, *, given: bool) -> None:
+    def __init__(self, client: Client, token: str, *, given: bool, known: Collection[str] = ()) -> None:
         self.client = client
         self.token = token
         self.given = given  # the user specified this address
+        self._known = known  # the cluster IDs and Raft addresses that the given servers reported
         self._deadline = time.monotonic() + _VISIT_TIMEOUT_S
 
     def greet(self, path: str, **query: str) -> Response:
         """Send the first request without a token, because any program could be listening. Raises ApiError."""
-        anonymous = self.client.without_nomad({})
-        anonymous.common = self.client.common
-        response = anonymous.within(REQUEST_TIMEOUT_S).ask(path, **query)
+        proxy_login = self.client.headers.get(AUTHORIZATION, "") if self.given else ""
+        response = ask_through_proxy(self._anonymous().within(REQUEST_TIMEOUT_S), proxy_login, path, **query)
         if response.status == HTTPStatus.BAD_REQUEST and "HTTPS server" in response.text:
             message = f"{self.client.address} requires TLS"
             raise ApiError(message, status=response.status, hint="Use an address that starts with https.")
         return response
+
+    def withhold_token_unless_known(self, key: str) -> None:
+        """Continue without the token if a discovered server reports another cluster's ID or leader address."""
+        if not self.given and key and key not in self._known:
+            self.client, self.token = self._anonymous(), ""
+
+    def _anonymous(self) -> Client:
+        client = self.client.without_nomad({})
+        client.common = self.client.common
+        return client
 
     def ask(self, path: str, document: object = None, /, **query: str) -> Response | None:
         """Send a further request. Return None if there's no response in time."""
@@ -91,6 +102,16 @@ class Observer:
 def observer_of(product: str) -> Observer:
     observer: Observer = load(product, "observe").OBSERVER
     return observer
+
+
+def ask_through_proxy(anonymous: Client, login: str, path: str, **query: str) -> Response:
+    """Send a request, and repeat it with `login` as the Authorization header if a proxy asks for one."""
+    response = anonymous.ask(path, **query)
+    if response.status != HTTPStatus.UNAUTHORIZED or not login:
+        return response
+    client = anonymous.without_nomad({AUTHORIZATION: login})
+    client.common = anonymous.common
+    return client.ask(path, **query)
 
 
 def document_of(response: Response | None, statuses: Iterable[int] = (HTTPStatus.OK,)) -> dict[str, Any]:

@@ -33,6 +33,7 @@ class Surveyor:
         self._first_client = servers.clients[0]
         self._targets = {client.address.rstrip("/"): (client, Source.GIVEN) for client in servers.clients}
         self._raft_addresses: set[str] = set()
+        self._known: set[str] = set()  # the cluster IDs and Raft addresses that the given servers reported
         self._started = time.monotonic()
         self._lock = threading.Lock()
 
@@ -83,7 +84,8 @@ class Surveyor:
                 return
             members = [*observation.known_members, *(peer.member for peer in observation.neighbors if peer.alive)]
             for member in members:
-                observe(self.add(member.api_address, Source.LISTED))
+                if not lists_remote_loopback(observation, member):
+                    observe(self.add(member.api_address, Source.LISTED))
                 if member.address and len(self._raft_addresses) < MAX_ADDRESSES:
                     self._raft_addresses.add(member.address)
                     probe(member.address)
@@ -108,19 +110,34 @@ class Surveyor:
     def _observe(self, client: Client, source: Source) -> Observation:
         at_s = self.elapsed_s
         failed = partial(Observation, address=client.address)
+        visit = Visit(client, self._token, given=source is Source.GIVEN, known=self._known)
         try:
-            observation = self.observer.observe(Visit(client, self._token, given=source is Source.GIVEN))
+            observation = self.observer.observe(visit)
         except ApiError as error:
             observation = failed(reach=_reach_after(error, client), error=str(error), hint=error.hint)
         except NotThisProduct as error:
             observation = failed(reach=Reach.INVALID, error=f"{client.address} {error}")
         except MALFORMED as error:
             observation = failed(reach=Reach.INVALID, error=f"{client.address} sent a malformed response: {error!r}")
+        if visit.given:
+            members = (*observation.known_members, *(peer.member for peer in observation.neighbors))
+            self._known.update({observation.cluster_id, observation.leader or "", *(one.address for one in members)})
         return replace(observation, source=source, at_s=at_s)
 
     def _timed_out(self, client: Client, source: Source) -> Observation:
         error = f"no response from {client.address} in time"
         return Observation(address=client.address, source=source, reach=Reach.UNREACHABLE, error=error)
+
+
+def lists_remote_loopback(observation: Observation, member: Member) -> bool:
+    """Return whether a member on another machine advertises an API address that would lead to this machine."""
+    is_remote = not _is_loopback(observation.address) and not _is_loopback(member.address)
+    return is_remote and _is_loopback(member.api_address)
+
+
+def _is_loopback(address: str) -> bool:
+    host = host_in(address)
+    return host in ("localhost", "::1", "::", "0.0.0.0") or host.startswith("127.")
 
 
 def guess_api_addresses(observation: Observation, members: Iterable[Member]) -> list[str]:

@@ -13,11 +13,13 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+from raftsim.api_client.client import Client, Response
 from raftsim.cli.commands.twin import twin
 from raftsim.cli.commands.why import why
 from raftsim.cli.main import main
 from raftsim.ops.why import watch
-from raftsim.products.observation import Reach
+from raftsim.products import survey
+from raftsim.products.observation import Member, Observation, Reach
 from raftsim.products.registry import PRODUCTS
 from tests.cli.stub import Stub
 from tests.ops.why.test_status_reasons import status as raftsim_status
@@ -183,6 +185,7 @@ def test_a_sealed_vault_says_so(servers: Callable[[], Stub], capsys: Capture) ->
         vault.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": True} | state)
         assert main(["twin", f"-address={vault.address}"]) == 1
         assert advice in capsys.readouterr().err
+        assert _why(capsys, vault, code=1).startswith("Unknown")
 
 
 @pytest.mark.parametrize(
@@ -201,6 +204,7 @@ def test_a_refusal_names_the_missing_right(
         server.on("GET", refused, "Permission denied", status=403)
     assert main(["twin", f"-address={server.address}"]) == 1
     assert right in capsys.readouterr().err
+    assert right in _why(capsys, server, code=1)
 
 
 def test_etcd_gets_the_password_only_if_it_asks_for_it(servers: Callable[[], Stub], capsys: Capture) -> None:
@@ -250,8 +254,8 @@ def _nomad(server: Stub, contacts: tuple[str, ...] = ("0s", "11.5ms", "12.5ms"))
     return server
 
 
-def _why(capsys: Capture, *servers: Stub) -> str:
-    assert main(["why", f"-address={','.join(server.address for server in servers)}"]) == 0
+def _why(capsys: Capture, *servers: Stub, code: int = 0) -> str:
+    assert main(["why", f"-address={','.join(server.address for server in servers)}"]) == code
     return capsys.readouterr().out
 
 
@@ -333,7 +337,7 @@ def test_why_compares_the_leaders_that_servers_report(
     for leader in ("10.1.0.2:4647", ""):
         second.on("GET", "/v1/status/leader", json.dumps(leader))
         assert f"{second.address} is running but isn't in contact with the leader" in _why(capsys, first, second)
-    second.on("GET", "/v1/status/leader", json.dumps("10.1.0.1:4647"))
+    _changing(second, monkeypatch)  # either server can provide the latest report
     assert _why(capsys, first, second) == f"Healthy: leader n1, {HEALTHY}"
 
 
@@ -414,3 +418,135 @@ def test_nomad_works_without_a_management_token(
     respond("GET", "/v1/status/peers", [f"10.1.0.{n}:4647" for n in (1, 2, 3)])
     ports |= {"1": Reach.REFUSED, "2": Reach.REFUSED}
     assert "\n10.1.0.1:4647 is down.\n" in _why(capsys, server)
+
+
+@pytest.mark.parametrize("cluster_id", ["ours", "theirs"])
+def test_the_token_only_goes_to_a_vault_of_the_same_cluster(
+    cluster_id: str, servers: Callable[[], Stub], capsys: Capture
+) -> None:
+    standby, listed = _play(servers(), VAULT), _play(servers(), VAULT)
+    standby.on("GET", "/v1/sys/seal-status", {"sealed": False, "cluster_id": "ours"})
+    standby.on("GET", "/v1/sys/leader", {"is_self": False, "leader_address": listed.address})
+    listed.on("GET", "/v1/sys/seal-status", {"sealed": False, "cluster_id": cluster_id})
+    _why(capsys, standby)
+    assert listed.requests
+    assert bool(_sent(listed)) == (cluster_id == "ours")
+
+
+@pytest.mark.parametrize("leader", ["10.1.0.1:4647", "10.1.0.1:8300", "ok"])
+def test_the_token_only_goes_to_a_guessed_server_that_follows_a_member(
+    leader: str, servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    given, guessed = _nomad(servers()), _nomad(servers())
+    guessed.on("GET", "/v1/status/leader", json.dumps(leader))
+    monkeypatch.setattr(survey, "guess_api_addresses", lambda *_: [guessed.address])
+    _why(capsys, given)
+    assert guessed.requests
+    assert bool(_sent(guessed)) == (leader == "10.1.0.1:4647")
+
+
+def _etcd(server: Stub, id: int, members: list[dict[str, object]], **status: object) -> Stub:
+    """Respond like an etcd member whose leader has the ID 1."""
+    header = {"cluster_id": "7", "member_id": str(id)}
+    server.on("GET", "/version", {"etcdserver": "3.5.17", "etcdcluster": "3.5.0"})
+    server.on("POST", MEMBERS, {"header": header, "members": members})
+    own = {"header": header, "leader": "1", "raftTerm": "2", "raftIndex": "9"}
+    server.on("POST", "/v3/maintenance/status", own | status)
+    server.on("POST", "/v3/kv/range", {"header": header})
+    return server
+
+
+def _etcd_member(id: int, url: str, **fields: object) -> dict[str, object]:
+    return {"ID": str(id), "name": f"e{id}", "peerURLs": [f"http://10.4.0.{id}:2380"], "clientURLs": [url], **fields}
+
+
+def test_a_leader_whose_reads_fail_is_not_healthy(servers: Callable[[], Stub], capsys: Capture) -> None:
+    server = servers()
+    _etcd(server, 1, [_etcd_member(1, server.address)])
+    assert _why(capsys, server).startswith("Healthy")
+    server.on("POST", "/v3/kv/range", {"error": "etcdserver: request timed out"}, status=503)
+    shown = _why(capsys, server)
+    assert shown.startswith("Unknown")
+    assert "reads through it are failing" in shown
+    assert "writes commit" not in shown
+
+
+def test_an_alarm_without_a_member_is_an_outage(servers: Callable[[], Stub], capsys: Capture) -> None:
+    server = servers()
+    _etcd(server, 1, [_etcd_member(1, server.address)], errors=["alarm:NOSPACE "])
+    assert main(["why", "-check", "-json", f"-address={server.address}"]) == 2
+    (finding,) = json.loads(capsys.readouterr().out)["Findings"]
+    assert (finding["Class"], finding["Servers"]) == ("quota", [])
+
+
+@pytest.mark.parametrize(("connections", "verdict"), [(1, "Healthy"), (0, "Degraded")])
+def test_a_learner_must_be_connected_to_the_leader(
+    connections: int, verdict: str, servers: Callable[[], Stub], capsys: Capture
+) -> None:
+    leader, learner = servers(), servers()
+    _etcd(leader, 1, [_etcd_member(1, leader.address), _etcd_member(2, learner.address, isLearner=True)])
+    _etcd(learner, 2, [], isLearner=True)
+    learner.on("GET", "/metrics", f'etcd_network_active_peers{{Local="2",Remote="1"}} {connections}\n')
+    assert _why(capsys, leader).startswith(verdict)
+
+
+def test_a_listed_address_that_is_not_a_url(servers: Callable[[], Stub], capsys: Capture) -> None:
+    server = servers()
+    _etcd(server, 1, [_etcd_member(1, server.address), _etcd_member(2, "http://[e2")])
+    assert not _why(capsys, server).startswith("Healthy")
+    assert main(["twin", f"-address={server.address}"]) == 0
+
+
+@pytest.mark.parametrize(("port", "verdict"), [(Reach.OK, "Healthy"), (Reach.REFUSED, "Degraded")])
+def test_a_standby_needs_its_raft_port(
+    port: Reach, verdict: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+) -> None:
+    active, standby = _play(servers(), VAULT), _play(servers(), VAULT)
+    peers = [{"node_id": f"v{n}", "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n in (1, 2)]
+    leader = {"leader_cluster_address": "https://10.3.0.1:8201", "raft_committed_index": 9}
+    node = {"cluster_address": "https://10.3.0.2:8201", "api_address": standby.address}
+    active.on("GET", OF_VAULT, {"data": {"config": {"servers": peers}}})
+    active.on("GET", "/v1/sys/leader", leader | {"is_self": True})
+    active.on("GET", "/v1/sys/ha-status", {"nodes": [node]})
+    standby.on("GET", "/v1/sys/leader", leader)
+    standby.on("GET", "/v1/sys/health", {"last_request_forwarding_heartbeat_ms": 100}, status=429)
+    ports |= {"1": Reach.OK, "2": port}
+    assert _why(capsys, active).startswith(verdict)
+
+
+def test_a_rejected_token_fails_even_if_the_peers_are_listed(servers: Callable[[], Stub], capsys: Capture) -> None:
+    server = _nomad(servers())
+    for target in (CONFIGURATION, f"{CONFIGURATION}?stale=true", HEALTH, "/v1/agent/members"):
+        server.on("GET", target, "Permission denied", status=403)
+    server.on("GET", "/v1/status/peers", [f"10.1.0.{n}:4647" for n in (1, 2, 3)])
+    assert "rejected these credentials" in _why(capsys, server, code=1)
+
+
+def test_a_proxy_gets_its_login_if_it_asks_for_it(servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch) -> None:
+    proxy, ask = servers(), Client.ask
+    proxy.raftsim = True
+    proxy.on("GET", "/v1/raftsim/status", raftsim_status())
+
+    def ask_proxy(client: Client, path: str, document: object = None, **query: str) -> Response:
+        has_login = "Authorization" in client.headers
+        return ask(client, path, document, **query) if has_login else Response(401, "", raftsim=False, location="")
+
+    monkeypatch.setattr(Client, "ask", ask_proxy)
+    monkeypatch.setenv("NOMAD_ADDR", proxy.address)
+    monkeypatch.setenv("NOMAD_HTTP_AUTH", "user:password")
+    assert main(["why", "commit"]) == 0
+
+
+@pytest.mark.parametrize(
+    ("given", "raft", "api", "is_skipped"),
+    [
+        ("192.0.2.1", "192.0.2.2", "localhost", True),
+        ("192.0.2.1", "192.0.2.2", "127.0.0.1", True),
+        ("192.0.2.1", "192.0.2.2", "192.0.2.2", False),
+        ("192.0.2.1", "127.0.0.1", "127.0.0.1", False),
+        ("127.0.0.1", "192.0.2.2", "127.0.0.1", False),
+    ],
+)
+def test_the_loopback_address_of_a_remote_member_is_skipped(given: str, raft: str, api: str, is_skipped: bool) -> None:
+    member = Member(address=f"{raft}:2380", api_address=f"http://{api}:2379")
+    assert survey.lists_remote_loopback(Observation(address=f"http://{given}:2379"), member) == is_skipped

@@ -21,7 +21,7 @@ from raftsim.cli.printing.why_output import format_diagnosis, format_lines
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.report import diagnosis_json, unreachable_error
 from raftsim.ops.why.subjects import LEADER, describe_server, explain_status
-from raftsim.ops.why.watch import watch
+from raftsim.ops.why.watch import reading_statuses, watch
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.find_cluster import identified
 
@@ -60,14 +60,15 @@ def why(clients: Sequence[Client], *, subject: str, check: bool, form: OutputFor
     This command also works with Nomad, Consul, Vault, and etcd clusters, which it finds the same way as 'raftsim twin'.
     For those products, the subject can be a server.
 
-    Without -check, the exit code is 0 whatever the verdict is, or 1 if no server responds.
+    Without -check, the exit code is 0 whatever the verdict is, or 1 if the cluster can't be read, for example because
+    no server responds, the servers are sealed, or the token is rejected.
 
     See 'raftsim guide something-is-wrong' for how to fix each problem.
     """
     reject_log(subject)
     if not check:
         diagnosis = _explain(clients, subject, form)
-        return 1 if diagnosis and not diagnosis.seen_from else 0
+        return 1 if diagnosis and not diagnosis.is_readable else 0
     try:
         if subject:
             raise Failure("-check applies to the whole cluster, so it can't be used with a subject")
@@ -92,7 +93,8 @@ def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None)
     is_local = any(server.process for server in diagnosis.case.cluster.servers)
     if not diagnosis.seen_from and not form and not is_local:
         raise unreachable_error(diagnosis.observations)
-    document = diagnosis_json(diagnosis, servers.address, subject)
+    with reading_statuses(servers.product):
+        document = diagnosis_json(diagnosis, servers.address, subject)
     if subject not in ("", LEADER):
         document["Reasons"] = describe_server(diagnosis, subject)
         show_response(document, form, format_lines(document["Reasons"]))

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from typing import Final
-from urllib.parse import urlsplit
 
 from raftsim.api_client.client import ApiError
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis
-from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.report import unreachable_error
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State, follower_report
@@ -32,8 +30,7 @@ def describe_cluster(diagnosis: Diagnosis) -> Observed:
     cluster = case.cluster
     if not diagnosis.seen_from:
         raise unreachable_error(diagnosis.observations)
-    is_denied = any(finding.cause is Cause.PERMISSION for finding in diagnosis.findings)
-    if not cluster.members or (is_denied and cluster.has_quorum is not False):
+    if not diagnosis.has_members:
         raise ApiError(" ".join(["can't list the members.", *_explanation(diagnosis)]))
     return Observed(
         case.product.title,
@@ -58,12 +55,13 @@ def _describe_server(server: Server, case: Case) -> observed_cluster.Server:
     is_reported_down = server.failed_in_gossip or (
         report is not None and (contact_s is None or report.connected is False)
     )
+    endpoint = server.api_address.partition("://")[2].partition("/")[0]  # a listed address may not be a valid URL
     return observed_cluster.Server(
         member.id or member.address,
         has_real_id=bool(member.id),
         name=member.name,
         address=member.address,
-        endpoints=(urlsplit(server.api_address).netloc,) if server.api_address else (),
+        endpoints=(endpoint,) if endpoint else (),
         voter=member.voter,
         leader=None if case.cluster.has_quorum is None else state is State.LEADER,
         up=None if state is State.UNKNOWN else state in _UP,

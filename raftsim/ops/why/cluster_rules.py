@@ -14,7 +14,15 @@ from raftsim.products.observation import Reach, Source
 
 
 def cluster_findings(case: Case) -> Iterator[Finding]:
-    for rule in (_no_quorum, _no_leader, _unreachable_leader, _alarms, _missing_permission, _unusable_addresses):
+    for rule in (
+        _no_quorum,
+        _no_leader,
+        _unreachable_leader,
+        _failing_reads,
+        _alarms,
+        _missing_permission,
+        _unusable_addresses,
+    ):
         yield from rule(case)
 
 
@@ -81,6 +89,18 @@ def _unreachable_leader(case: Case) -> Iterator[Finding]:
         )
 
 
+def _failing_reads(case: Case) -> Iterator[Finding]:
+    """Report a leader that can't complete reads. Its followers can be the cause, so no server is listed."""
+    claim = case.cluster.claim
+    if claim and claim.failed_reads > 1 and case.cluster.has_quorum is None:
+        yield Finding(
+            cause=Cause.NO_LEADER,
+            summary="A server reports that it's the leader, but linearizable reads through it are failing.",
+            confidence=Confidence.SYMPTOM,
+            steps=(Step("Check the servers' disks and the network between them"), repair_steps.inspect(case)),
+        )
+
+
 def _alarms(case: Case) -> Iterator[Finding]:
     repairs = case.repairs
     for name in sorted({alarm.name for alarm in case.cluster.alarms}):
@@ -92,11 +112,12 @@ def _alarms(case: Case) -> Iterator[Finding]:
             steps.append(Step("Compact the history", repairs.compact, destructive=True, condition=condition))
             steps += (Step(text, repair_steps.with_addresses(command, case)) for text, command in repairs.free_space)
         reason = "The database has exceeded its quota" if is_quota else "An alarm is active"
+        ids = sorted({alarm.raised_by for alarm in alarms} - {""})
         yield Finding(
             cause=Cause.QUOTA if is_quota else Cause.ALARM,
-            servers=tuple(sorted({alarm.raised_by for alarm in alarms})),
+            servers=tuple(ids),
             summary=f"{reason} ({name}), so the cluster rejects writes.",
-            evidence=tuple(f"{case.name_of(alarm.raised_by)} raised the alarm {name}." for alarm in alarms),
+            evidence=tuple(f"{case.name_of(id)} raised the alarm {name}." for id in ids),
             confidence=Confidence.PROVEN,
             steps=tuple(steps),
         )

@@ -136,7 +136,7 @@ def _context(servers: Sequence[Server], claim: Claim | None, silence_s: float) -
 
 def _has_quorum(servers: Sequence[Server], states: dict[str, State], claim: Claim | None) -> bool | None:
     voters = _voters(servers)
-    if claim:
+    if claim and not claim.failed_reads:  # a leader with a stuck disk or a long election timeout stays the leader
         replicating = [server for server in voters if states[server.key] in _REPLICATING]
         if claim.read_confirmed or 2 * len(replicating) > len(voters) or claim.outlasted_lease:
             return True

@@ -59,6 +59,22 @@ class Diagnosis:
         return self.case.cluster.tolerance if self.writable else None
 
     @property
+    def has_members(self) -> bool:
+        """Whether the members were read. Without permission, a list is only enough if it proves that quorum is lost."""
+        cluster = self.case.cluster
+        is_denied = any(finding.cause is Cause.PERMISSION for finding in self.findings)
+        return bool(cluster.members) and not (is_denied and cluster.has_quorum is not False)
+
+    @property
+    def is_readable(self) -> bool:
+        """Whether the cluster could be read. A raftsim server that's waiting to join has a status, but no members."""
+        cluster = self.case.cluster
+        is_leaderless = {seen.leader for seen in cluster.observations} - {None} == {""}
+        if cluster.members:
+            return self.has_members or is_leaderless  # without a leader, the peers' addresses need no permission
+        return bool(cluster.servers) and all(one.response and one.response.status for one in cluster.servers)
+
+    @property
     def seen_from(self) -> list[str]:
         return [observation.address for observation in self.observations if observation.responded]
 

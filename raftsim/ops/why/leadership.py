@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import Final
 
 from raftsim.products.observation import LeaderReport, Member, Observation, Survey
@@ -37,6 +38,12 @@ class Claim:
     @property
     def read_confirmed(self) -> bool:
         return any(observation.read_confirmed for observation in self.current)
+
+    @property
+    def failed_reads(self) -> int:
+        """How many of the latest rounds in a row had a failed read through the leader, and no successful one."""
+        results = ({seen.read_confirmed for seen in evidence} - {None} for evidence in reversed(self.history))
+        return len(list(takewhile(lambda result: result == {False}, results)))
 
     @property
     def outlasted_lease(self) -> bool:

@@ -87,7 +87,7 @@ def build_roster(
 
 def _failed_in_gossip(member: Member, observations: Sequence[Observation]) -> bool:
     neighbors = [neighbor for observation in observations for neighbor in observation.neighbors]
-    return {neighbor.alive for neighbor in neighbors if neighbor.member.address == member.address} == {False}
+    return {neighbor.alive for neighbor in neighbors if neighbor.member.address == member.address != ""} == {False}
 
 
 def _just_timed_out(current: Observation | None, survey: Survey) -> bool:

@@ -99,8 +99,11 @@ def _state_of_outsider(own: Observation, claim: Claim | None) -> State:
     if claim is None:
         lists_itself = any(member.id == own.id for member in own.members)
         return State.LEADERLESS if lists_itself else State.NOT_A_MEMBER
-    lost_the_leader = any(not peer.alive and peer.member.address in claim.keys for peer in own.neighbors)
-    return State.DISCONNECTED if lost_the_leader else State.NOT_A_MEMBER
+    return State.DISCONNECTED if _lost_the_leader(own, claim) else State.NOT_A_MEMBER
+
+
+def _lost_the_leader(own: Observation, claim: Claim) -> bool:
+    return any(not peer.alive and claim.keys & {peer.member.id, peer.member.address} for peer in own.neighbors)
 
 
 def _replication_state(server: Server, own: Observation, claim: Claim, context: Context) -> State:
@@ -120,7 +123,9 @@ def _replication_state(server: Server, own: Observation, claim: Claim, context: 
         in_contact = _reported_contact(server, claim, context)
     if in_contact is False:
         return State.STALLED if report and report.connected else State.DISCONNECTED
-    if not has_raft_evidence and context.trusts_timeouts and server.port is Reach.UNREACHABLE:
+    if not has_raft_evidence and context.trusts_timeouts and server.port in (Reach.UNREACHABLE, Reach.REFUSED):
+        return State.DISCONNECTED
+    if in_contact is None and _lost_the_leader(own, claim):
         return State.DISCONNECTED
 
     index = report.index if report and report.index is not None else own.commit_index

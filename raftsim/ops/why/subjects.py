@@ -5,18 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final, cast
 
-from raftsim.api_client.client import ApiError
 from raftsim.base.errors import Failure
 from raftsim.http.go_values import quote
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.diagnosis import Diagnosis
 from raftsim.ops.why.report import unreachable_error
 from raftsim.ops.why.server_state import State
-from raftsim.ops.why.watch import TIME_LIMIT_S, add_local_servers
+from raftsim.ops.why.watch import TIME_LIMIT_S, add_local_servers, reading_statuses
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.observation import Observation
 from raftsim.products.servers import Servers
-from raftsim.products.survey import MALFORMED, Surveyor
+from raftsim.products.survey import Surveyor
 from raftsim.server.status_types import ServerStatus
 
 LEADER: Final = "leader"
@@ -33,11 +32,9 @@ def explain_status(servers: Servers, subject: str) -> dict[str, Any]:
     observation = _observe(servers)
     leader_status = observation.report.status if observation.report and subject != LEADER else None
     status = cast("ServerStatus", leader_status or observation.status)
-    try:
+    with reading_statuses(RAFTSIM):
         sentences = _TOPICS[subject](status) if subject in _TOPICS else status_reasons.node(status, subject)
         reporter = status_reasons.label(status, status["id"])
-    except MALFORMED as error:
-        raise ApiError(f"the response isn't a valid raftsim status: {error!r}") from error
     if sentences is None:
         raise _no_match(subject)
     return {"Server": reporter, "Subject": subject, "Reasons": sentences}

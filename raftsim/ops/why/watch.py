@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -42,9 +44,10 @@ def watch(servers: Servers) -> Diagnosis:
             diagnosis = previous
             break
         survey = replace(survey, rounds=(*survey.rounds, latest), processes=processes)
-        diagnosis = _diagnose(survey)
-        if _is_settled(diagnosis, previous if discover else None, started_s):
-            break
+        with reading_statuses(survey.product):
+            diagnosis = diagnose(survey)
+            if _is_settled(diagnosis, previous if discover else None, started_s):
+                break
         if previous and started_s >= patience_s:
             break
         discover = discover or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
@@ -64,11 +67,13 @@ def add_local_servers(surveyor: Surveyor, servers: Servers) -> tuple[LocalProces
     return processes
 
 
-def _diagnose(survey: Survey) -> Diagnosis:
+@contextmanager
+def reading_statuses(product: str) -> Iterator[None]:
+    """Convert an error that's caused by a malformed raftsim status into an ApiError."""
     try:
-        return diagnose(survey)
+        yield
     except MALFORMED as error:
-        if survey.product != RAFTSIM:  # only a raftsim status reaches the rules without being converted
+        if product not in ("", RAFTSIM):  # only a raftsim status reaches the rules without being converted
             raise
         raise ApiError(f"the response isn't a valid raftsim status: {error!r}") from error
 

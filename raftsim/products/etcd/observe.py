@@ -23,7 +23,7 @@ from raftsim.products.observer import (
     text_of,
 )
 
-_ALARM: Final = re.compile(r"memberID:(\d+) +alarm:(\w+)")
+_ALARM: Final = re.compile(r"(?:memberID:(\d+) +)?alarm:(\w+)")  # etcd omits an ID of zero
 _ACTIVE_PEER: Final = re.compile(r'^etcd_network_active_peers\{.*Remote="(\w+)"\} (\d)', re.MULTILINE)
 _CLIENT_PORT: Final = "2379"
 _PEER_PORT: Final = "2380"
@@ -74,12 +74,16 @@ class EtcdObserver(Observer):
             return observation
         leader = _id(status.get("leader"))
         confirmed = _confirm_read(visit) if leader and not is_learner else None
+        # A learner never starts an election, so it keeps reporting a leader that it has lost.
+        peers = tuple(member for member in members if not leader or (is_learner and member.id == leader))
+        if is_learner and leader and not members:
+            peers = (Member(id=leader),)
         return replace(
             observation,
             alarms=_alarms(status),
             is_leader=leader == own_id != "",
             leader=leader,
-            neighbors=() if leader else _read_neighbors(visit, members),
+            neighbors=_read_neighbors(visit, peers) if peers else (),
             term=number_of(status.get("raftTerm")),
             commit_index=number_of(status.get("raftIndex")),
             read_confirmed=confirmed,

@@ -52,6 +52,7 @@ class AgentObserver(Observer):
         mismatch = NotThisProduct(f"didn't report its leader: {describe_response(response)}")
         if leader is None and not visit.given:
             raise mismatch
+        visit.withhold_token_unless_known(leader or "")
         observation = Observation(address=visit.client.address, leader=leader)
         observation = _with_own_state(observation, visit, self.stats_key)
         if not observation.members and observation.initialized:

@@ -57,6 +57,7 @@ class VaultObserver(Observer):
         )
         if observation.sealed:
             return observation
+        visit.withhold_token_unless_known(observation.cluster_id)
         observation = _with_leader(observation, visit)
         if observation.is_leader or visit.given or observation.leader is None:
             observation = _with_report(observation, visit)

@@ -183,6 +183,22 @@ def test_an_answer_that_is_no_status(stub: Stub, answer: object) -> None:
     assert err.startswith(f"Error reading the status: {stub.address} sent a malformed response: ")
 
 
+@pytest.mark.parametrize("n2_contact_s", [0.0, 9.0])
+@pytest.mark.parametrize("key", sorted(status()["why"]))
+def test_an_incomplete_status_has_no_traceback(stub: Stub, why: Why, key: str, n2_contact_s: float) -> None:
+    document = leading(n2_contact_s)
+    del document["why"][key]
+    serve(stub, document)
+    assert why()[0] in (0, 1)
+
+
+def test_a_server_that_waits_to_join_can_be_read(stub: Stub, why: Why) -> None:
+    document = status("follower", None)
+    document["configuration"]["servers"] = []
+    serve(stub, document)
+    assert why()[0] == 0
+
+
 @pytest.mark.slow
 @pytest.mark.live
 def test_a_local_cluster_of_which_no_member_answers(tmp_path: Path) -> None:
