@@ -81,6 +81,8 @@ class Product:
     status_command: str  # shows which servers are up
     all_statuses: str = ""  # shows the state of every member, given quorum; defaults to `status_command`
     leader_command: str = ""  # shows the leader; defaults to `members`
+    members_table: str = ""  # lists the Raft peers with column headings; defaults to `members`
+    alarm_command: str = ""  # lists the active alarms; empty if the product has none
     health: str  # shows server health
     remove_by_id: str  # removes the server `{id}`
     remove_by_address: str = ""  # used instead for a server whose ID is its address, if the command differs
@@ -107,6 +109,11 @@ class Product:
     def name(self) -> str:
         """The title and version, such as `Consul 1.7.3`."""
         return f"{self.title} {self.version}".rstrip()
+
+    @property
+    def states_command(self) -> str:
+        """The command that shows which members are up, given quorum."""
+        return self.all_statuses or self.status_command
 
     @property
     def commands(self) -> Mapping[str, tuple[str, ...]]:

@@ -28,6 +28,7 @@ UNKNOWN_FORMAT: Final = (
 MAX_OUTPUTS: Final = 200
 MAX_LINES: Final = 100_000
 _TARGET: Final = re.compile(r"""(?:-address[= ]|_ADDR=)["']?https?://([^\s/"'$]+)""")
+_FILTER: Final = re.compile(r"(?:list-peers|member list|autopilot|/v[13]/).*\|&? *(?:head|tail|[ef]?grep|rg|sed|awk)\b")
 
 
 def read_outputs(text: str) -> list[Observed]:
@@ -110,8 +111,13 @@ def _with_commands(outputs: list[tuple[Line, Observed]]) -> list[Observed]:
     for line, output in sorted(outputs, key=lambda pair: pair[0].number):
         command = line.command.text if line.command and line.command is not used_command else ""
         used_command = line.command
-        described.append(_with_target(_with_program(output, command), command))
+        described.append(_with_filter(_with_target(_with_program(output, command), command), command))
     return described
+
+
+def _with_filter(output: Observed, command: str) -> Observed:
+    """Treat a list of members as incomplete if the command line pipes it through a program that drops lines."""
+    return replace(output, lists_members=False) if _FILTER.search(command) else output
 
 
 def _with_program(output: Observed, command: str) -> Observed:

@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.products.observed_cluster import Unreadable
+from raftsim.products.read_output import read_outputs
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 from tests.products.rendering import MEMBER_LISTS, STATE_REPORTS, Members, Render, clusters
 from tests.products.saved import model_of
@@ -148,3 +149,18 @@ def test_any_edit_yields_a_valid_model_or_an_error(product: str, render: Render,
         model_of("".join(tokens))
     except Unreadable:
         return
+
+
+@pytest.mark.parametrize(
+    ("command", "lists_members"),
+    [
+        ("etcdctl member list | head -1", False),
+        ("etcdctl member list 2>&1 |grep -v infra2", False),
+        ("etcdctl member list | tee members.txt", True),
+        ("kubectl exec $(kubectl get pods -o name | head -1) -- etcdctl member list", True),
+    ],
+)
+def test_a_filtered_list_may_lack_members(command: str, *, lists_members: bool) -> None:
+    row = "8211f1d0f64f3269, started, infra1, http://10.0.0.1:2380, http://10.0.0.1:2379, false"
+    (output,) = read_outputs(f"$ {command}\n{row}\n")
+    assert output.lists_members == lists_members

@@ -44,7 +44,7 @@ def _phrase(step: RunbookStep) -> str:
     if step.action == "wait":
         return f"wait {step.seconds:g} s" + (f" to {step.description}" if step.description else "")
     if step.action == "verify":
-        return f"{place}wait until {step.description}"
+        return f"{place}{'wait until' if step.step else 'check that'} {step.description}"
     return place + step.description
 
 

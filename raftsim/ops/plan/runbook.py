@@ -86,8 +86,7 @@ class _Writer:
     def section(self, stage: Stage, prediction: Prediction) -> Section:
         self._number += 1
         if stage.step is None:
-            first_check = self._initial_check(prediction.lowest)
-            return Section(0, "", (first_check, *self._waits(stage, prediction)))
+            return Section(0, "", (*self._initial_checks(prediction.lowest), *self._waits(stage, prediction)))
         title = words(stage.step)
         if prediction.moves is None:
             raise NoRunbook(f"'{title}' doesn't specify its servers by name")
@@ -171,11 +170,16 @@ class _Writer:
             return new_id(name, self._product)
         return original_id(name, self._cluster, has_moved=name in self._moved)
 
-    def _initial_check(self, state: ClusterState) -> RunbookStep:
+    def _initial_checks(self, state: ClusterState) -> Iterator[RunbookStep]:
+        """Yield the checks that the cluster matches the model, which may be incomplete or out of date."""
         up = list(state.in_order(state.members - state.down))
         expect: Expectation = {"up": up, "voters": list(state.in_order(state.voters_up)), "leader": ANY_LEADER}
         description = f"the cluster has a leader, and these servers are up: {', '.join(up)}"
-        return self._verify(description, expect, self._product.all_statuses or self._product.status_command)
+        yield self._verify(description, expect, self._product.states_command)
+        voters = ", ".join(self._id(name).label for name in state.in_order(state.voters))
+        yield self._verify(f"the voters are exactly these: {voters}", {"voters": expect["voters"]})
+        if self._product.alarm_command:
+            yield self._verify("no alarm is listed", {}, self._product.alarm_command)
 
     def _check(self, move: Move, states: States) -> RunbookStep:
         name, operation = move.server, move.operation
@@ -184,7 +188,7 @@ class _Writer:
         if operation in ("stop", "crash", "wipe"):
             if any(state.tolerance < 0 for state in states):
                 return self._verify("the servers have stopped. The cluster has no quorum now", {}, "")
-            return self._verify("the cluster has a leader and accepts writes", {"leader": ANY_LEADER}, leader_command)
+            return self._verify(f"the cluster has a leader other than {label}", {"leader": ANY_LEADER}, leader_command)
         if operation in ("leave", "remove", "remove running"):
             return self._verify(f"{label} is no longer listed", {"absent": [name], "leader": ANY_LEADER})
         if operation == "transfer" and self._product.chooses_successor:
@@ -226,11 +230,12 @@ class _Writer:
     def _verify(
         self, description: str, expect: Expectation, command: str | None = None, server: str = ""
     ) -> RunbookStep:
+        members = self._product.members_table or self._product.members
         return RunbookStep(
             step=self._number,
             action="verify",
             server=server,
-            command=self._product.members if command is None else command,
+            command=members if command is None else command,
             expect=expect,
             description=description,
         )

@@ -17,7 +17,7 @@ from raftsim.scenario.language.yaml_output import scalars
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 MAX_VARIANTS: Final = 1024  # with more possible clusters than this, the missing facts are assumed to matter
-_LIVE_TWIN: Final = "raftsim twin -address=ADDRESS -out=FILE"
+_MODEL_AGAIN: Final = "run 'raftsim twin' again, adding the output of:"
 _VERBS: Final = ("stop", "start", "add", "promote", "transfer", "leave", "remove")
 
 
@@ -50,12 +50,14 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
                 f"the outcome depends on whether {_are(cluster.assumed_voters)} a voter", advice, product.members
             )
         if cluster.assumed_up:
-            advice = "Set 'up' for each server in the model, or create the model from the live cluster:"
-            yield Unknown(f"the outcome depends on whether {_are(cluster.assumed_up)} up", advice, _LIVE_TWIN)
+            advice = f"Replace each 'up: unknown' in the model with 'up: true' or 'up: false', or {_MODEL_AGAIN}"
+            yield Unknown(
+                f"the outcome depends on whether {_are(cluster.assumed_up)} up", advice, product.states_command
+            )
     releases = [replace(start, product=older) for older in _older_releases(product)]
     if baseline.outcome != UNKNOWN and _changes_outcome(releases, plan, baseline):
-        advice = "Set 'version' in the model, or create the model from the live cluster:"
-        yield Unknown(f"the outcome depends on the {product.title} version", advice, _LIVE_TWIN)
+        advice = f"Set 'version' in the model's 'cluster' section to the oldest server's release, or {_MODEL_AGAIN}"
+        yield Unknown(f"the outcome depends on the {product.title} version", advice, product.states_command)
 
 
 def unverified_step(plan: Plan, number: int, reason: str) -> Unknown:

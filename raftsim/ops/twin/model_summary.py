@@ -61,7 +61,8 @@ def _assumptions(model: ClusterModel) -> Iterator[str]:
         if server.up is False and server.assumption and not server.sealed:
             yield f"{model.names[server.id]} is down, because {printable(server.assumption)}."
     if names := _names(model, lambda server: server.up is None and not server.sealed):
-        yield f"These servers are up: {', '.join(names)}. To confirm that, add output that shows their states."
+        advice = f"To confirm that, add the output of '{product.states_command}'."
+        yield f"These servers are up: {', '.join(names)}. {advice}"
     if names := _names(model, lambda server: server.voter is None):
         yield f"These servers are voters: {', '.join(names)}."
     if model.omitted:

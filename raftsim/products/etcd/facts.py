@@ -16,16 +16,21 @@ _BEHIND: Final = (
 _TOO_MANY: Final = "etcd rejects the change with 'etcdserver: too many learner members in cluster'"
 _MEMBERS: Final = "etcdctl member list"
 _STATUSES: Final = "etcdctl endpoint status --cluster"
+_STATUS_TABLE: Final = f"{_STATUSES} -w table"  # the default format has no headings
+_ALARMS: Final = "etcdctl alarm list"
 _REMOVE: Final = "etcdctl member remove {id}"
 _PROMOTE: Final = "etcdctl member promote {id}"
 # `move-leader` only works on the leader, whose status row has "is leader" just before "is learner" in every release.
-_AT_LEADER: Final = f"ETCDCTL_ENDPOINTS=$({_STATUSES}" + " | awk -F', ' '/, true, false, / {{print $1}}') "
+# The leader has one row for each of its client URLs.
+_AT_LEADER: Final = f"ETCDCTL_ENDPOINTS=$({_STATUSES}" + " | awk -F', ' '/, true, false, / {{print $1; exit}}') "
 _MOVE_LEADER: Final = "etcdctl move-leader {id}"
 
 _AWAIT_CONNECTIONS: Final = Instruction(
     "wait", "let the members reconnect, or etcd responds with 'unhealthy cluster'", seconds=6.0
 )
-_START_NEW: Final = on_server("provision", "start etcd with `--initial-cluster-state=existing`")
+_START_NEW: Final = on_server(
+    "provision", "start etcd with `--initial-cluster-state=existing` and the other settings that `member add` printed"
+)
 _PROMOTION: Final = Procedure(
     (
         Instruction("wait", "give {name} time to catch up", seconds=2.0),
@@ -73,9 +78,11 @@ FACTS: Final = Product(
     refuse_change=_refuse_change,
     members=_MEMBERS,
     status_command="etcdctl endpoint status",  # since 3.5, `--cluster` requires quorum
-    all_statuses=_STATUSES,
-    leader_command=_STATUSES,
-    health="etcdctl alarm list",
+    all_statuses=_STATUS_TABLE,
+    leader_command=_STATUS_TABLE,
+    members_table=f"{_MEMBERS} -w table",
+    alarm_command=_ALARMS,
+    health=_ALARMS,
     remove_by_id=_REMOVE,
     promote_by_id=_PROMOTE,
     verified_on="3.4",
@@ -118,7 +125,7 @@ FACTS: Final = Product(
         "demote": "etcd can't demote a voter. Use 'leave {name}; add {name}'",
     },
     member_columns=MemberColumns(id=1, has_name="$3 == key", has_address='index($4 ",", "//" key ",")', separator=", "),
-    started="etcdctl endpoint health --cluster",
+    started=_STATUS_TABLE,  # `endpoint health` always fails for a learner
     restore="run `etcdctl snapshot save FILE` on a surviving member, stop all members, run `etcdutl snapshot"
     " restore FILE --name=NAME --data-dir=NEW --initial-cluster=NAME=URL --initial-advertise-peer-urls=URL` on that"
     " member (use etcdctl before 3.5), start it with NEW, and re-add the other members",

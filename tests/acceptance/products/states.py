@@ -69,7 +69,7 @@ def followers(folder: Path, product: str) -> Iterator[Row]:
         for place, name in (("the leader", leader), ("a follower", other)):
             yield asked(f"healthy, asked at {place}", "3 run", HEALTHY, servers.environment(name))
         facts = FACTS[product].at(servers.type(f"{product} version", leader))
-        started = re.findall("`(.*)`", facts.started)[0].format(members=facts.members, health=facts.health)
+        started = facts.started.format(members=facts.members, health=facts.health)
         for command in (facts.members, facts.status_command, facts.health, started):
             servers.type(command, other)
         servers.signal(signal.SIGSTOP, broken)

@@ -130,6 +130,19 @@ def test_unknown_servers_only_matter_if_they_can_change_the_outcome(
     assert assessed(model("vault", 4, "", **nodes), do).outcome == outcome
 
 
+@pytest.mark.parametrize(
+    ("product", "command"),
+    [
+        ("consul", "consul members"),
+        ("etcd", "etcdctl endpoint status --cluster -w table"),
+        ("vault", "vault operator raft autopilot state"),
+    ],
+)
+def test_an_unknown_state_comes_with_the_command_that_shows_it(product: str, command: str) -> None:
+    (unknown,) = assessed(model(product, 4, n3=UNKNOWN_STATE), "leave n2").unknowns
+    assert unknown.command == command
+
+
 def test_a_step_that_older_releases_lack_requires_a_version() -> None:
     head = model("consul")
     del head["cluster"]["version"]

@@ -91,6 +91,31 @@ def test_etcd_gets_time_to_accept_a_change() -> None:
     assert actions(model("etcd"), "add n4; promote n4") == "wait command provision verify wait command verify"
 
 
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_the_runbook_starts_by_comparing_the_voters_with_the_model(product: str) -> None:
+    head = model(product, 4, n3={"up": False}, n4={"voter": False})
+    check = runbook(plan(head, "start n3"))[0].steps[1]
+    assert check.description == "the voters are exactly these: n1 (ID id-1), n2 (ID id-2), n3 (ID id-3)"
+    assert check.command.startswith(PRODUCTS[product].members)
+
+
+def test_etcd_checks_show_alarms_and_column_headings() -> None:
+    steps = runbook_steps(plan(model("etcd"), "add n4; restart n4; promote n4; transfer n4; leave n1"))
+    assert {step.command for step in steps if step.action == "verify"} == {
+        "etcdctl alarm list",
+        "etcdctl endpoint status --cluster -w table",
+        "etcdctl member list -w table",
+    }
+
+
+@pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
+def test_an_etcd_leader_can_have_several_client_urls() -> None:
+    rows = "\n".join(f"http://{host}:2379, id-1, 3.4.23, 20 kB, true, false, 2, 9, 9, " for host in "ab")
+    stand_in = f'case "$1" in endpoint) echo {shlex.quote(rows)};; *) echo "$ETCDCTL_ENDPOINTS";; esac'
+    script = f"etcdctl() {{ {stand_in}; }}; {steps_of(model('etcd'), 'transfer n2')[0].command}"
+    assert subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True).stdout == "http://a:2379\n"
+
+
 def test_an_active_vault_server_steps_down_before_it_is_removed() -> None:
     step_down, _, remove, stop, _ = steps_of(model("vault"), "leave n1")
     assert step_down.command.endswith("= id-1 ]; then vault operator step-down; fi")
