@@ -52,7 +52,7 @@ class PlannedDiscovery(Discovery):
         """Always false, because the plan lists every server to contact."""
         return False
 
-    def hear(self, view: DiscoveryView, asked: str = "") -> None:
+    def receive_view(self, view: DiscoveryView, asked: str = "") -> None:
         self._has_contact = True
         super().receive_view(view, asked)
 

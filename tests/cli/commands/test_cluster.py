@@ -182,8 +182,8 @@ def test_add_promote_demote_and_replace_with_a_fourth_server(home: Path, raft_pr
     assert "n4.global" not in members(address)
     assert "must be added as a non-voter first" in peers(address, "promote-peer", f"-peer-id={waiting['id']}").stderr
 
-    advice = started[1] if raft_protocol == 2 else told.splitlines()[0]  # both must work
-    add = advice.partition(": raftsim ")[2].split()
+    advice = started[1] if raft_protocol == 2 else told  # both must work
+    add = advice.partition(" raftsim ")[2].splitlines()[0].split()
     assert raftsim(*add, env={"NOMAD_ADDR": f"http://{address}"}).returncode == 0
     wait_until(lambda: members(address).get("n4.global") is False)
     wait_until(lambda: peers(address, "promote-peer", f"-peer-address={new}").returncode == 0)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -57,6 +58,8 @@ def rehearse(assessment: Assessment, programs: Programs, show: Show) -> Rehearsa
 
 
 def _load_note() -> Iterator[str]:
+    if sys.platform == "win32":
+        return
     load, cores = os.getloadavg()[0], os.cpu_count() or 1
     if load > _OVERLOAD_PER_CORE * cores:
         yield (
