@@ -85,9 +85,14 @@ class Autopilot:
             return  # This process was suspended and received nothing, so the other servers may still be alive.
         config = self._machine.config
         self._servers = self._check_health(config, now)
-        self._planned = plan_changes(self._raft.config, config, self._servers, now)
+        changes = plan_changes(self._raft.config, config, self._servers, now)
+        self._planned = [change for change in changes if change.op != VOTER or self._may_promote(change.id)]
         if self._settings.autopilot and self._in_progress is None and self._raft.open_to_change:
             self._start_next_change()
+
+    def _may_promote(self, id: str) -> bool:
+        info = self._seen.get(id)
+        return info is None or info.name.rpartition(".")[0] not in self._settings.permanent_non_voters
 
     def _reset(self) -> None:
         self._term = self._raft.term

@@ -27,4 +27,5 @@ class NodeSettings:
     autopilot: bool = False  # whether a leader promotes stable servers and removes dead ones
     # Time without contact after which a server is considered dead, like `failed` in Nomad's gossip.
     dead_after_s: float = 60.0
+    permanent_non_voters: tuple[str, ...] = ()  # servers that autopilot never promotes, by name without the region
     first_autopilot: AutopilotConfig = AUTOPILOT.default  # the autopilot configuration for a new cluster

@@ -225,3 +225,22 @@ def test_leaving_the_path_to_a_violation_passes() -> None:
 def test_another_failure_on_the_path_to_a_violation_is_reported() -> None:
     report = play_simulated(parse(LEFT + "  - check: {term: '> 90'}\n", "x.yaml"), 7, lambda _: None)
     assert report.verdict == VIOLATED
+
+
+def test_autopilot_promotes_a_returning_voter_but_not_a_permanent_non_voter() -> None:
+    scenario = """
+name: returning-voter
+cluster: {product: consul, nodes: [{id: a}, {id: b}, {id: c}, {id: d}, {id: e}, {id: reader, voter: false}]}
+steps:
+  - until: {leader: one}
+  - stop: b
+  - until: {voters: 4}
+    within: 60s
+  - start: b
+  - until: {voters: 5}
+    within: 60s
+  - run: 30s
+  - check: {voters: 5}
+"""
+    report = play_simulated(parse(scenario, "returning-voter"), 1, lambda _: None)
+    assert (report.verdict, report.reason) == ("pass", "")

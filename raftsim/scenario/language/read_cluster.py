@@ -113,11 +113,13 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         # Real products contact followers more often than their heartbeat interval, but a simulated leader only has
         # heartbeats.
         autopilot_config = replace(node_settings.first_autopilot, last_contact_threshold_ns=round(election[0] * 1e9))
-        if not all(node.is_voter for node in nodes):  # The existing non-voters must not be promoted.
-            autopilot_config = replace(autopilot_config, server_stabilization_time_ns=round(NEVER_S * 1e9))
         dead_after_s = product.removes_dead_s or NEVER_S
         node_settings = replace(
-            node_settings, autopilot=True, dead_after_s=dead_after_s, first_autopilot=autopilot_config
+            node_settings,
+            autopilot=True,
+            dead_after_s=dead_after_s,
+            permanent_non_voters=tuple(node.name for node in nodes if not node.is_voter),
+            first_autopilot=autopilot_config,
         )
     return ScenarioCluster(
         names=tuple(node.name for node in nodes),

@@ -20,6 +20,7 @@ EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
     "election_timeout_min_s",
     "election_timeout_max_s",
     "heartbeat_interval_s",
+    "permanent_non_voters",
     "first_autopilot",  # set by an operator step
     "pre_vote",
     "check_quorum",
