@@ -58,9 +58,10 @@ def rehearse(assessment: Assessment, programs: Programs, show: Show) -> Rehearsa
 
 
 def _load_note() -> Iterator[str]:
-    if sys.platform == "win32":
-        return
-    load, cores = os.getloadavg()[0], os.cpu_count() or 1
+    load = 0.0
+    if sys.platform != "win32":
+        load = os.getloadavg()[0]
+    cores = os.cpu_count() or 1
     if load > _OVERLOAD_PER_CORE * cores:
         yield (
             f"This machine is overloaded (load average {load:.0f}, CPU count {cores}), which can cause elections and"
