@@ -92,7 +92,9 @@ class Autopilot:
 
     def _may_promote(self, id: str) -> bool:
         info = self._seen.get(id)
-        return info is None or info.name.rpartition(".")[0] not in self._settings.permanent_non_voters
+        if info is None:  # a server whose name is unknown could be any of the permanent non-voters
+            return not self._settings.permanent_non_voters
+        return info.name.rpartition(".")[0] not in self._settings.permanent_non_voters
 
     def _reset(self) -> None:
         self._term = self._raft.term
