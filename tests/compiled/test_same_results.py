@@ -42,7 +42,7 @@ clients = Clients(world, Load(clients=5), 1)
 world.run(3.0)
 taken = world.submit("n1", ReadState(stale=True))
 world.run(0.01)
-assert taken.outcome.kind == "ok" and clients.under_way
+assert taken.outcome.kind == "ok" and clients.in_flight
 del world, clients, taken
 gc.collect()
 print(sum(machine() is not None for machine in machines), "of", len(machines))

@@ -62,6 +62,6 @@ def signature(judge: str, text: str) -> str:
     varies between runs with the same bug.
     """
     text = " ".join(text.split())
-    text = _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", text))).replace("()", "(#)")
+    text = _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", text))).replace("()", "(#)").replace("(none)", "(#)")
     line = f"{judge}: {text}"
     return line if len(line) <= _SIGNATURE_LENGTH else f"{line[: _SIGNATURE_LENGTH - 1]}…"
