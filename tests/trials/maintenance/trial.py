@@ -56,9 +56,10 @@ def run_trial(trial: Trial) -> Json:
     except Outage:
         failure = "writes stopped"
 
-    has_failed_command = any(effect.get("exit_code") for effect in follower.effects)
-    if (failure or has_failed_command) and not lost_writes:
-        _reject_overload(failure or "a command failed")
+    # Passing trials are discarded too, or repeating only the failures would bias the figures. Load never excuses a
+    # lost write.
+    if not lost_writes:
+        _reject_overload(failure or "the plan completed")
     measured = {
         "followed_runbook": uses_runbook,
         "failure": failure,
