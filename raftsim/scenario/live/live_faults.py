@@ -265,4 +265,6 @@ class LiveFaults:
 def _plain(settings: Settings | NodeSettings) -> dict[str, float]:
     """Return the numeric and boolean settings by name. Scenarios can't set any others."""
     values = {field.name: getattr(settings, field.name) for field in fields(settings)}
+    if values.get("permanent_non_voters"):  # Live servers can't be given this list, so autopilot would promote them.
+        values["autopilot"] = False
     return {name: value for name, value in values.items() if isinstance(value, int | float)}
