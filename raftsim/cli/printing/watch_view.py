@@ -46,6 +46,9 @@ class WatchView(AbstractContextManager["WatchView"]):
         self._erase()
         print(line_text(line), flush=not drawn)
         self._draw(drawn)
+        if self._speed < inf:
+            # Redraw at the next chance. Otherwise, a state that lasts less than the interval might never be shown.
+            self._next = 0.0
 
     def look(self, now_s: float, line: int, view: ObservedState) -> None:
         """Wait for real time to catch up with `now_s`, then redraw the status display. Called by the runner."""

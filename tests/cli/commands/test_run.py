@@ -179,7 +179,8 @@ def test_virtual_time_at_the_speed_of_the_clock(files: Path, capsys: pytest.Capt
 
 @pytest.mark.slow
 def test_watch_view_in_a_terminal() -> None:
-    code, shown = run_on_terminal("run", CRASH, "-seed=1", "-watch", "-speed=2x")
+    """At this speed, the whole run is shorter than the redraw interval, but every state must still be shown."""
+    code, shown = run_on_terminal("run", CRASH, "-seed=1", "-watch", "-speed=100x")
     assert code == 0
     pictures = shown.split("\x1b[J")
     assert any("  n1  -" in picture and "crashed\n" in picture for picture in pictures)
