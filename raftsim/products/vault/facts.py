@@ -12,13 +12,28 @@ from raftsim.products.procedures import Instruction, Operation, Procedure, on_se
 _STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
 
 
+def join_template(program: str) -> str:
+    """Return the join command without its address, as a template for `str.format`.
+
+    By default, the joining server only trusts the system's CAs, so the command passes on the CLI's CA if it has one.
+    """
+    variable = f"{program.upper()}_CACERT"
+    return f'{program} operator raft join ${{{{{variable}:+"-leader-ca-cert=@${variable}"}}}}'
+
+
 def _procedures(program: str) -> dict[Operation, Procedure]:
     unseal = on_server("unseal", "unseal the server", f"{program} operator unseal")
     process = process_procedures("the server", unseal)
-    join = on_server(
+    join = Instruction(
         "provision",
         "start an empty server whose `node_id` is {name}, and join it to the cluster",
-        f"{program} operator raft join LEADER_ADDRESS",
+        f"{join_template(program)} LEADER_ADDRESS",
+        short_command=f"{program} operator raft join LEADER_ADDRESS",
+        on_server=True,
+    )
+    add = Procedure(
+        (join, unseal),
+        "If the listener requires client certificates, also pass -leader-client-cert and -leader-client-key.",
     )
     step_down = Instruction("command", "make the active server step down", f"{program} operator step-down")
     takeover = Instruction("wait", "give another server time to take over", seconds=_STEP_DOWN_S)
@@ -32,8 +47,8 @@ def _procedures(program: str) -> dict[Operation, Procedure]:
     return {
         **process,
         "unseal": Procedure((unseal,)),
-        "add": Procedure((join, unseal)),
-        "add voter": Procedure((join, unseal)),
+        "add": add,
+        "add voter": add,
         "promote": BY_AUTOPILOT,
         "transfer": Procedure((step_down, takeover)),
         "leave": Procedure((*removal, *process["stop"].instructions), silent_failure),

@@ -22,6 +22,7 @@ from raftsim.products.observer import (
     text_of,
 )
 from raftsim.products.vault.endpoints import AUTOPILOT_STATE, HA_STATUS, HEALTH, LEADER, RAFT_CONFIGURATION, SEAL_STATUS
+from raftsim.products.vault.facts import join_template
 
 _ANY_STATUS: Final = range(200, 600)  # the health endpoint encodes the server's state in the status
 
@@ -31,7 +32,7 @@ def vault_repairs(title: str, program: str, token_variable: str) -> Repairs:
     return Repairs(
         permissions=f'{title} needs a token whose policy has "read" for {policy_path}: set {token_variable}',
         unseal=f"{program} operator unseal -address={{address}}",
-        join=f"{program} operator raft join -address={{address}} {{leader}}",
+        join=f"{join_template(program)} -address={{address}} {{leader}}",
     )
 
 

@@ -52,6 +52,20 @@ def test_commands_and_checks_have_the_real_id(product: str) -> None:
     assert shlex.split(PRODUCTS[product].remove(HOSTILE_ID))[-1].endswith(HOSTILE_ID)
 
 
+@pytest.mark.skipif(shutil.which("sh") is None, reason="needs a POSIX shell")
+@pytest.mark.parametrize(
+    ("environment", "options"),
+    [({}, []), ({"VAULT_CACERT": "/my certs/ca.pem"}, ["-leader-ca-cert=@/my certs/ca.pem"])],
+)
+def test_vault_join_trusts_the_ca_of_the_cli(environment: dict[str, str], options: list[str]) -> None:
+    join = steps_of(model("vault"), "add d")[0].command
+    script = f'vault() {{ printf "%s\\n" "$@"; }}; {join}'
+    result = subprocess.run(
+        [shutil.which("sh"), "-c", script], env=environment, capture_output=True, text=True, check=True
+    )
+    assert result.stdout.splitlines() == ["operator", "raft", "join", *options, "LEADER_ADDRESS"]
+
+
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_a_name_in_the_model_is_never_an_id(product: str) -> None:
     step = removal(without_ids(product))
