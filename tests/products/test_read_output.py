@@ -438,3 +438,14 @@ def test_ambiguous_product_is_reported_unless_the_command_identifies_it() -> Non
     assert "The product is" not in summary_of(samples.NOMAD_TABLE)
     assert read(f"consul operator raft list-peers \\\n  -http-addr=10.1.0.1:8500\n{table}").product == CONSUL
     assert read(table.replace(".north", "")).product == CONSUL
+
+
+@pytest.mark.parametrize(
+    ("node_type", "healthy", "voter"), [("voter", True, None), ("voter", False, False), ("non-voter", True, False)]
+)
+def test_server_awaiting_promotion_may_already_vote(node_type: str, *, healthy: bool, voter: bool | None) -> None:
+    servers = {
+        "a": {"id": "a", "name": "a", "status": "leader", "node_status": "alive"},
+        "b": {"id": "b", "name": "b", "status": "non-voter", "node_type": node_type, "healthy": healthy},
+    }
+    assert [server.voter for server in read(json.dumps({"servers": servers})).servers] == [True, voter]

@@ -88,7 +88,7 @@ def _server(record: Record, reader: OutputReader) -> Server:
         record["id"],
         name="" if name == UNKNOWN else name,
         address=str(record.get("address") or ""),
-        voter=_flag(record, "voter", _VOTER_BY_ROLE.get(role)),
+        voter=_is_voter(record, role),
         leader=leader,
         up=False if name == UNKNOWN and not leader else _is_up(record, reader),
         zone=str(record.get("redundancyzone") or ""),
@@ -96,6 +96,15 @@ def _server(record: Record, reader: OutputReader) -> Server:
         last_contact=str(record.get("lastcontact") or ""),
         healthy=_flag(record, "healthy", None),
     )
+
+
+def _is_voter(record: Record, role: str) -> bool | None:
+    """Return whether the server is a voter, or None if the record doesn't say.
+
+    Autopilot's state lags behind the Raft configuration, so a server that awaits promotion may already have its vote.
+    """
+    awaits_promotion = role == "non-voter" and record.get("nodetype") == "voter" and record.get("healthy") is True
+    return _flag(record, "voter", None if awaits_promotion else _VOTER_BY_ROLE.get(role))
 
 
 def _is_up(record: Record, reader: OutputReader) -> bool | None:
