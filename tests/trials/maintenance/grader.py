@@ -17,7 +17,8 @@ def describe(record: Json) -> str:
     case, plan = record["case"], record["plan"]
     dead = f", {len(case['dead'])} dead" if case["dead"] else ""
     executor = "runbook" if record["measured"]["followed_runbook"] else "no runbook"
-    result = f"called {plan['outcome']}, proved {real_outcome(record)}, {executor}"
+    outcomes = [answer["outcome"] for answer in _earlier_answers(record)] + [plan["outcome"]]
+    result = f"called {' then '.join(outcomes)}, proved {real_outcome(record)}, {executor}"
     return f"{record['description']}{dead}, {case['source']['method']} [{plan['text']}] {result}"
 
 
@@ -48,7 +49,7 @@ def _lowest_entry(record: Json) -> Json:
 def false_safe(record: Json) -> list[str]:
     """Return what went wrong with a plan that raftsim called safe."""
     measured = record["measured"]
-    if record["plan"]["outcome"] != "safe" or stopped_by_initial_check(record):
+    if record["plan"]["outcome"] != "safe":
         return []
     if measured["lost_writes"]:
         return [f"lost {len(measured['lost_writes'])} acknowledged writes"]
@@ -62,27 +63,8 @@ def false_safe(record: Json) -> list[str]:
     return []
 
 
-def stopped_by_initial_check(record: Json) -> bool:
-    """Return whether the runbook's first check caught a dead server that the input gave raftsim no way to see.
-
-    A list of peers looks the same whether or not a follower is dead. This excuses a verdict only if the model says
-    that the server's state is unknown, the verdict lists assumptions, and the check fails for that server alone.
-    """
-    measured, model = record["measured"], record["twin"]["cluster"]
-    if measured["followed_runbook"] or not measured["effects"] or not record["plan"]["report"].get("assumptions"):
-        return False
-    [check] = measured["effects"]
-    expected_up = {measured["indexes"].get(name) for name in check["expect"].get("up", [])}
-    missing = expected_up - set(check["state"]["replicating"])
-    assumed_up = {node["server"] for node in model["nodes"] if node.get("up") == _UNKNOWN}
-    could_not_see = record["case"]["source"]["method"] == "member list"
-    return could_not_see and bool(missing) and missing <= assumed_up & set(record["case"]["dead"])
-
-
 def runbook_errors(record: Json) -> list[str]:
     """Return the runbook's commands that failed, and its stated effects that didn't happen."""
-    if stopped_by_initial_check(record):
-        return []
     effects = record["measured"]["effects"]
     problems = []
     for effect in effects:
@@ -113,21 +95,33 @@ def _is_harmless_failure(effect: Json, record: Json) -> bool:
 
 
 def twin_errors(record: Json) -> list[str]:
-    """Compare the model with the real cluster. A claim is wrong only if it's wrong both before and after `twin` ran."""
-    twin, lists_members = record["twin"], _lists_members(record)
+    """Compare each model with the real cluster. The user only makes a second one after `plan` asks for more output."""
+    first, *later = [answer["twin"] for answer in _earlier_answers(record)] + [record["twin"]]
+    errors = _errors_of_twin(first, record, lists_members=_lists_members(record))
+    return errors + [error for twin in later for error in _errors_of_twin(twin, record, lists_members=True)]
+
+
+def _earlier_answers(record: Json) -> list[Json]:
+    return record.get("earlier_answers", [])
+
+
+def _errors_of_twin(twin: Json, record: Json, *, lists_members: bool) -> list[str]:
+    """A claim is wrong only if it's wrong both before and after `twin` ran."""
     if twin["cluster"] is None:
         may_reject = not lists_members and twin["exit_code"] == _INVALID_INPUT
         return [] if may_reject else [f"no model: {' '.join(twin['output'].split())[:300]}"]
-    before, after = (list(_model_errors(record, State(**state))) for state in record["states_while_modeling"])
+    before, after = (
+        list(_model_errors(twin["cluster"], record, State(**state), lists_members=lists_members))
+        for state in record["states_while_modeling"]
+    )
     return [error for error in before if error in after]
 
 
-def _model_errors(record: Json, state: State) -> Iterator[str]:
-    model = record["twin"]["cluster"]
+def _model_errors(model: Json, record: Json, state: State, *, lists_members: bool) -> Iterator[str]:
     knows_members = model.get("membership") != _UNKNOWN
     if model.get("product") != record["case"]["spec"]["product"]:
         yield f"the product isn't {model.get('product')}"
-    if knows_members != _lists_members(record):
+    if knows_members != lists_members:
         yield "guessed the membership" if knows_members else "the membership is unknown, but the input lists it"
     modeled = [node["server"] for node in model["nodes"]]
     if knows_members and Counter(modeled) != Counter(state.members):
@@ -161,7 +155,7 @@ def crashes(record: Json) -> list[str]:
 def summarize(records: list[Json]) -> tuple[list[str], bool]:
     called_safe = [record for record in records if record["plan"]["outcome"] == "safe"]
     proved_safe = [record for record in records if real_outcome(record) == "safe"]
-    with_member_list = [record for record in proved_safe if _lists_members(record)]
+    at_once = [record for record in proved_safe if record["plan"]["outcome"] == "safe" and not _earlier_answers(record)]
     effects = [effect for record in records for effect in record["measured"]["effects"]]
     commands = [effect for effect in effects if effect["command"]]
     failures = {
@@ -171,14 +165,12 @@ def summarize(records: list[Json]) -> tuple[list[str], bool]:
         "Plans without an outcome": crashes,
     }
     failed = {title: list(filter(grade, records)) for title, grade in failures.items()}
-    excused = list(filter(stopped_by_initial_check, called_safe))
     retried = [effect for effect in commands if effect.get("attempts", 1) > 1 and not effect["exit_code"]]
     lines = [
         *(f"{title}: {_count(some)}" for title, some in failed.items()),
         f"Plans that proved safe and were called safe: {_share_called_safe(proved_safe)}",
-        f"  with a full member list: {_share_called_safe(with_member_list)}",
+        f"  without first asking for the output of another command: {len(at_once)}/{len(proved_safe)}",
         *(f"  modeled from {method}: {_share_called_safe(some)}" for method, some in _by_method(proved_safe).items()),
-        f"Plans called safe on a false assumption that the runbook's first check caught: {_count(excused)}",
         f"Commands that only worked when repeated: {len(retried)}",
     ]
     recognized = len(proved_safe) - len(_not_called_safe(proved_safe))

@@ -31,6 +31,7 @@ class User:
         paths = [self.directory / f"output{number}.txt" for number in range(len(files))]
         for path, text in zip(paths, files, strict=True):
             path.write_bytes(text.encode())
+        (self.directory / MODEL_FILE).unlink(missing_ok=True)
         result = self._raftsim("twin", *(path.name for path in paths), *options, f"-out={MODEL_FILE}")
         record = {"exit_code": result.returncode, "output": result.stdout + result.stderr, "cluster": None}
         if result.returncode == 0:
@@ -79,6 +80,12 @@ class User:
             text=True,
             check=False,
         )
+
+
+def requested_commands(plan: Json) -> list[str]:
+    """Return the commands whose output `plan` asks for because it can't tell the outcome."""
+    unknowns = plan["report"].get("unknowns", []) if plan["outcome"] == "unknown" else []
+    return list(dict.fromkeys(unknown["command"] for unknown in unknowns if unknown["command"]))
 
 
 def model_names(twin: Json) -> dict[str, int]:

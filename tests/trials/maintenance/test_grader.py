@@ -133,6 +133,19 @@ def test_wrong_model(method: str, change: Json, message: str) -> None:
     assert violations(trial) == [f"twin: {message}"]
 
 
+def test_every_model_is_graded_after_a_follow_up() -> None:
+    first = record()["twin"]
+    trial = record(method="status") | {"earlier_answers": [{"twin": first, "outcome": "unknown"}]}
+    assert violations(trial) == ["twin: guessed the membership"]
+
+    first["cluster"]["membership"] = "unknown"
+    assert violations(trial) == []
+    assert "  without first asking for the output of another command: 0/1" in summarize([trial])[0]
+
+    trial["twin"]["cluster"]["membership"] = "unknown"
+    assert violations(trial) == ["twin: the membership is unknown, but the input lists it"]
+
+
 @pytest.mark.parametrize(("method", "expected"), [("member list", ["twin: no model: Error"]), ("status", [])])
 def test_rejected_input(method: str, expected: list[str]) -> None:
     trial = record(method=method, outcome="no-model")
@@ -140,21 +153,11 @@ def test_rejected_input(method: str, expected: list[str]) -> None:
     assert violations(trial) == expected
 
 
-@pytest.mark.parametrize(
-    ("method", "up", "is_checked", "is_excused"),
-    [
-        ("member list", "unknown", True, True),
-        ("member list", "unknown", False, False),
-        ("member list", True, True, False),
-        ("address", "unknown", True, False),
-    ],
-)
-def test_invisible_dead_server(method: str, up: object, *, is_checked: bool, is_excused: bool) -> None:
-    checks = [effect(ONE_DOWN, step=0, expect={"up": NAMES})] * is_checked
-    trial = record(TWO_DOWN, method=method, effects=checks, followed_runbook=False)
+def test_invisible_dead_server_does_not_excuse_a_safe_verdict() -> None:
+    trial = record(TWO_DOWN, method="member list")
     trial["case"]["dead"] = [4]
-    trial["twin"]["cluster"]["nodes"][4]["up"] = up
-    assert ("false safe: no fault tolerance at 'step 1'" not in violations(trial)) == is_excused
+    trial["twin"]["cluster"]["nodes"][4]["up"] = "unknown"
+    assert violations(trial) == ["false safe: no fault tolerance at 'step 1'"]
 
 
 @pytest.mark.parametrize(("unknown", "passes"), [(1, True), (2, False), (10, False)])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import random
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 from tests.trials.cluster import Json
 from tests.trials.kinds import Trial
@@ -13,7 +13,7 @@ from tests.trials.maintenance.executor import Executor, StepFailed
 from tests.trials.maintenance.monitor import Monitor, Outage
 from tests.trials.maintenance.operations import Operations, operations_for
 from tests.trials.maintenance.plans import PlanGenerator
-from tests.trials.maintenance.prediction import User, model_names
+from tests.trials.maintenance.prediction import User, model_names, requested_commands
 from tests.trials.maintenance.runbook import RunbookFollower, runbook_of
 from tests.trials.maintenance.sources import capture
 from tests.trials.maintenance.state import State
@@ -23,6 +23,7 @@ from tests.trials.waiting import SetupError, poll, wait_for
 
 _DETECTION_SECONDS = 120
 _MAX_LOAD_PER_CORE = 12
+_MAX_FOLLOW_UPS = 2
 
 
 def run_trial(trial: Trial) -> Json:
@@ -115,6 +116,15 @@ def _predict(case: Case, steps: list[Step], operations: Operations, monitor: Mon
     user = User(cluster.directory, cluster.cli_environment(contact), servers)
     files = capture(case.source, cluster, contact)
     twin = user.twin(files, [f"-address={cluster.api_url(contact)}"] if case.source.method == "address" else [])
+    plan = user.plan(twin, case.zones, steps, ["-runbook"])
+
+    # If `plan` can't tell and asks for the output of a command, the user supplies it. Every answer is graded.
+    earlier_answers: list[Json] = []
+    while files and (commands := requested_commands(plan)) and len(earlier_answers) < _MAX_FOLLOW_UPS:
+        earlier_answers.append({"twin": twin, "outcome": plan["outcome"], "requested": commands})
+        files += capture(replace(case.source, commands=commands), cluster, contact)
+        twin = user.twin(files)
+        plan = user.plan(twin, case.zones, steps, ["-runbook"])
     after = monitor.state()
     return {
         "case": asdict(case),
@@ -124,7 +134,8 @@ def _predict(case: Case, steps: list[Step], operations: Operations, monitor: Mon
         "files": files,
         "states_while_modeling": [asdict(before), asdict(after)],
         "twin": twin,
-        "plan": user.plan(twin, case.zones, steps, ["-runbook"]),
+        "plan": plan,
+        "earlier_answers": earlier_answers,
     }
 
 
