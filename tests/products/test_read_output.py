@@ -449,3 +449,8 @@ def test_server_awaiting_promotion_may_already_vote(node_type: str, *, healthy: 
         "b": {"id": "b", "name": "b", "status": "non-voter", "node_type": node_type, "healthy": healthy},
     }
     assert [server.voter for server in read(json.dumps({"servers": servers})).servers] == [True, voter]
+
+
+def test_empty_autopilot_report_is_explained() -> None:
+    with pytest.raises(Unreadable, match="empty right after an election"):
+        read('{"Healthy": false, "FailureTolerance": 0, "Servers": null}')

@@ -30,6 +30,8 @@ def read_servers(document: Any) -> Observed | None:
         parts = normalize_keys(inner)
     listed = parts["servers"]
     items = list(listed.values()) if isinstance(listed, Mapping) else listed
+    if not items and "failuretolerance" in parts:
+        raise Unreadable("lists no servers. Autopilot's report is empty right after an election, so save it again")
     if not isinstance(items, list) or not items:
         raise Unreadable("lists no servers")
     records = [_record(item, number) for number, item in enumerate(items, 1)]

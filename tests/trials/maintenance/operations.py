@@ -10,7 +10,7 @@ import signal
 from abc import ABC, abstractmethod
 from typing import Any, ClassVar
 
-from tests.trials.cluster import Cluster, Server
+from tests.trials.cluster import Cluster, Json, Server
 from tests.trials.waiting import poll
 
 _LEAVE_SECONDS = 40
@@ -29,6 +29,10 @@ class Operations(ABC):
     @abstractmethod
     def reports_failure(self, leader: Server) -> bool:
         """Return whether the product's own status reports show that a server has failed."""
+
+    def has_status_report(self, leader: Server) -> bool:  # noqa: ARG002
+        """Return whether the product's status report lists any servers yet."""
+        return True
 
     def transfer(self, target: Server, leader: Server) -> bool:  # noqa: ARG002
         return False
@@ -62,9 +66,14 @@ class _GossipOperations(Operations):
     has_gossip = True
 
     def reports_failure(self, leader: Server) -> bool:
+        return any(server["SerfStatus"] != "alive" for server in self._reported_servers(leader))
+
+    def has_status_report(self, leader: Server) -> bool:
+        return bool(self._reported_servers(leader))
+
+    def _reported_servers(self, leader: Server) -> list[Json]:
         report = self.cluster.request(leader, "GET", "/v1/operator/autopilot/health").document
-        servers = report.get("Servers") if isinstance(report, dict) else None
-        return any(server["SerfStatus"] != "alive" for server in servers or [])
+        return (report.get("Servers") if isinstance(report, dict) else None) or []
 
     def set_dead_server_cleanup(self, leader: Server, *, enabled: bool) -> bool:
         path = "/v1/operator/autopilot/configuration"

@@ -92,6 +92,7 @@ def draw_plan(rng: random.Random, case: Case, leader: int) -> list[Step]:
 def _prepare(case: Case, operations: Operations, monitor: Monitor) -> State:
     """Kill the case's dead servers, and wait until the product has noticed."""
     servers = operations.cluster.servers
+    wait_for(lambda: operations.has_status_report(servers[monitor.state().leader]), "autopilot's first report")
     _set_cleanup(case, operations, monitor, enabled=False)
     for index in case.dead:
         operations.cluster.kill(servers[index])
