@@ -211,7 +211,9 @@ class _Writer:
         if name in move.before.voters and all(state.tolerance >= 0 for state in states):
             description += " and is a voter, and the cluster has a leader"
             expect = {"up": [name], "voters": [name], "leader": ANY_LEADER}
-        return self._verify(description, expect, command, server=name)
+        # An etcd learner rejects requests about the cluster.
+        target = name if name in move.before.voters else _other_voter(move)
+        return self._verify(description, expect, command, server=target)
 
     def _waits(self, stage: Stage, prediction: Prediction) -> Iterator[RunbookStep]:
         """Yield the plan's own wait, and a check for each change by autopilot that later steps can rely on."""

@@ -66,6 +66,12 @@ def test_vault_join_trusts_the_ca_of_the_cli(environment: dict[str, str], option
     assert result.stdout.splitlines() == ["operator", "raft", "join", *options, "LEADER_ADDRESS"]
 
 
+def test_no_command_is_sent_to_an_etcd_learner() -> None:
+    steps = steps_of(model("etcd", n2={"voter": False}), "restart n2")
+    assert steps[-1].expect == {"up": ["n2"]}
+    assert "n2" not in {step.server for step in steps if step.command}
+
+
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_a_name_in_the_model_is_never_an_id(product: str) -> None:
     step = removal(without_ids(product))
