@@ -100,6 +100,17 @@ def identified(servers: Servers, options: GivenOptions) -> Servers:
     return _with_token(min(matches, key=lambda match: match.product == FALLBACK.key), options)
 
 
+def shares_credentials(client: Client, product: str) -> bool:
+    """Return whether the server expects its token in the same header as `product` does. Raises ApiError."""
+    *_, actual = _probe(client.without_nomad({}), client.headers.get(AUTHORIZATION, ""))
+    return _token_headers(actual or "") == _token_headers(product)
+
+
+def _token_headers(product: str) -> set[str]:
+    finder = _finders().get(product)
+    return {name for name, value in finder.headers(TOKEN).items() if value == TOKEN} if finder else {TOKEN}
+
+
 @cache
 def _finders() -> dict[str, Finder]:
     """Load the finders for products that have their own environment variables, in registry order."""

@@ -115,6 +115,8 @@ class Observation:
     leader_contact_s: float | None = None  # the time since it received a Raft message from the leader
     heartbeat_s: float | None = None  # the time since it reached the leader outside Raft
     read_confirmed: bool | None = None  # whether a quorum confirmed a read that was sent to this server
+    forwarding_timed_out: bool = False  # it didn't respond to a request that it has to forward to the leader
+    heartbeat_counts: dict[str, int] = field(default_factory=dict)  # a leader's recent successful heartbeats, by ID
 
     members: tuple[Member, ...] = ()  # its own copy of the configuration, which can be stale
     neighbors: tuple[Neighbor, ...] = ()

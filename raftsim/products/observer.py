@@ -30,7 +30,7 @@ class Visit:
         self.client = client
         self.token = token
         self.given = given  # the user specified this address
-        self._known = known  # the cluster IDs and Raft addresses that the given servers reported
+        self._known = known  # the IDs and Raft addresses that the given servers reported
         self._deadline = time.monotonic() + _VISIT_TIMEOUT_S
 
     def greet(self, path: str, **query: str) -> Response:
@@ -42,10 +42,17 @@ class Visit:
             raise ApiError(message, status=response.status, hint="Use an address that starts with https.")
         return response
 
-    def withhold_token_unless_known(self, key: str) -> None:
-        """Continue without the token if a discovered server reports another cluster's ID or leader address."""
-        if not self.given and key and key not in self._known:
-            self.client, self.token = self._anonymous(), ""
+    def ask_anonymously(self, path: str, **query: str) -> Response | None:
+        """Send a further request without the token. Return None if there's no response in time."""
+        return self._send(self._anonymous(), path, None, query)
+
+    def withhold_token_unless_known(self, keys: Iterable[str]) -> None:
+        """Continue without the token unless a discovered server reports an ID or address that the given ones did."""
+        if not self.given and not any(key and key in self._known for key in keys):
+            self.withhold_token()
+
+    def withhold_token(self) -> None:
+        self.client, self.token = self._anonymous(), ""
 
     def _anonymous(self) -> Client:
         client = self.client.without_nomad({})
@@ -54,11 +61,14 @@ class Visit:
 
     def ask(self, path: str, document: object = None, /, **query: str) -> Response | None:
         """Send a further request. Return None if there's no response in time."""
+        return self._send(self.client, path, document, query)
+
+    def _send(self, client: Client, path: str, document: object, query: dict[str, str]) -> Response | None:
         remaining_s = self._deadline - time.monotonic()
         if remaining_s <= 0:
             return None
         try:
-            return self.client.within(min(REQUEST_TIMEOUT_S, remaining_s)).ask(path, document, **query)
+            return client.within(min(REQUEST_TIMEOUT_S, remaining_s)).ask(path, document, **query)
         except ApiError:
             return None
 

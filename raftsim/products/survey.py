@@ -14,8 +14,9 @@ from raftsim.api_client.client import ApiError, Client
 from raftsim.base.errors import Failure
 from raftsim.network.addresses import join_address
 from raftsim.products import ports
+from raftsim.products.find_cluster import shares_credentials
 from raftsim.products.observation import Member, Observation, Reach, Round, Source, host_in
-from raftsim.products.observer import NotThisProduct, Visit, observer_of
+from raftsim.products.observer import REQUEST_TIMEOUT_S, NotThisProduct, Visit, observer_of
 from raftsim.products.parallel_tasks import ParallelTasks
 from raftsim.products.servers import Servers
 
@@ -33,7 +34,10 @@ class Surveyor:
         self._first_client = servers.clients[0]
         self._targets = {client.address.rstrip("/"): (client, Source.GIVEN) for client in servers.clients}
         self._raft_addresses: set[str] = set()
-        self._known: set[str] = set()  # the cluster IDs and Raft addresses that the given servers reported
+        self._known: set[str] = set()  # the IDs and Raft addresses that the given servers reported
+        # A list of addresses can mix products, and each product must only get its own token.
+        self._unconfirmed = set(servers.clients) if len(servers.clients) > 1 else set()
+        self._product = product
         self._started = time.monotonic()
         self._lock = threading.Lock()
 
@@ -110,8 +114,11 @@ class Surveyor:
     def _observe(self, client: Client, source: Source) -> Observation:
         at_s = self.elapsed_s
         failed = partial(Observation, address=client.address)
-        visit = Visit(client, self._token, given=source is Source.GIVEN, known=self._known)
         try:
+            may_get_token = self._confirm_product(client)
+            visit = Visit(client, self._token, given=source is Source.GIVEN, known=self._known)
+            if not may_get_token:
+                visit.withhold_token()
             observation = self.observer.observe(visit)
         except ApiError as error:
             observation = failed(reach=_reach_after(error, client), error=str(error), hint=error.hint)
@@ -119,10 +126,19 @@ class Surveyor:
             observation = failed(reach=Reach.INVALID, error=f"{client.address} {error}")
         except MALFORMED as error:
             observation = failed(reach=Reach.INVALID, error=f"{client.address} sent a malformed response: {error!r}")
-        if visit.given:
+        if source is Source.GIVEN:
             members = (*observation.known_members, *(peer.member for peer in observation.neighbors))
             self._known.update({observation.cluster_id, observation.leader or "", *(one.address for one in members)})
+            self._known.update(member.id for member in members)
         return replace(observation, source=source, at_s=at_s)
+
+    def _confirm_product(self, client: Client) -> bool:
+        """Return False if a given address belongs to a product that uses other credentials. Raises ApiError."""
+        if client in self._unconfirmed and client.headers:
+            if not shares_credentials(client.within(REQUEST_TIMEOUT_S), self._product):
+                return False
+            self._unconfirmed.discard(client)
+        return True
 
     def _timed_out(self, client: Client, source: Source) -> Observation:
         error = f"no response from {client.address} in time"

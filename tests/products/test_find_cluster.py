@@ -445,6 +445,118 @@ def test_the_token_only_goes_to_a_guessed_server_that_follows_a_member(
     assert bool(_sent(guessed)) == (leader == "10.1.0.1:4647")
 
 
+@pytest.mark.parametrize("peers", [["10.1.0.1:4647"], ["10.9.0.1:4647"], []])
+def test_the_token_only_goes_to_a_leaderless_server_that_lists_a_member(
+    peers: list[str], servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    given, guessed = _nomad(servers()), _nomad(servers())
+    guessed.on("GET", "/v1/status/leader", json.dumps(""))
+    guessed.on("GET", "/v1/status/peers", json.dumps(peers))
+    monkeypatch.setattr(survey, "guess_api_addresses", lambda *_: [guessed.address])
+    _why(capsys, given)
+    assert bool(_sent(guessed)) == (peers == ["10.1.0.1:4647"])
+
+
+@pytest.mark.parametrize(("product", "other"), [(NOMAD, CONSUL), (CONSUL, NOMAD), (NOMAD, VAULT), (CONSUL, ETCD)])
+def test_the_token_does_not_go_to_another_product_in_the_list(
+    product: str, other: str, servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    first, second, stranger = _play(servers(), product), _play(servers(), product), _play(servers(), other)
+    addresses = ",".join(server.address for server in (first, second, stranger))
+    monkeypatch.setenv("NOMAD_ADDR" if product == NOMAD else "CONSUL_HTTP_ADDR", addresses)
+    main(["why"])
+    for server, own_product in ((first, product), (second, product), (stranger, other)):
+        assert all(f"for-{own_product.lower()}" in header for header in _sent(server))
+    assert _sent(first) == _sent(second)
+    assert _sent(first) or _sent(stranger)
+
+
+@pytest.mark.parametrize("status_needs_login", [False, True])
+@pytest.mark.parametrize("is_ours", [False, True])
+def test_the_password_only_goes_to_an_etcd_of_the_same_cluster(
+    status_needs_login: bool, is_ours: bool, servers: Callable[[], Stub], capsys: Capture
+) -> None:
+    given, listed = servers(), servers()
+    _etcd(given, 1, [_etcd_member(1, given.address), _etcd_member(2, listed.address)])
+    _etcd(listed, 2, [], header={"cluster_id": "7" if is_ours else "8", "member_id": "2"})
+    listed.on("GET", "/metrics", f'etcd_server_id{{server_id="{2 if is_ours else 9}"}} 1\n')
+    for path in (MEMBERS, "/v3/maintenance/status")[: 1 + status_needs_login]:
+        listed.on("POST", path, {"error": "etcdserver: user name is empty"}, status=400)
+    _why(capsys, given)
+    assert any(request.target == "/v3/auth/authenticate" for request in listed.requests) == is_ours
+
+
+def test_a_firewall_that_rejects_the_probes_does_not_prove_quorum_loss(
+    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+) -> None:
+    server = _nomad(servers())
+    for target in (CONFIGURATION, HEALTH):
+        server.on("GET", target, "Permission denied", status=403)
+    server.on("GET", f"{CONFIGURATION}?stale=true", "Permission denied", status=403)
+    server.on("GET", "/v1/status/peers", [f"10.1.0.{n}:4647" for n in (1, 2, 3)])
+    ports |= {"1": Reach.REFUSED, "2": Reach.REFUSED, "3": Reach.OK}  # the command runs on n3, which follows n1
+    shown = _why(capsys, server, code=1)
+    assert shown.startswith("Unknown")
+    assert "is down" not in shown
+
+
+def test_a_server_without_peers_has_no_cluster(servers: Callable[[], Stub], capsys: Capture) -> None:
+    given, wiped = _nomad(servers()), servers()
+    wiped.on("GET", "/v1/status/leader", json.dumps(""))
+    wiped.on("GET", "/v1/status/peers", "[]")
+    wiped.on("GET", f"{CONFIGURATION}?stale=true", "Permission denied", status=403)
+    assert f"{wiped.address} doesn't belong to a cluster yet" in _why(capsys, given, wiped)
+
+
+def test_sealed_vaults_have_probably_lost_quorum(servers: Callable[[], Stub], capsys: Capture) -> None:
+    vaults = [_play(servers(), VAULT) for _ in range(3)]
+    vaults[0].on("GET", OF_VAULT, {"errors": ["local node not active"]}, status=500)
+    for vault in vaults[1:]:
+        vault.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": True})
+    shown = _why(capsys, *vaults, code=1)
+    assert shown.startswith("Unknown")
+    assert "If these 3 servers are all the voters, quorum is lost" in shown
+
+
+@pytest.mark.parametrize(
+    ("counts", "joined", "verdict"),
+    [
+        ({"v2": 30, "v3": 30}, "11:00:00", "Healthy"),
+        ({"v2": 30}, "11:00:00", "Degraded"),
+        ({"v2": 30}, "12:00:11", "Healthy"),
+        ({"v2": 1}, "11:00:00", "Healthy"),
+        ({"": 30}, "11:00:00", "Healthy"),
+    ],
+)
+def test_an_idle_vault_must_send_heartbeats_to_every_standby(
+    counts: dict[str, int],
+    joined: str,
+    verdict: str,
+    servers: Callable[[], Stub],
+    ports: dict[str, Reach],
+    capsys: Capture,
+) -> None:
+    active, *standbys = (_play(servers(), VAULT) for _ in range(3))
+    peers = [{"node_id": f"v{n}", "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n in (1, 2, 3)]
+    leader = {"leader_cluster_address": "https://10.3.0.1:8201", "raft_committed_index": 9}
+    nodes = [{"cluster_address": f"https://10.3.0.{n}:8201", "api_address": standbys[n - 2].address} for n in (2, 3)]
+    metric = "vault.raft.replication.heartbeat"
+    heartbeats = [{"Name": metric, "Count": count, "Labels": {"peer_id": id}} for id, count in counts.items()]
+    active.on("GET", OF_VAULT, {"data": {"config": {"servers": peers}}})
+    active.on("GET", "/v1/sys/leader", leader | {"is_self": True})
+    active.on("GET", "/v1/sys/ha-status", {"nodes": nodes})
+    active.on("GET", "/v1/sys/metrics", {"Timestamp": "2026-01-01 12:00:00 +0000 UTC", "Samples": heartbeats})
+    state = {"healthy": True, "stable_since": f"2026-01-01T{joined}.123456789Z", "last_contact": "1s"}
+    active.on("GET", "/v1/sys/storage/raft/autopilot/state", {"servers": {"v2": state, "v3": state}})
+    for standby in standbys:
+        standby.on("GET", "/v1/sys/leader", leader)
+        standby.on("GET", "/v1/sys/health", {"last_request_forwarding_heartbeat_ms": 100}, status=429)
+    ports |= dict.fromkeys("123", Reach.OK)
+    shown = _why(capsys, active)
+    assert shown.startswith(verdict)
+    assert ("v3 is running but isn't in contact with the leader" in shown) == (verdict == "Degraded")
+
+
 def _etcd(server: Stub, id: int, members: list[dict[str, object]], **status: object) -> Stub:
     """Respond like an etcd member whose leader has the ID 1."""
     header = {"cluster_id": "7", "member_id": str(id)}

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import functools
 import sys
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Callable, Sequence
+from typing import Any, Final
 
 import click
 
-from raftsim.api_client.client import Client, reported
+from raftsim.api_client.client import Client
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
@@ -29,6 +30,21 @@ _PROBLEM: Final = "Error reading the status"
 _CHECK_CODES: Final = {Health.HEALTHY: 0, Health.DEGRADED: 1, Health.OUTAGE: 2, Health.UNKNOWN: 3}
 
 
+def _errors_are_unknown(function: Callable[..., int]) -> Callable[..., int]:
+    """Make every error exit with the code for an unknown state under -check, where 1 means that it's degraded."""
+
+    @functools.wraps(function)
+    def call(**options: Any) -> int:
+        try:
+            return function(**options)
+        except Failure as failure:
+            if options["check"]:
+                failure.code = _CHECK_CODES[Health.UNKNOWN]
+            raise
+
+    return call
+
+
 @command(
     "why",
     ("Check the cluster for problems", "raftsim why"),
@@ -42,6 +58,7 @@ _CHECK_CODES: Final = {Health.HEALTHY: 0, Health.DEGRADED: 1, Health.OUTAGE: 2, 
 @click.argument("subject", metavar="[leader|commit|change|autopilot|NODE]", default="")
 @option("check", help="Exit with 0 if the cluster is healthy, 1 if degraded, 2 in an outage, and 3 if that's unknown.")
 @document_options("Output the verdict, servers, and findings as JSON.")
+@_errors_are_unknown
 @with_client(_PROBLEM, several=True)
 def why(clients: Sequence[Client], *, subject: str, check: bool, form: OutputFormat | None) -> int:
     """Diagnose a cluster and suggest a fix.
@@ -69,13 +86,9 @@ def why(clients: Sequence[Client], *, subject: str, check: bool, form: OutputFor
     if not check:
         diagnosis = _explain(clients, subject, form)
         return 1 if diagnosis and not diagnosis.is_readable else 0
-    try:
-        if subject:
-            raise Failure("-check applies to the whole cluster, so it can't be used with a subject")
-        with reported(_PROBLEM):
-            diagnosis = _explain(clients, subject, form)
-    except Failure as failure:  # exit code 1 would mean that the cluster is degraded
-        raise Failure(failure.message, failure.hint, _CHECK_CODES[Health.UNKNOWN]) from failure
+    if subject:
+        raise Failure("-check applies to the whole cluster, so it can't be used with a subject")
+    diagnosis = _explain(clients, subject, form)
     return _CHECK_CODES[diagnosis.health if diagnosis else Health.UNKNOWN]
 
 

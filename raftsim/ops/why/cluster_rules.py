@@ -17,6 +17,7 @@ def cluster_findings(case: Case) -> Iterator[Finding]:
     for rule in (
         _no_quorum,
         _no_leader,
+        _probably_no_quorum,
         _unreachable_leader,
         _failing_reads,
         _alarms,
@@ -75,6 +76,26 @@ def _no_leader(case: Case) -> Iterator[Finding]:
     )
 
 
+def _probably_no_quorum(case: Case) -> Iterator[Finding]:
+    """Count the servers that were found if none of them lists the members. There may be more servers."""
+    cluster = case.cluster
+    unavailable = cluster.in_state(CANNOT_VOTE)
+    total, quorum = len(cluster.servers), len(cluster.servers) // 2 + 1
+    available = total - len(unavailable)
+    is_given = all(server.observation and server.observation.source is Source.GIVEN for server in cluster.servers)
+    has_response = any(server.response for server in cluster.servers)
+    if cluster.members or cluster.claim or not (is_given and has_response) or total < 2 or available >= quorum:
+        return
+    yield Finding(
+        cause=Cause.NO_LEADER,
+        servers=keys_of(unavailable),
+        summary=f"If these {total} servers are all the voters, quorum is lost and writes are failing.",
+        evidence=(f"At most {available} of them can vote, and {quorum} must.", "None of them can list the members."),
+        confidence=Confidence.SYMPTOM,
+        steps=(Step(f"To restore quorum, bring back {quorum - available} of {case.names(unavailable)}"),),
+    )
+
+
 def _unreachable_leader(case: Case) -> Iterator[Finding]:
     leader = case.cluster.leader
     if leader and case.cluster.leader_unreachable:
@@ -83,7 +104,7 @@ def _unreachable_leader(case: Case) -> Iterator[Finding]:
             cause=Cause.NETWORK,
             servers=(leader.key,),
             summary=f"{name} has a quorum, but the other servers can't forward requests to it.",
-            evidence=("The other servers have its latest entries, but their heartbeats to it are failing.",),
+            evidence=("The other servers have its latest entries, but their requests to it are failing.",),
             confidence=Confidence.LIKELY,
             steps=(Step(f"Check that {leader.member.address} accepts connections from the other servers"),),
         )

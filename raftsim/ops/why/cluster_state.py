@@ -6,11 +6,12 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.ops.why.leadership import Claim, best_configuration, find_claim
+from raftsim.ops.why.leadership import Claim, best_configuration, find_claim, time_without_claim
 from raftsim.ops.why.roster import Server, build_roster
 from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, Context, State, follower_report, state_of
-from raftsim.products.observation import Alarm, Observation, Reach, Survey
+from raftsim.products.observation import Alarm, Observation, Reach, Survey, host_in
 
+_ELECTION_S: Final = 2.5  # a shorter time without a leader is a normal election rather than an outage
 _REPLICATING: Final = (*WORKING, State.LAGGING)
 _NEEDS_LEADER: Final = (State.LEADER, State.FOLLOWER, State.LAGGING, State.STALLED, State.DISCONNECTED)
 _SEEN_FROM_OUTSIDE: Final = (State.DOWN, State.PAUSED, State.UNREACHABLE, State.DISCONNECTED)
@@ -24,6 +25,7 @@ class ClusterState:
     claim: Claim | None
     has_quorum: bool | None  # whether a leader has a quorum, or None if neither is proven
     leader_unreachable: bool = False  # the leader has a quorum, but its followers can't connect to it
+    leaderless_s: float = 0.0  # how long the servers have been observed without any of them acting as the leader
 
     def state(self, server: Server) -> State:
         return self.states[server.key]
@@ -47,8 +49,7 @@ class ClusterState:
     @property
     def lost_quorum(self) -> bool:
         """Whether too few voters are able to vote, as opposed to failing to elect a leader."""
-        available = len(self.voters) - len(self.in_state(CANNOT_VOTE, self.voters))
-        return self.has_quorum is False and bool(self.voters) and available < self.quorum
+        return self.has_quorum is False and _too_few_can_vote(self.voters, self.states)
 
     @property
     def leader(self) -> Server | None:
@@ -88,6 +89,10 @@ def prove(
     states = {server.key: state_of(server, context) for server in servers}
     voters = _voters(servers)
     has_quorum = _has_quorum(servers, states, claim)
+    leaderless_s = time_without_claim(survey, observations)
+    may_be_electing = leaderless_s < _ELECTION_S and not _too_few_can_vote(voters, states)
+    if has_quorum is False and (may_be_electing or context.has_hidden_leader):
+        has_quorum = None
 
     leader_unreachable = False
     if claim and has_quorum:
@@ -98,6 +103,7 @@ def prove(
             running = [server for server in doubtful if server.response]
             leader_unreachable = bool(running)
             states |= {server.key: State.UNKNOWN for server in running or doubtful}
+        leader_unreachable = leader_unreachable or _cannot_forward(servers, states)
         if len(claim.history) == 1 < len(survey.rounds):  # just elected, so followers may not have noticed yet
             states |= {key: State.UNKNOWN for key, state in states.items() if state is State.DISCONNECTED}
     else:  # without a proven leader, a lack of contact with it isn't a server's fault
@@ -112,7 +118,14 @@ def prove(
         claim=claim,
         has_quorum=has_quorum,
         leader_unreachable=leader_unreachable,
+        leaderless_s=leaderless_s,
     )
+
+
+def _cannot_forward(servers: Sequence[Server], states: dict[str, State]) -> bool:
+    """Return whether the leader's Raft port times out both for this machine and for a follower that forwards to it."""
+    is_blocked = any(states[server.key] is State.LEADER and server.port is Reach.UNREACHABLE for server in servers)
+    return is_blocked and any(server.response and server.response.forwarding_timed_out for server in servers)
 
 
 def _voters(servers: Sequence[Server]) -> list[Server]:
@@ -122,15 +135,40 @@ def _voters(servers: Sequence[Server]) -> list[Server]:
     return [server for server in members if server.member.voter]
 
 
+def _too_few_can_vote(voters: Sequence[Server], states: dict[str, State]) -> bool:
+    available = [server for server in voters if states[server.key] not in CANNOT_VOTE]
+    return bool(voters) and 2 * len(available) <= len(voters)
+
+
 def _context(servers: Sequence[Server], claim: Claim | None, silence_s: float) -> Context:
     leader_port = next((server.port for server in servers if claim and claim.is_by(server.member)), None)
-    trusts_ports = leader_port is not Reach.REFUSED and any(server.port is Reach.OK for server in servers)
+    has_hidden_leader = any(_is_hidden_leader(server, servers, silence_s) for server in servers)
+    is_rejected = leader_port is Reach.REFUSED or has_hidden_leader
+    trusts_ports = not is_rejected and any(map(_is_on_this_network, servers))
     return Context(
         claim=claim,
         silence_s=silence_s,
         knows_members=any(server.listed and server.member.id for server in servers),
         trusts_ports=trusts_ports,
         trusts_timeouts=leader_port is Reach.OK,
+        has_hidden_leader=has_hidden_leader,
+    )
+
+
+def _is_on_this_network(server: Server) -> bool:
+    """Return whether this machine reaches the server's Raft host, and no firewall rejects connections to its port."""
+    responds_at_host = server.response and host_in(server.response.address) == host_in(server.member.address)
+    return server.port is Reach.OK or bool(responds_at_host and server.port is Reach.UNREACHABLE)
+
+
+def _is_hidden_leader(server: Server, servers: Sequence[Server], silence_s: float) -> bool:
+    """Return whether a server refuses this machine's connections, although another server still follows it."""
+    if server.port is not Reach.REFUSED or server.response or server.process or server.failed_in_gossip:
+        return False
+    followers = [other.response for other in servers if other.response and server.is_called(other.response.leader)]
+    return any(
+        bool(own.denied) if own.leader_contact_s is None else own.leader_contact_s <= min(silence_s, own.at_s)
+        for own in followers
     )
 
 
@@ -140,6 +178,8 @@ def _has_quorum(servers: Sequence[Server], states: dict[str, State], claim: Clai
         replicating = [server for server in voters if states[server.key] in _REPLICATING]
         if claim.read_confirmed or 2 * len(replicating) > len(voters) or claim.outlasted_lease:
             return True
+        if not any(server.process for server in servers):
+            return None  # it steps down soon unless it has a quorum, which can include a server that looks foreign
     # If it's unknown which members vote, then every member must be ruled out.
     candidates = voters or [server for server in servers if server.listed]
     possible = [server for server in candidates if _may_have_leader(server, servers, states)]

@@ -124,8 +124,10 @@ def _findings(case: Case) -> list[Finding]:
 
 def _still_applies(finding: Finding, other: Case, main: Case) -> bool:
     """Return False if a finding in another cluster only says that it lacks the main cluster's servers or token."""
-    working = main.cluster.in_state(WORKING)
-    addresses = {server.member.address for server in working}
+    if finding.cause is Cause.NO_LEADER and main.cluster.in_state([State.FOREIGN]):
+        return False  # the main cluster's leader keeps contacting that server, which disrupts its own elections
+    running = main.cluster.in_state([*WORKING, State.LEADERLESS])
+    addresses = {server.member.address for server in running}
     affected = [server for server in other.cluster.servers if server.key in finding.servers]
     return finding.cause is not Cause.PERMISSION and not any(server.member.address in addresses for server in affected)
 

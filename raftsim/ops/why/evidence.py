@@ -7,15 +7,15 @@ from typing import Final
 
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.roster import Server
-from raftsim.ops.why.server_state import follower_report
+from raftsim.ops.why.server_state import follower_report, misses_heartbeats
 from raftsim.products.observation import Observation, Reach, Source
 
 _FAILURES: Final = {
-    Reach.REFUSED: "refuses connections",
-    Reach.SILENT: "accepts connections but doesn't respond",
-    Reach.UNREACHABLE: "isn't reachable from this machine",
-    Reach.TLS: "fails the TLS handshake",
-    Reach.INVALID: "sends invalid responses",
+    Reach.REFUSED: "connection refused",
+    Reach.SILENT: "connected, but timed out",
+    Reach.UNREACHABLE: "no connection from this machine",
+    Reach.TLS: "TLS handshake failed",
+    Reach.INVALID: "invalid response",
 }
 
 
@@ -41,18 +41,26 @@ def _sentences(server: Server, case: Case) -> Iterator[str]:
     elif api and api.responded:
         yield from _own_account(api, case)
     elif api and (api.source is not Source.GUESSED or api.reach is server.port):
-        yield f"{api.error}." if api.reach is Reach.INVALID else f"Its API at {api.address} {_FAILURES[api.reach]}."
+        is_invalid = api.reach is Reach.INVALID
+        yield f"{api.error}." if is_invalid else _failure(case.name(server), "API address", api.address, api.reach)
     if server.port in _FAILURES and not (api and api.sealed):
-        yield f"Its Raft port at {server.member.address} {_FAILURES[server.port]}."
+        yield _failure(case.name(server), "Raft address", server.member.address, server.port)
     elif server.port is Reach.OK and not server.response:
         yield f"Its Raft port at {server.member.address} responds to this machine."
     if server.failed_in_gossip:
         yield "The other servers report that they've lost contact with it."
+    if misses_heartbeats(server, claim):
+        yield "The leader's latest metrics show no Raft heartbeats to it. They can be up to 20 s old."
     report = follower_report(server, claim)
     if report and report.contact_s is None:
         yield "The leader has no response from it."
     elif report and report.contact_s is not None and report.contact_s >= 1:
         yield f"The leader reports its last contact as {report.contact_s:.1f} s ago."
+
+
+def _failure(name: str, kind: str, address: str, reach: Reach) -> str:
+    where = "" if name == address else f" at its {kind}, {address}"
+    return f"{name} does not answer{where} ({_FAILURES[reach]})."
 
 
 def _own_account(own: Observation, case: Case) -> Iterator[str]:

@@ -100,6 +100,14 @@ def find_claim(survey: Survey, observations: Sequence[Observation]) -> Claim | N
     return Claim(keys=frozenset(keys), history=tuple(history))
 
 
+def time_without_claim(survey: Survey, observations: Sequence[Observation]) -> float:
+    """Return the time spanned by the latest rounds in which none of these servers had evidence of a leader."""
+    addresses = {observation.address for observation in observations}
+    rounds = ([seen for seen in one.observations if seen.address in addresses] for one in reversed(survey.rounds))
+    leaderless = list(takewhile(lambda own: own and not any(map(_leader_keys, own)), rounds))
+    return _time(leaderless[0]) - _time(leaderless[-1]) if leaderless else 0.0
+
+
 def best_configuration(claim: Claim | None, observations: Sequence[Observation]) -> tuple[Member, ...]:
     """Return the leader's configuration, or else the one from the server with the most recent log."""
     from_leader = claim.current if claim else ()

@@ -7,6 +7,7 @@ from shlex import quote
 from typing import Final, NamedTuple
 
 from raftsim.ops.why import repair_steps, status_rules
+from raftsim.ops.why.broken_links import cut_off_servers, has_blocked_port, is_deadlocked_pair
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.evidence import evidence_about
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
@@ -75,7 +76,8 @@ def _disconnected(server: Server, case: Case) -> _Problem:
     between = f"{case.name(server)} and {case.name(leader) if leader else 'the leader'}"
     predicate = "is running but isn't in contact with the leader"
     if not server.listed and case.cluster.members:
-        predicate += ", and is no longer a member"
+        is_identified = server.member.id or server.member.address
+        predicate += ", and is no longer a member" if is_identified else _membership_remark(server, case)
     confidence = Confidence.LIKELY if server.response else Confidence.SYMPTOM
     return _Problem(Cause.NETWORK, confidence, predicate, (repair_steps.check_network(between, case),))
 
@@ -151,7 +153,7 @@ def _foreign(server: Server, case: Case) -> _Problem:
 
 def _other_problem(server: Server, case: Case) -> _Problem | None:
     """Report what's wrong with a server whose state alone doesn't show a problem."""
-    api, cluster = server.observation, case.cluster
+    api = server.observation
     if server.just_timed_out:
         return None
     if api and api.source is Source.GIVEN and not api.responded and api.reach not in MISCONFIGURED:
@@ -159,25 +161,21 @@ def _other_problem(server: Server, case: Case) -> _Problem | None:
         return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"isn't responding at {api.address}", (step,))
     if api and api.raft_address not in ("", server.member.address) and server.port is Reach.REFUSED:
         return _moved(server, case)  # a leader keeps working at a new address, because it opens the connections
-    if cluster.has_quorum or not server.response:
+    return _network_problem(server, case) if server.response else None
+
+
+def _network_problem(server: Server, case: Case) -> _Problem | None:
+    cluster = case.cluster
+    if cluster.has_quorum:
         return None
     steps = (repair_steps.check_network(f"{case.name(server)} and the other servers", case),)
-    if server.port is Reach.UNREACHABLE and any(other.port is Reach.OK for other in cluster.servers):
+    if has_blocked_port(server, cluster):
         return _Problem(Cause.NETWORK, Confidence.SYMPTOM, "is running, but its Raft port isn't reachable", steps)
-    if _is_isolated(server, case):
+    if server in cut_off_servers(cluster):
         return _Problem(Cause.NETWORK, Confidence.LIKELY, "is running but can't reach the other servers", steps)
+    if server.listed and is_deadlocked_pair(cluster):
+        return _Problem(Cause.NETWORK, Confidence.SYMPTOM, "is running but may not reach the other server", steps)
     return None
-
-
-def _is_isolated(server: Server, case: Case) -> bool:
-    """Return whether a server has lost all running servers. If only two are running, that applies to both."""
-    others = [other for other in case.cluster.members if other.response and other is not server]
-    return bool(others) and all(_reaches(server, other) is False for other in others)
-
-
-def _reaches(server: Server, other: Server) -> bool | None:
-    neighbors = server.response.neighbors if server.response else ()
-    return next((peer.alive for peer in neighbors if other.is_called(peer.member.id or peer.member.address)), None)
 
 
 _RULES: Final[dict[State, Callable[[Server, Case], _Problem | None]]] = {

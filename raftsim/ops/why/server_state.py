@@ -39,6 +39,7 @@ class State(StrEnum):
 WORKING: Final = (State.LEADER, State.FOLLOWER)
 CANNOT_VOTE: Final = (State.DOWN, State.PAUSED, State.SEALED, State.UNINITIALIZED, State.FOREIGN, State.NOT_A_MEMBER)
 MISCONFIGURED: Final = (Reach.TLS, Reach.INVALID)  # something responded, so this says nothing against the server
+_MANY_HEARTBEATS: Final = 5  # with fewer, the leader may have been elected at the very end of the interval
 _STATE_BY_REACH: Final = {Reach.REFUSED: State.DOWN, Reach.SILENT: State.PAUSED}
 
 
@@ -51,6 +52,7 @@ class Context:
     knows_members: bool
     trusts_ports: bool  # this machine reaches Raft ports, so a refusal doesn't come from a firewall
     trusts_timeouts: bool  # it also reaches the leader's port, so a timeout is specific to one server
+    has_hidden_leader: bool  # a server follows a leader that refuses connections from this machine
 
 
 def state_of(server: Server, context: Context) -> State:
@@ -68,6 +70,12 @@ def follower_report(server: Server, claim: Claim | None) -> FollowerReport | Non
     """Return the leader's current report on this server."""
     followers = claim.report.followers if claim and claim.report else ()
     return next((follower for follower in followers if follower.id == server.member.id), None)
+
+
+def misses_heartbeats(server: Server, claim: Claim | None) -> bool:
+    """Return whether the leader's metrics show many Raft heartbeats to another server, but none to this one."""
+    counts = next((seen.heartbeat_counts for seen in claim.current if seen.heartbeat_counts), {}) if claim else {}
+    return counts.get(server.member.id) == 0 and max(counts.values()) >= _MANY_HEARTBEATS
 
 
 def _state_of_responding(server: Server, own: Observation, context: Context) -> State:
@@ -123,6 +131,8 @@ def _replication_state(server: Server, own: Observation, claim: Claim, context: 
         in_contact = _reported_contact(server, claim, context)
     if in_contact is False:
         return State.STALLED if report and report.connected else State.DISCONNECTED
+    if misses_heartbeats(server, claim):
+        return State.DISCONNECTED
     if not has_raft_evidence and context.trusts_timeouts and server.port in (Reach.UNREACHABLE, Reach.REFUSED):
         return State.DISCONNECTED
     if in_contact is None and _lost_the_leader(own, claim):
@@ -157,6 +167,8 @@ def _state_of_silent_member(server: Server, context: Context) -> State:
         # If it keeps contacting the leader while nothing listens at its address, it's running somewhere else.
         return State.MOVED if in_contact and server.port is Reach.REFUSED else _STATE_BY_REACH[server.port]
     if claim and in_contact:
+        if misses_heartbeats(server, claim):
+            return State.DISCONNECTED
         if report and report.index is not None and report.index < claim.expected_index:
             return State.LAGGING if claim.earlier else State.UNKNOWN
         return State.FOLLOWER

@@ -25,6 +25,7 @@ from raftsim.products.observer import (
 
 _ALARM: Final = re.compile(r"(?:memberID:(\d+) +)?alarm:(\w+)")  # etcd omits an ID of zero
 _ACTIVE_PEER: Final = re.compile(r'^etcd_network_active_peers\{.*Remote="(\w+)"\} (\d)', re.MULTILINE)
+_SERVER_ID: Final = re.compile(r'^etcd_server_id\{server_id="(\w+)"\} 1', re.MULTILINE)
 _CLIENT_PORT: Final = "2379"
 _PEER_PORT: Final = "2380"
 _REJECTIONS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
@@ -51,6 +52,8 @@ class EtcdObserver(Observer):
         response = visit.greet(VERSION)
         if "etcdserver" not in document_of(response):
             raise NotThisProduct(f"didn't report an etcd version: {describe_response(response)}")
+        if visit.token and not visit.given:
+            visit.withhold_token_unless_known(_identifiers(visit))
         status_response = _ask_as_user(visit, STATUS)
         status = document_of(status_response)
         is_learner = bool(status.get("isLearner"))  # a learner doesn't serve linearizable reads
@@ -92,6 +95,15 @@ class EtcdObserver(Observer):
 
 
 OBSERVER: Final = EtcdObserver()
+
+
+def _identifiers(visit: Visit) -> list[str]:
+    """Return the member's cluster ID without logging in, or else its own ID, which the metrics show to anyone."""
+    header = document_of(visit.ask(STATUS, {})).get("header")
+    if header:
+        return [_id(header.get("cluster_id"))]
+    response = visit.ask(METRICS)
+    return _SERVER_ID.findall(response.text) if response else []
 
 
 def _ask_as_user(visit: Visit, path: str) -> Response | None:

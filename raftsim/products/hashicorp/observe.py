@@ -7,6 +7,7 @@ from dataclasses import replace
 from http import HTTPStatus
 from typing import Any, ClassVar, Final
 
+from raftsim.api_client.client import Response
 from raftsim.network.addresses import join_address
 from raftsim.products.hashicorp.endpoints import (
     AGENT_MEMBERS,
@@ -52,7 +53,9 @@ class AgentObserver(Observer):
         mismatch = NotThisProduct(f"didn't report its leader: {describe_response(response)}")
         if leader is None and not visit.given:
             raise mismatch
-        visit.withhold_token_unless_known(leader or "")
+        if not visit.given:
+            peers = [leader] if leader else _peers_in(visit.ask_anonymously(STATUS_PEERS, stale="true"))
+            visit.withhold_token_unless_known(peers or ())
         observation = Observation(address=visit.client.address, leader=leader)
         observation = _with_own_state(observation, visit, self.stats_key)
         if not observation.members and observation.initialized:
@@ -60,14 +63,18 @@ class AgentObserver(Observer):
         if visit.given or not observation.leader:
             observation = replace(observation, neighbors=_read_neighbors(visit))
         if observation.leader != "" and (visit.given or observation.is_leader):
-            report = _read_report(observation, visit)
-            confirmed = self.confirm_read(visit)
-            observation = replace(
-                observation, report=report and self.with_zones(report, visit), read_confirmed=confirmed
-            )
+            observation = self._with_report(observation, visit)
         if leader is None and not (observation.known_members or observation.denied):
             raise mismatch
         return observation
+
+    def _with_report(self, observation: Observation, visit: Visit) -> Observation:
+        response = visit.ask(RAFT_CONFIGURATION)
+        if response is None:
+            return replace(observation, forwarding_timed_out=not observation.is_leader)
+        report = _read_report(observation, document_of(response), visit)
+        confirmed = self.confirm_read(visit)
+        return replace(observation, report=report and self.with_zones(report, visit), read_confirmed=confirmed)
 
     def with_zones(self, report: LeaderReport, _visit: Visit) -> LeaderReport:
         """Add the members' redundancy zones, if the health report doesn't include them."""
@@ -113,21 +120,22 @@ def _with_stale_members(observation: Observation, visit: Visit) -> Observation:
     response = visit.ask(RAFT_CONFIGURATION, stale="true")
     members = _members_in(document_of(response))
     if not members:
-        peers_response = visit.ask(STATUS_PEERS, stale="true")
-        peers = peers_response.document() if peers_response else None
-        if isinstance(peers, list):
-            members = tuple(Member(address=str(peer)) for peer in peers[:MAX_MEMBERS])
+        peers = _peers_in(visit.ask(STATUS_PEERS, stale="true"))
+        members = tuple(Member(address=peer) for peer in peers or ())
+        if peers == [] and observation.leader == "":
+            observation = replace(observation, initialized=False)
     on_same_host = [member.address for member in members if host_in(member.address) == host_in(observation.address)]
     is_leader = observation.is_server and on_same_host == [observation.leader]
     return replace(observation, members=members, is_leader=is_leader, denied=denial(response))
 
 
-def _read_report(observation: Observation, visit: Visit) -> LeaderReport | None:
-    """Read the configuration and autopilot's report, both of which are forwarded to the leader."""
-    response = visit.ask(RAFT_CONFIGURATION)
-    if response is None:
-        return None
-    configuration = document_of(response)
+def _peers_in(response: Response | None) -> list[str] | None:
+    peers = response.document() if response else None
+    return [str(peer) for peer in peers[:MAX_MEMBERS]] if isinstance(peers, list) else None
+
+
+def _read_report(observation: Observation, configuration: dict[str, Any], visit: Visit) -> LeaderReport | None:
+    """Combine the leader's configuration with autopilot's report, which also comes from the leader."""
     health = document_of(visit.ask(AUTOPILOT_HEALTH), (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS))
     listing = configuration or health  # Nomad shows its configuration only to a management token
     leaders = [text_of(server["ID"]) for server in _servers_in(listing) if server.get("Leader") is True]

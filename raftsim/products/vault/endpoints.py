@@ -9,6 +9,7 @@ HA_STATUS: Final = "/v1/sys/ha-status"
 HEALTH: Final = "/v1/sys/health"
 INIT: Final = "/v1/sys/init"
 LEADER: Final = "/v1/sys/leader"  # doesn't require a token
+METRICS: Final = "/v1/sys/metrics"
 RAFT_CONFIGURATION: Final = "/v1/sys/storage/raft/configuration"
 REMOVE_PEER: Final = "/v1/sys/storage/raft/remove-peer"
 SEAL_STATUS: Final = "/v1/sys/seal-status"  # doesn't require a token

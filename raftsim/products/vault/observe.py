@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime
+from itertools import islice
 from typing import Any, Final
 from urllib.parse import urlsplit
 
@@ -21,10 +23,19 @@ from raftsim.products.observer import (
     seconds_of,
     text_of,
 )
-from raftsim.products.vault.endpoints import AUTOPILOT_STATE, HA_STATUS, HEALTH, LEADER, RAFT_CONFIGURATION, SEAL_STATUS
+from raftsim.products.vault.endpoints import (
+    AUTOPILOT_STATE,
+    HA_STATUS,
+    HEALTH,
+    LEADER,
+    METRICS,
+    RAFT_CONFIGURATION,
+    SEAL_STATUS,
+)
 from raftsim.products.vault.facts import join_template
 
 _ANY_STATUS: Final = range(200, 600)  # the health endpoint encodes the server's state in the status
+_HEARTBEAT_METRIC: Final = ".raft.replication.heartbeat"
 
 
 def vault_repairs(title: str, program: str, token_variable: str) -> Repairs:
@@ -58,7 +69,8 @@ class VaultObserver(Observer):
         )
         if observation.sealed:
             return observation
-        visit.withhold_token_unless_known(observation.cluster_id)
+        if observation.cluster_id:
+            visit.withhold_token_unless_known([observation.cluster_id])
         observation = _with_leader(observation, visit)
         if observation.is_leader or visit.given or observation.leader is None:
             observation = _with_report(observation, visit)
@@ -123,8 +135,30 @@ def _with_report(observation: Observation, visit: Visit) -> Observation:
         observation,
         id=leaders[0] if observation.is_leader else "",
         neighbors=observation.neighbors + neighbors,
+        heartbeat_counts=_count_heartbeats(visit, states) if observation.is_leader else {},
         report=LeaderReport(leader=leaders[0], members=members, followers=followers, age_s=REPORT_INTERVAL_S),
     )
+
+
+def _count_heartbeats(visit: Visit, states: dict[str, Any]) -> dict[str, int]:
+    """Count the Raft heartbeats that each standby acknowledged in the last complete 10-second metrics interval.
+
+    Autopilot's `states` only show the standbys' own heartbeats, which use connections in the opposite direction. A
+    standby is omitted if it may have joined or come back since the interval started.
+    """
+    metrics = document_of(visit.ask(METRICS))
+    heartbeats = [sample for sample in metrics.get("Samples") or () if sample["Name"].endswith(_HEARTBEAT_METRIC)]
+    counts = {text_of((sample.get("Labels") or {}).get("peer_id")): int(sample["Count"]) for sample in heartbeats}
+    if not counts or "" in counts:  # the telemetry settings can remove labels
+        return {}
+    started = datetime.strptime(metrics["Timestamp"].rpartition(" ")[0], "%Y-%m-%d %H:%M:%S %z")
+    steady = [id for id, state in states.items() if _is_healthy_standby_since(state, started)]
+    return dict(islice((dict.fromkeys(steady, 0) | counts).items(), MAX_MEMBERS))
+
+
+def _is_healthy_standby_since(state: dict[str, Any], time: datetime) -> bool:
+    is_healthy_standby = state.get("healthy") is True and state.get("status") != "leader"
+    return is_healthy_standby and datetime.fromisoformat(state["stable_since"]) < time
 
 
 def _data_in(document: dict[str, Any]) -> dict[str, Any]:

@@ -115,6 +115,11 @@ def test_check_never_exits_with_1_for_an_error(stub: Stub, why: Why) -> None:
     assert (code, json.loads(out)["Health"]) == (1, "unknown")
 
 
+@pytest.mark.parametrize("flag", ["-address=http://[", "-address=http://127.0.0.1:port", "-token=a\x01b"])
+def test_check_exits_with_3_for_a_malformed_option(flag: str, why: Why) -> None:
+    assert (why(flag)[0], why("-check", flag)[0]) == (1, 3)
+
+
 def test_a_status_from_another_region_is_rejected(stub: Stub, why: Why) -> None:
     serve(stub, leading())
     assert why("-region=global")[0] == 0

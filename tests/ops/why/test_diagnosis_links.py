@@ -1,0 +1,105 @@
+"""Verdicts on clusters whose servers run, but have broken links or are between two leaders."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+import pytest
+
+from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
+from raftsim.ops.why.findings import Cause, Confidence
+from raftsim.products.observation import Member, Neighbor, Observation, Reach, Round, Survey
+
+
+def member(number: int, *, voter: bool = True) -> Member:
+    host = f"192.0.2.{number}"
+    return Member(id=f"n{number}", address=f"{host}:2", api_address=f"http://{host}:1", voter=voter)
+
+
+PAIR = (member(1), member(2))
+TRIO = (*PAIR, member(3))
+WITH_LEARNER = (*PAIR, member(3, voter=False))
+
+
+def view(own: Member, members: Sequence[Member], leader: str = "", lost: Collection[str] = ()) -> Observation:
+    return Observation(
+        address=own.api_address,
+        id=own.id,
+        leader=leader,
+        is_leader=leader == own.id,
+        leader_contact_s=0.0 if leader else None,
+        members=tuple(members),
+        neighbors=tuple(Neighbor(member=other, alive=other.id not in lost) for other in members),
+    )
+
+
+def diagnosis_of(*rounds: Sequence[Observation], **ports: Reach) -> Diagnosis:
+    """Diagnose rounds that are 3 seconds apart. `ports` has the Raft ports that don't respond, by server."""
+    states = {one.address: ports.get(one.id, Reach.OK) for one in TRIO}
+    timed = (tuple(replace(seen, at_s=3.0 * number) for seen in views) for number, views in enumerate(rounds))
+    return diagnose(Survey(product="nomad", rounds=tuple(Round(observations=views, ports=states) for views in timed)))
+
+
+def named(diagnosis: Diagnosis, cause: Cause) -> set[str]:
+    return {key for finding in diagnosis.findings if finding.cause is cause for key in finding.servers}
+
+
+@pytest.mark.parametrize(
+    ("members", "lost", "expected"),
+    [
+        (PAIR, {}, {"n1", "n2"}),
+        (TRIO, {}, set()),
+        (TRIO, {"n1": ["n3"], "n2": ["n3"]}, {"n3"}),
+        (TRIO, {"n1": ["n3"]}, set()),
+        (WITH_LEARNER, {"n1": ["n2"]}, {"n2"}),
+        (WITH_LEARNER, {"n1": ["n2", "n3"], "n2": ["n1"]}, {"n1"}),
+    ],
+)
+def test_broken_links(members: Sequence[Member], lost: dict[str, list[str]], expected: set[str]) -> None:
+    views = [view(own, members, lost=lost.get(own.id, ())) for own in members]
+    assert named(diagnosis_of(views, views, views), Cause.NETWORK) == expected
+
+
+def test_a_server_is_not_blamed_for_losing_a_faulty_one() -> None:
+    views = [view(PAIR[0], PAIR, lost=["n2"]), view(PAIR[1], PAIR, lost=["n1"])]
+    assert named(diagnosis_of(views, views, views, n2=Reach.UNREACHABLE), Cause.NETWORK) == {"n2"}
+    views[1] = replace(views[1], raft_address="192.0.2.9:2")
+    moved = diagnosis_of(views, views, views, n2=Reach.REFUSED)
+    assert (named(moved, Cause.NETWORK), named(moved, Cause.ADDRESS)) == (set(), {"n2"})
+
+
+def test_an_election_is_not_an_outage() -> None:
+    led, leaderless = ([view(own, TRIO, leader) for own in TRIO] for leader in ("n1", ""))
+    electing = diagnosis_of(led, led, leaderless)
+    assert electing.health is Health.UNKNOWN
+    assert {finding.confidence for finding in electing.findings} == {Confidence.SYMPTOM}
+    assert diagnosis_of(led, leaderless, leaderless).health is Health.OUTAGE
+
+
+def test_followers_must_be_able_to_forward_to_the_leader() -> None:
+    views = [view(own, TRIO, "n1") for own in TRIO]
+    assert diagnosis_of(views, views, n1=Reach.UNREACHABLE).health is Health.HEALTHY
+    views[1] = replace(views[1], forwarding_timed_out=True)
+    assert named(diagnosis_of(views, views, n1=Reach.UNREACHABLE), Cause.NETWORK) == {"n1"}
+
+
+def test_a_server_that_looks_foreign_can_complete_a_quorum() -> None:
+    """Nomad and Consul accept the acknowledgments of a server with a new ID."""
+    stranger = replace(TRIO[1], id="new")
+    views = [view(TRIO[0], TRIO, "n1"), view(stranger, [stranger])]
+    assert diagnosis_of(views, views, n3=Reach.REFUSED).health is Health.UNKNOWN
+    lasting = diagnosis_of(views, views, views, n3=Reach.REFUSED)
+    assert lasting.health is Health.DEGRADED
+    assert Cause.NO_LEADER not in {finding.cause for finding in lasting.findings}
+
+
+def test_a_foreign_server_does_not_make_the_members_foreign() -> None:
+    stranger = replace(TRIO[2], id="new")
+    views = [view(TRIO[0], TRIO), view(TRIO[1], TRIO), view(stranger, [stranger, replace(TRIO[0], id="other")])]
+    assert named(diagnosis_of(views, views, views), Cause.FOREIGN) == {"n3"}
+
+
+def test_one_blocked_port_does_not_hide_a_stopped_server() -> None:
+    views = [view(PAIR[0], PAIR)]
+    assert named(diagnosis_of(views, views, n1=Reach.UNREACHABLE, n2=Reach.REFUSED), Cause.DOWN) == {"n2"}
