@@ -7,7 +7,8 @@ from shlex import quote
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.findings import Step
 from raftsim.ops.why.roster import Server
-from raftsim.products.observation import LocalProcess
+from raftsim.ops.why.server_state import WORKING, State
+from raftsim.products.observation import LocalProcess, Reach
 
 
 def start(server: Server, case: Case) -> Step:
@@ -43,9 +44,14 @@ def with_addresses(template: str, case: Case) -> str:
 
 
 def remove_if_lost(server: Server, case: Case) -> tuple[Step, ...]:
-    """Return the step that removes a member, or no step if that's impossible now."""
-    member = server.member
-    if not (server.listed and member.id and case.cluster.has_quorum):
+    """Return the step that removes a member, or no step if that's impossible now or would lose quorum."""
+    member, cluster = server.member, case.cluster
+    if not (server.listed and member.id and cluster.has_quorum):
+        return ()
+    remaining = [voter for voter in cluster.voters if voter is not server]
+    available = cluster.in_state([*WORKING, State.LAGGING], remaining)
+    available += [voter for voter in cluster.in_state([State.UNKNOWN], remaining) if voter.port is Reach.OK]
+    if remaining and 2 * len(available) <= len(remaining):  # a server with a new ID can be part of the quorum
         return ()
     name = case.name(server)
     command = case.product.remove(member.id, member.address)

@@ -92,6 +92,8 @@ def test_a_server_that_looks_foreign_can_complete_a_quorum() -> None:
     lasting = diagnosis_of(views, views, views, n3=Reach.REFUSED)
     assert lasting.health is Health.DEGRADED
     assert Cause.NO_LEADER not in {finding.cause for finding in lasting.findings}
+    commands = [step.command for finding in lasting.findings for step in finding.steps]
+    assert not any("n2" in command for command in commands)  # removing it would lose quorum
 
 
 def test_a_foreign_server_does_not_make_the_members_foreign() -> None:
