@@ -28,6 +28,7 @@ UNKNOWN_FORMAT: Final = (
 MAX_OUTPUTS: Final = 200
 MAX_LINES: Final = 100_000
 _TARGET: Final = re.compile(r"""(?:-address[= ]|_ADDR=)["']?https?://([^\s/"'$]+)""")
+_UNHEALTHY_REPORT: Final = re.compile(r"Error [^:]*+: Unexpected response code: 429 \((?P<report>\{.*\})\)")
 _FILTER: Final = re.compile(r"(?:list-peers|member list|autopilot|/v[13]/).*\|&? *(?:head|tail|[ef]?grep|rg|sed|awk)\b")
 
 
@@ -38,7 +39,7 @@ def read_outputs(text: str) -> list[Observed]:
     outputs: list[tuple[Line, Observed]] = []
     errors: list[str] = []
     other_lines: list[Line] = []
-    for line in terminal_text.clean_lines(text):
+    for line in map(_without_error_wrapper, terminal_text.clean_lines(text)):
         if output := _read_message(line):
             _append(outputs, line, output)
         elif terminal_text.is_error(line.text):
@@ -79,6 +80,12 @@ def decode(data: bytes) -> str:
         return decode_text(data)
     except UnicodeDecodeError:
         raise Unreadable("isn't UTF-8 text") from None
+
+
+def _without_error_wrapper(line: Line) -> Line:
+    """Extract the report from the error that a CLI prints when autopilot's API reports an unhealthy cluster."""
+    wrapped = _UNHEALTHY_REPORT.fullmatch(line.text)
+    return replace(line, text=wrapped["report"]) if wrapped else line
 
 
 def _read_message(line: Line) -> Observed | None:

@@ -454,3 +454,19 @@ def test_server_awaiting_promotion_may_already_vote(node_type: str, *, healthy: 
 def test_empty_autopilot_report_is_explained() -> None:
     with pytest.raises(Unreadable, match="empty right after an election"):
         read('{"Healthy": false, "FailureTolerance": 0, "Servers": null}')
+
+
+def test_report_of_an_unhealthy_cluster_is_read_from_the_error_message() -> None:
+    report = json.dumps(json.loads(samples.NOMAD_HEALTH))
+    error = f"Error querying Autopilot configuration: Unexpected response code: 429 ({report})"
+    assert read(f"$ nomad operator autopilot health -json\n{error}\n$ ").servers == read(report).servers
+
+
+@pytest.mark.parametrize(("last_contact", "up"), [("253µs", None), ("12s", False)])
+def test_follower_that_a_new_vault_leader_has_not_heard_from(last_contact: str, *, up: bool | None) -> None:
+    unheard = {"healthy": False, "last_contact": last_contact, "last_term": 0, "last_index": 0}
+    servers = {
+        "a": {"id": "a", "name": "a", "status": "leader", "node_status": "alive"},
+        "b": {"id": "b", "name": "b", "status": "voter", "node_status": "alive", **unheard},
+    }
+    assert [server.up for server in read(json.dumps({"servers": servers})).servers] == [True, up]

@@ -6,6 +6,7 @@ The products use the same keys but spell them differently, such as `LastContact`
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 from raftsim.agent.config_values import parse_duration
@@ -86,7 +87,7 @@ def _server(record: Record, reader: OutputReader) -> Server:
     role = str(record.get("status", ""))
     name = str(record.get("node") or record.get("name") or record.get("nodeid") or "")
     leader = _flag(record, "leader", role == "leader" if role else None)
-    return Server(
+    server = Server(
         record["id"],
         name="" if name == UNKNOWN else name,
         address=str(record.get("address") or ""),
@@ -98,6 +99,9 @@ def _server(record: Record, reader: OutputReader) -> Server:
         last_contact=str(record.get("lastcontact") or ""),
         healthy=_flag(record, "healthy", None),
     )
+    # A new leader calls every follower unhealthy until its first heartbeat, whether or not it's running.
+    awaits_first_heartbeat = server.up and server.healthy is False and _has_no_log(record) and not leader
+    return replace(server, up=None, healthy=None) if awaits_first_heartbeat else server
 
 
 def _is_voter(record: Record, role: str) -> bool | None:
@@ -122,12 +126,15 @@ def _is_up(record: Record, reader: OutputReader) -> bool | None:
 
 def _is_silent(record: Record, reader: OutputReader) -> bool:
     contact = str(record.get("lastcontact") or "0")
-    has_no_log = record.get("lastterm") == record.get("lastindex") == 0
-    never_responded = contact.startswith("-") or (has_no_log and not reader.reports_empty_logs)
+    never_responded = contact.startswith("-") or (_has_no_log(record) and not reader.reports_empty_logs)
     try:
         return never_responded or parse_duration(contact) > reader.silence_s
     except ValueError:
         return False
+
+
+def _has_no_log(record: Record) -> bool:
+    return record.get("lastterm") == record.get("lastindex") == 0
 
 
 def _flag(record: Record, key: str, default: bool | None) -> bool | None:
