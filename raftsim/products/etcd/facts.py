@@ -20,7 +20,7 @@ _STATUS_TABLE: Final = f"{_STATUSES} -w table"  # the default format has no head
 _ALARMS: Final = "etcdctl alarm list"
 _REMOVE: Final = "etcdctl member remove {id}"
 _PROMOTE: Final = "etcdctl member promote {id}"
-# `move-leader` only works on the leader, whose status row has "is leader" just before "is learner" in every release.
+# Some commands only work on the leader, whose status row has "is leader" just before "is learner" in every release.
 # The leader has one row for each of its client URLs.
 _AT_LEADER: Final = f"ETCDCTL_ENDPOINTS=$({_STATUSES}" + " | awk -F', ' '/, true, false, / {{print $1; exit}}') "
 _MOVE_LEADER: Final = "etcdctl move-leader {id}"
@@ -34,7 +34,8 @@ _START_NEW: Final = on_server(
 _PROMOTION: Final = Procedure(
     (
         Instruction("wait", "give {name} time to catch up", seconds=2.0),
-        Instruction("command", "promote {name} to a voter", _PROMOTE),
+        # A follower forwards the request without its credentials, so it fails if authentication is enabled.
+        Instruction("command", "promote {name} to a voter", _AT_LEADER + _PROMOTE, _PROMOTE),
     ),
     note="If etcd responds that the learner isn't in sync with the leader, wait and try again.",
 )

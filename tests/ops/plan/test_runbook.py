@@ -66,6 +66,13 @@ def test_vault_join_trusts_the_ca_of_the_cli(environment: dict[str, str], option
     assert result.stdout.splitlines() == ["operator", "raft", "join", *options, "LEADER_ADDRESS"]
 
 
+def test_etcd_promotion_is_sent_to_the_leader() -> None:
+    steps = steps_of(model("etcd", n2={"voter": False}), "promote n2")
+    [command] = [step.command for step in steps if step.action == "command"]
+    assert command.startswith("ETCDCTL_ENDPOINTS=$(etcdctl endpoint status --cluster")
+    assert command.endswith(" etcdctl member promote id-2")
+
+
 def test_no_command_is_sent_to_an_etcd_learner() -> None:
     steps = steps_of(model("etcd", n2={"voter": False}), "restart n2")
     assert steps[-1].expect == {"up": ["n2"]}
