@@ -56,7 +56,19 @@ def _same_cluster(group: Group, observation: Observation) -> bool:
 def _share_members(first: Observation, second: Observation) -> bool:
     if all(member.id for member in (*first.known_members, *second.known_members)):
         return any(_lists(first, member.id) for member in second.known_members)
-    return any(_lists(first, member.address) for member in second.known_members)
+    shares_address = any(_lists(first, member.address) for member in second.known_members)
+    return shares_address and not _leads_without(first, second) and not _leads_without(second, first)
+
+
+def _leads_without(leader: Observation, other: Observation) -> bool:
+    """Return whether a server leads without the other server, and without a majority of that server's members.
+
+    A server that was wiped and bootstrapped again keeps its address, so only an ID could show that it's still a member.
+    """
+    if not _proven_leader(leader) or _proven_leader(other) or _follows(other, leader):
+        return False
+    shared = [member for member in other.known_members if _lists(leader, member.address)]
+    return 2 * len(shared) <= len(other.known_members)
 
 
 def _proven_leader(observation: Observation) -> str:
