@@ -139,6 +139,8 @@ def _writable(case: Case, other_cases: Sequence[Case]) -> bool | None:
     # Unless most of the servers are in this cluster, it may not be the one that the user means.
     outsiders = [server for server in cluster.servers if not server.listed]
     unidentified = len(cluster.in_state(_UNIDENTIFIED, outsiders))
+    if not cluster.members:  # a removed server doesn't show which cluster it was removed from
+        unidentified += len(cluster.in_state([State.NOT_A_MEMBER], outsiders))
     foreign = sum(seen.source is Source.GIVEN for other in other_cases for seen in other.cluster.observations)
     size = len(cluster.members) or len(outsiders) - unidentified
     return None if cluster.writable and unidentified + foreign >= size else cluster.writable

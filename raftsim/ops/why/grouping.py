@@ -57,18 +57,29 @@ def _share_members(first: Observation, second: Observation) -> bool:
     if all(member.id for member in (*first.known_members, *second.known_members)):
         return any(_lists(first, member.id) for member in second.known_members)
     shares_address = any(_lists(first, member.address) for member in second.known_members)
-    return shares_address and not _leads_without(first, second) and not _leads_without(second, first)
+    return shares_address and not _started_over(first, second) and not _started_over(second, first)
+
+
+def _started_over(server: Observation, other: Observation) -> bool:
+    """Return whether a server has bootstrapped a new cluster at the address of one of the other server's members.
+
+    Such a server keeps its address, so only an ID could show that it's still a member.
+    """
+    if _proven_leader(server):
+        return _leads_without(server, other)
+    # It steps down whenever the old cluster's leader contacts it, but its configuration still lists only itself.
+    hosts = [host_in(member.address) for member in server.known_members]
+    return hosts == [host_in(server.address)] and len(other.known_members) > 1
 
 
 def _leads_without(leader: Observation, other: Observation) -> bool:
-    """Return whether a server leads without the other server, and without a majority of that server's members.
-
-    A server that was wiped and bootstrapped again keeps its address, so only an ID could show that it's still a member.
-    """
-    if not _proven_leader(leader) or _proven_leader(other) or _follows(other, leader):
+    """Return whether a server leads without the other server, and without a majority of that server's members."""
+    if _proven_leader(other):
         return False
-    shared = [member for member in other.known_members if _lists(leader, member.address)]
-    return 2 * len(shared) <= len(other.known_members)
+    missing = [member for member in other.known_members if not _lists(leader, member.address)]
+    if len(missing) == 1 and _follows(other, leader):  # the follower may not have received the latest removal yet
+        return False
+    return 2 * len(missing) >= len(other.known_members)
 
 
 def _proven_leader(observation: Observation) -> str:

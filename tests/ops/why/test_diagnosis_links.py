@@ -105,3 +105,38 @@ def test_a_foreign_server_does_not_make_the_members_foreign() -> None:
 def test_one_blocked_port_does_not_hide_a_stopped_server() -> None:
     views = [view(PAIR[0], PAIR)]
     assert named(diagnosis_of(views, views, n1=Reach.UNREACHABLE, n2=Reach.REFUSED), Cause.DOWN) == {"n2"}
+
+
+def rebootstrapped(own: Member, leader: str) -> Observation:
+    """Return the view of a server that bootstrapped its own cluster. It rejects the token, so it shows no IDs."""
+    members = (Member(address=own.address),)
+    is_leader = leader == own.address
+    return Observation(address=own.api_address, denied="403", leader=leader, is_leader=is_leader, members=members)
+
+
+@pytest.mark.parametrize("members", [PAIR, TRIO])
+@pytest.mark.parametrize("leader", [TRIO[0].address, ""])
+def test_a_rebootstrapped_server_is_not_a_follower(members: Sequence[Member], leader: str) -> None:
+    """The real leader keeps contacting the server's address, which makes the server step down."""
+    *others, last = members
+    views = [*(view(own, members, "n1") for own in others), rebootstrapped(last, leader)]
+    diagnosis = diagnosis_of(views, views, views)
+    assert diagnosis.health is Health.DEGRADED
+    assert named(diagnosis, Cause.FOREIGN) == {last.id}
+
+
+def test_a_rebootstrapped_leader_does_not_inherit_its_followers() -> None:
+    """A follower reports the old leader's address until its heartbeat timeout expires."""
+    address = TRIO[0].address
+    views = [rebootstrapped(TRIO[0], address), view(TRIO[1], TRIO, address)]
+    diagnosis = diagnosis_of(views, views, views, n3=Reach.SILENT)
+    assert not diagnosis.writable
+    assert named(diagnosis, Cause.FOREIGN) == {"n1"}
+    assert not named(diagnosis, Cause.NETWORK)
+
+
+def test_a_removed_server_does_not_vouch_for_an_unknown_cluster() -> None:
+    """Vault shows no members without a valid token, so this leader may have bootstrapped a new cluster."""
+    leader = replace(rebootstrapped(PAIR[0], PAIR[0].address), members=(), cluster_id="new")
+    views = [leader, Observation(address=PAIR[1].api_address, sealed=True, removed=True)]
+    assert diagnosis_of(views, views, views).writable is None
