@@ -470,3 +470,9 @@ def test_follower_that_a_new_vault_leader_has_not_heard_from(last_contact: str, 
         "b": {"id": "b", "name": "b", "status": "voter", "node_status": "alive", **unheard},
     }
     assert [server.up for server in read(json.dumps({"servers": servers})).servers] == [True, up]
+
+
+def test_summary_identifies_servers_without_names() -> None:
+    [first, *_] = read(samples.ETCD_STATUS_SIMPLE).servers
+    assert f"numbers them:\n    n1 is at {first.endpoints[0]}." in summary_of(samples.ETCD_STATUS_SIMPLE)
+    assert "numbers them" not in summary_of(samples.NOMAD_TABLE)

@@ -31,6 +31,9 @@ def summary(model: ClusterModel) -> Iterator[str]:
     """Yield the lines that follow the headline."""
     observed = model.observed
     yield f"Found: {', '.join(_findings(model))}"
+    if numbered := list(_numbered_servers(model)):
+        yield "The input doesn't name these servers, so the model numbers them:"
+        yield from (f"    {line}" for line in numbered)
     yield "Assumed:"
     for assumption in _assumptions(model):
         yield f"    {assumption}"
@@ -51,6 +54,14 @@ def _findings(model: ClusterModel) -> Iterator[str]:
         yield f"{name} sealed"
     for name in _names(model, lambda server: server.up is False and not server.sealed and not server.assumption):
         yield f"{name} down"
+
+
+def _numbered_servers(model: ClusterModel) -> Iterator[str]:
+    """Identify each server whose name was made up, because a real server may have the same name."""
+    for server in model.servers:
+        address = server.address or next(iter(server.endpoints), "")
+        if address and not server.name:
+            yield f"{model.names[server.id]} is at {printable(address)}."
 
 
 def _assumptions(model: ClusterModel) -> Iterator[str]:

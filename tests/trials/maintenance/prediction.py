@@ -16,6 +16,8 @@ from tests.trials.maintenance.steps import Step, label, plan_text
 
 MODEL_FILE = "model.yaml"
 _INVALID_INPUT = 2
+_IDENTITY_KEYS = frozenset({"address", "product_id", "product_name"})
+_NOMAD_REGION_SUFFIX = ".global"
 
 
 @dataclass(frozen=True)
@@ -36,7 +38,8 @@ class User:
         record = {"exit_code": result.returncode, "output": result.stdout + result.stderr, "cluster": None}
         if result.returncode == 0:
             cluster = YAML(typ="safe").load(self.directory / MODEL_FILE)["cluster"]
-            nodes = [node | {"server": self._real_server(node)} for node in cluster["nodes"]]
+            indexes = self._real_servers(cluster["nodes"])
+            nodes = [node | {"server": index} for node, index in zip(cluster["nodes"], indexes, strict=True)]
             record["cluster"] = cluster | {"nodes": nodes}
         return record
 
@@ -54,9 +57,19 @@ class User:
         outcome = report.get("outcome", "rejected" if result.returncode == _INVALID_INPUT else "crashed")
         return {"text": text, "outcome": outcome, "errors": result.stderr, "report": report}
 
+    def _real_servers(self, nodes: Sequence[Json]) -> list[int | None]:
+        """Match the nodes to real servers. A single node that has no identity is matched by elimination."""
+        indexes = [self._real_server(node) for node in nodes]
+        anonymous = [position for position, node in enumerate(nodes) if _IDENTITY_KEYS.isdisjoint(node)]
+        unmatched = set(range(len(self.servers))) - set(indexes)
+        if len(anonymous) == len(unmatched) == 1:
+            indexes[anonymous[0]] = unmatched.pop()
+        return indexes
+
     def _real_server(self, node: Json) -> int | None:
         host = node.get("address", "").rpartition(":")[0]
-        clues = [("ip", host), ("id", node.get("product_id")), ("name", node.get("product_name", node["id"]))]
+        name = node.get("product_name", node["id"]).removesuffix(_NOMAD_REGION_SUFFIX)
+        clues = [("ip", host), ("id", node.get("product_id")), ("name", name)]
         matches = (index for key, value in clues for index, server in enumerate(self.servers) if server[key] == value)
         return next(matches, None)
 
