@@ -78,7 +78,8 @@ def capture(source: Source, cluster: Cluster, server: Server) -> list[str]:
     files = []
     for command in source.commands:
         typed, output, errors = _run(command, cluster, server)
-        files.append(f"{prompt}{typed}\n{errors}{output}" if prompt else output)
+        # If a redirected command only prints an error, the user copies that from the terminal.
+        files.append(f"{prompt}{typed}\n{errors}{output}" if prompt else output or errors)
     if source.single_file:
         files = ["".join(files)]
     newline = "\r\n" if source.terminal == "windows" else "\n"
