@@ -81,7 +81,7 @@ def unseal(server: Server, case: Case) -> Step:
 
 
 def recover_quorum(case: Case) -> Step:
-    condition = "their disks are lost"
+    condition = "their disks are lost and you accept losing the latest writes"
     if not case.repairs.recovery_guide:
         return Step(f"Rebuild the cluster: {case.product.restore}", destructive=True, condition=condition)
     return Step("Follow the recovery guide", case.repairs.recovery_guide, destructive=True, condition=condition)
