@@ -131,7 +131,8 @@ def _alarms(case: Case) -> Iterator[Finding]:
         if is_quota:
             condition = "no client needs old revisions"
             steps.append(Step("Compact the history", repairs.compact, destructive=True, condition=condition))
-            steps += (Step(text, repair_steps.with_addresses(command, case)) for text, command in repairs.free_space)
+            for description, template in repairs.free_space:
+                steps.append(Step(description, repair_steps.with_connected_addresses(template, case)))
         reason = "The database has exceeded its quota" if is_quota else "An alarm is active"
         ids = sorted({alarm.raised_by for alarm in alarms} - {""})
         yield Finding(

@@ -43,6 +43,13 @@ def with_addresses(template: str, case: Case) -> str:
     return template.format(addresses=quote(",".join(addresses)))
 
 
+def with_connected_addresses(template: str, case: Case) -> str:
+    """Like `with_addresses`, but omit the servers that lost contact with the leader, because requests to them hang."""
+    responding = [server for server in case.cluster.servers if server.response]
+    connected = [server for server in responding if case.cluster.state(server) is not State.DISCONNECTED]
+    return template.format(addresses=quote(",".join(server.api_address for server in connected or responding)))
+
+
 def remove_if_lost(server: Server, case: Case) -> tuple[Step, ...]:
     """Return the step that removes a member, or no step if that's impossible now or would lose quorum."""
     member, cluster = server.member, case.cluster
