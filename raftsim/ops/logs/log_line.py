@@ -1,0 +1,46 @@
+"""One record of a server log, without its wrappers and in the same form for every log format."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import IntEnum
+
+
+class Level(IntEnum):
+    """The severity of a line. Levels are ordered, so `level >= Level.WARN` excludes lines without a level."""
+
+    UNKNOWN = 0
+    DEBUG = 1
+    INFO = 2
+    WARN = 3
+    ERROR = 4
+    FATAL = 5
+
+
+@dataclass(slots=True, eq=False)
+class LogLine:
+    """A parsed log line, with its continuation lines joined."""
+
+    file: str
+    number: int
+    text: str
+    """The line as it's shown to the user."""
+    time: float = 0.0
+    """Seconds since the epoch, corrected for the server's clock. A line without a timestamp gets its neighbor's."""
+    server: str = ""
+    """The name of the server that wrote the line."""
+    product: str = ""
+    """The product's key in the registry, or "" if it's unknown."""
+    distribution: str = ""
+    """The distribution that runs the product, such as "k3s", or "" if there's none."""
+    level: Level = Level.UNKNOWN
+    logger: str = ""
+    """The module or source location that wrote the line."""
+    message: str = ""
+    """The text without wrappers, timestamp, level, logger, and fields."""
+    fields: Mapping[str, str] = field(default_factory=dict)
+    error: str = ""
+    """The inner error: the value of an error field, or else what follows the first ": " in the message."""
+    own: bool = True
+    """Whether the product itself wrote the line, rather than a neighbor such as the kubelet, kernel, or systemd."""
