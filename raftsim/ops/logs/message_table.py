@@ -60,4 +60,6 @@ def _merge_rows(generic: Table, additions: Sequence[Table]) -> Table:
 
 _PRODUCTS: Final = log_tables()
 TABLE: Final = _merge_messages(_read("messages.toml"), _PRODUCTS)
-CAUSE_TABLE: Final = _merge_rows(_read("causes.toml"), [product.get("causes", {}) for product in _PRODUCTS.values()])
+CAUSE_TABLE: Final = _merge_rows(
+    _read("old_causes.toml"), [product.get("causes", {}) for product in _PRODUCTS.values()]
+)

@@ -30,6 +30,18 @@ class Cause(StrEnum):
     LAGGING = "lagging"
     PERMISSION = "permission"
     TLS = "tls"
+    # Only logs show these.
+    CONFIGURATION = "configuration"
+    VERSION = "version"
+    RESOURCES = "resources"
+    SEAL = "seal"
+    CRASH = "crash"
+    ACL = "acl"
+    GOSSIP = "gossip"
+    AUTOPILOT = "autopilot"
+    CLOCK = "clock"
+    SLOW = "slow"
+    OTHER = "other"
 
 
 class Confidence(StrEnum):
