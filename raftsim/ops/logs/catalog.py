@@ -34,6 +34,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from raftsim.ops.logs.inner_errors import ErrorClass
 from raftsim.ops.why.findings import Cause, Confidence, Step
 
 
@@ -58,7 +59,7 @@ class Message:
     role: Role
     cause: str = ""
     confidence: Confidence = Confidence.SYMPTOM
-    errors: frozenset[str] = frozenset()
+    errors: frozenset[ErrorClass] = frozenset()
     subject: Subject = Subject.SELF
     activity: str = ""
     category: Cause | None = None

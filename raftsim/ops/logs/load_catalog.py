@@ -12,6 +12,7 @@ from importlib.resources.abc import Traversable
 from typing import Any, Final
 
 from raftsim.ops.logs.catalog import Catalog, KnownCause, Message, Role, StepTemplate, Subject
+from raftsim.ops.logs.inner_errors import ErrorClass
 from raftsim.ops.why.findings import Cause, Confidence, Step
 from raftsim.products.log_catalogs import catalog_directories, catalog_files
 
@@ -118,18 +119,21 @@ def _message(row: Table) -> Message:
     literal = longest_literal(row["pattern"])
     if len(literal) < _MIN_LITERAL_CHARS:
         raise ValueError(f"the pattern needs {_MIN_LITERAL_CHARS} literal characters in a row, outside any group")
+    ended_by = re.compile(row["ended_by"], re.IGNORECASE) if "ended_by" in row else None
+    if ended_by and not all(required_literals(ended_by.pattern)):
+        raise ValueError("each alternative in ended_by needs literal text outside any group")
     return Message(
         pattern=re.compile(row["pattern"], re.IGNORECASE),
         literal=literal,
         role=role,
         cause=row.get("cause", ""),
         confidence=Confidence(row.get("confidence", Confidence.SYMPTOM)),
-        errors=frozenset(row.get("errors", ())),
+        errors=frozenset(map(ErrorClass, row.get("errors", ()))),
         subject=Subject(row.get("subject", Subject.SELF)),
         activity=row.get("activity", ""),
         category=Cause(row["class"]) if "class" in row else None,
         note=row.get("note", ""),
-        ended_by=re.compile(row["ended_by"], re.IGNORECASE) if "ended_by" in row else None,
+        ended_by=ended_by,
     )
 
 
@@ -151,6 +155,18 @@ def _step(row: Table) -> StepTemplate:
     _check_keys(row, required=("description",), optional=("command", "destructive", "condition", "distributions"))
     step = Step(row["description"], row.get("command", ""), row.get("destructive", False), row.get("condition", ""))
     return StepTemplate(step, tuple(row["distributions"]) if "distributions" in row else None)
+
+
+def required_literals(pattern: str) -> list[str]:
+    """Return the longest literal text in each top-level alternative of a regular expression."""
+    alternatives, depth = [""], 0
+    for token in _REGEX_TOKEN.findall(pattern):
+        depth += (token == "(") - (token == ")")
+        if token == "|" and not depth:
+            alternatives.append("")
+        else:
+            alternatives[-1] += token
+    return [longest_literal(alternative) for alternative in alternatives]
 
 
 def longest_literal(pattern: str) -> str:

@@ -1,0 +1,158 @@
+"""Match log lines against the catalogs, and keep a bounded summary of the results."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import cache, lru_cache
+from typing import Final
+
+from raftsim.ops.logs.catalog import Message, Role
+from raftsim.ops.logs.inner_errors import OS_ERRORS, ErrorClass, classify_error
+from raftsim.ops.logs.load_catalog import catalog_for, required_literals
+from raftsim.ops.logs.log_line import Level, LogLine
+from raftsim.products.registry import program_names
+
+MAX_MATCHES: Final = 5_000  # Once there are this many, only lines that establish a new cause start another one.
+
+_SEARCHED_CHARS: Final = 4096
+_VALUE_CHARS: Final = 200
+# Most lines differ only in numbers and IDs. Without these characters, they share a cached list of candidates.
+_WITHOUT_HEX: Final = str.maketrans("", "", "0123456789abcdef")
+_LONG_NUMBER: Final = re.compile(r"\d{4,}")
+
+
+@dataclass(slots=True, eq=False)
+class Match:
+    """The lines from one server that have the same message, the same class of error, and the same peer.
+
+    `message` is None if no catalog knows the lines. `values` has the named groups of the first line. `ending` is the
+    server's latest line that matches the message's `ended_by`, which may be older than `last`.
+    """
+
+    message: Message | None
+    error_class: ErrorClass | None
+    values: dict[str, str]
+    first: LogLine
+    last: LogLine
+    count: int = 1
+    ending: LogLine | None = None
+
+    @property
+    def has_ended(self) -> bool:
+        return self.ending is not None and _position(self.ending) > _position(self.last)
+
+
+@dataclass(slots=True)
+class Matches:
+    """Collects matches while the logs are read. The reader can correct or anonymize `lines()` afterward."""
+
+    _groups: dict[tuple[object, ...], Match] = field(default_factory=dict)
+    _endings: dict[tuple[str, str, re.Pattern[str]], LogLine] = field(default_factory=dict)
+    _causes: set[str] = field(default_factory=set)
+
+    def add(self, line: LogLine) -> bool:
+        """Record a line, and return whether a catalog knows it."""
+        text = _searched_text(line)
+        messages, endings = _candidates(line.product, text.lower().translate(_WITHOUT_HEX))
+        for pattern in endings:
+            if pattern.search(text):
+                self._add_ending(pattern, line)
+        is_error = line.level >= Level.WARN or line.level is Level.UNKNOWN
+        if not (messages or is_error):
+            return False
+
+        error_class = _classify(_LONG_NUMBER.sub("0000", line.error or line.message))
+        for message in messages:
+            found = message.pattern.search(text)
+            if found and _applies(message, found, line, error_class):
+                values = {name: value[:_VALUE_CHARS] for name, value in found.groupdict().items() if value}
+                self._add_match(Match(message, error_class, values, line, line))
+                return True
+        if line.own and is_error and (error_class or line.level is Level.FATAL):
+            self._add_match(Match(None, error_class, {}, line, line))
+        return False
+
+    def __iter__(self) -> Iterator[Match]:
+        for (file, server, *_), match in self._groups.items():
+            if match.message and match.message.ended_by:
+                match.ending = self._endings.get((str(file), str(server), match.message.ended_by))
+            yield match
+
+    def lines(self) -> list[LogLine]:
+        """Return every line that's kept, once."""
+        matched = (line for match in self._groups.values() for line in (match.first, match.last))
+        return list(dict.fromkeys((*matched, *self._endings.values())))
+
+    def _add_match(self, new: Match) -> None:
+        line = new.first
+        # Unknown lines are told apart by their module and severity, because their text can vary without limit.
+        kind = new.message or (line.logger, line.level)
+        key = (line.file, line.server, kind, new.error_class, new.values.get("peer"), line.own)
+        cause = new.message.cause if new.message else ""
+        if match := self._groups.get(key):
+            match.count += 1
+            match.first = min(match.first, line, key=_position)
+            match.last = max(match.last, line, key=_position)
+        elif len(self._groups) < MAX_MATCHES or (cause and cause not in self._causes):
+            self._groups[key] = new
+            self._causes.add(cause)
+
+    def _add_ending(self, pattern: re.Pattern[str], line: LogLine) -> None:
+        key = (line.file, line.server, pattern)
+        if key in self._endings or len(self._endings) < MAX_MATCHES:
+            self._endings[key] = max(self._endings.get(key, line), line, key=_position)
+
+
+@cache
+def catalog_literals() -> frozenset[str]:
+    """Return lowercase texts that select the INFO lines that `Matches.add` needs to see."""
+    messages = catalog_for("").messages
+    problems = (message.literal for message in messages if message.role is not Role.NOISE)
+    return frozenset((*problems, *(literal for literal, _ in _ending_literals(""))))
+
+
+def _position(line: LogLine) -> tuple[float, int]:
+    return line.time, line.number
+
+
+def _searched_text(line: LogLine) -> str:
+    fields = (f"{key}={value}" for key, value in line.fields.items())
+    text = " ".join((line.message, *fields))
+    if line.error not in text:
+        text += f" {line.error}"
+    return text[:_SEARCHED_CHARS]
+
+
+def _applies(message: Message, found: re.Match[str], line: LogLine, error_class: ErrorClass | None) -> bool:
+    if message.errors and error_class not in message.errors:
+        return False
+    if line.own or error_class not in OS_ERRORS:
+        return True
+    # A neighbor's error from the operating system matters only if it's about the server, as when the kernel kills it.
+    return any(f"({program})" in found[0] for program in program_names())
+
+
+@lru_cache(maxsize=1024)
+def _classify(error: str) -> ErrorClass | None:
+    return classify_error(error)
+
+
+@lru_cache(maxsize=1024)
+def _candidates(product: str, shape: str) -> tuple[list[Message], set[re.Pattern[str]]]:
+    """Return the messages and the `ended_by` patterns that can match a line, given its text without hex digits."""
+    messages = [message for literal, message in _message_shapes(product) if literal in shape]
+    endings = {pattern for literal, pattern in _ending_literals(product) if literal.translate(_WITHOUT_HEX) in shape}
+    return messages, endings
+
+
+@cache
+def _message_shapes(product: str) -> list[tuple[str, Message]]:
+    return [(message.literal.translate(_WITHOUT_HEX), message) for message in catalog_for(product).messages]
+
+
+@cache
+def _ending_literals(product: str) -> list[tuple[str, re.Pattern[str]]]:
+    patterns = {message.ended_by for message in catalog_for(product).messages if message.ended_by}
+    return [(literal, pattern) for pattern in patterns for literal in required_literals(pattern.pattern)]
