@@ -52,8 +52,8 @@ class Matches:
     _endings: dict[tuple[str, str, re.Pattern[str]], LogLine] = field(default_factory=dict)
     _causes: set[str] = field(default_factory=set)
 
-    def add(self, line: LogLine) -> bool:
-        """Record a line, and return whether a catalog knows it."""
+    def add(self, line: LogLine) -> Role | None:
+        """Record a line, and return its role in the catalogs, or None if they don't list it."""
         text = _searched_text(line)
         messages, endings = _candidates(line.product, text.lower().translate(_WITHOUT_HEX))
         for pattern in endings:
@@ -61,7 +61,7 @@ class Matches:
                 self._add_ending(pattern, line)
         is_error = line.level >= Level.WARN or line.level is Level.UNKNOWN
         if not (messages or is_error):
-            return False
+            return None
 
         error_class = _classify(_LONG_NUMBER.sub("0000", line.error or line.message))
         for message in messages:
@@ -69,10 +69,10 @@ class Matches:
             if found and _applies(message, found, line, error_class):
                 values = {name: value[:_VALUE_CHARS] for name, value in found.groupdict().items() if value}
                 self._add_match(Match(message, error_class, values, line, line))
-                return True
+                return message.role
         if line.own and is_error and (error_class or line.level is Level.FATAL):
             self._add_match(Match(None, error_class, {}, line, line))
-        return False
+        return None
 
     def __iter__(self) -> Iterator[Match]:
         for (file, server, *_), match in self._groups.items():
