@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests.trials.cluster import Json
 from tests.trials.isolation import RECORD_FILE, run_isolated
-from tests.trials.kinds import load_kind
+from tests.trials.kinds import RECORDED_BY, load_kind
 from tests.trials.waiting import SetupError
 
 PASSED, FAILED, NOT_RUN = 0, 1, 2
@@ -27,8 +27,12 @@ class Batch:
     jobs: int = 1
     product: str | None = None
 
+    @property
+    def recorded_kind(self) -> str:
+        return RECORDED_BY.get(self.kind, self.kind)
+
     def directory(self, seed: int) -> Path:
-        return self.output / "-".join(filter(None, [self.kind, self.product, str(seed)]))
+        return self.output / "-".join(filter(None, [self.recorded_kind, self.product, str(seed)]))
 
     def has_record(self, seed: int) -> bool:
         return (self.directory(seed) / RECORD_FILE).exists()
@@ -76,8 +80,8 @@ def _load_or_run(batch: Batch, seed: int) -> Json:
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)
         try:
-            run_isolated(batch.kind, seed, batch.product, directory)
+            run_isolated(batch.recorded_kind, seed, batch.product, directory)
         except SetupError as error:
             (directory / "not-built.txt").write_text(f"{error}\n")
             raise
-    return json.loads((directory / RECORD_FILE).read_text())
+    return json.loads((directory / RECORD_FILE).read_text()) | {"directory": str(directory)}

@@ -51,6 +51,11 @@ def test_second_run_starts_only_trials_without_a_record(tmp_path: Path, started_
     assert started_seeds == [1, UNBUILDABLE_SEED, 2, UNBUILDABLE_SEED]
 
 
+def test_log_trials_share_the_records_of_outage_trials(tmp_path: Path) -> None:
+    run([1], tmp_path)
+    assert Batch("logs", [1], tmp_path).has_record(1)
+
+
 def test_unbuilt_trials_are_shown(tmp_path: Path) -> None:
     code, output = run([1, UNBUILDABLE_SEED], tmp_path)
     assert code == NOT_RUN
