@@ -100,6 +100,7 @@ def test_every_class_has_an_example_and_a_label() -> None:
         "failed to recover v3 backend from snapshot",
         "Was the raft log corrupted, truncated, or lost?",
         "invalid database name",
+        "Got invalid checksum for UDP packet",
         "initial corruption checking passed; no corruption",
         "heartbeat timeout reached, starting election",
         "timeout=5s",
