@@ -127,9 +127,11 @@ FACTS: Final = Product(
     },
     member_columns=MemberColumns(id=1, has_name="$3 == key", has_address='index($4 ",", "//" key ",")', separator=", "),
     started=_STATUS_TABLE,  # `endpoint health` always fails for a learner
-    restore="run `etcdctl snapshot save FILE` on a surviving member, stop all members, run `etcdutl snapshot"
-    " restore FILE --name=NAME --data-dir=NEW --initial-cluster=NAME=URL --initial-advertise-peer-urls=URL` on that"
-    " member (use etcdctl before 3.5), start it with NEW, and re-add the other members",
+    # `etcdctl snapshot save` hangs on a member that started without quorum. `--force-new-cluster` can drop log entries
+    # that the database has already applied, and then members that join later never get those writes.
+    restore="stop all members. On the most up-to-date survivor, run `etcdutl snapshot restore FILE --skip-hash-check"
+    " --name=NAME --data-dir=NEW --initial-cluster=NAME=URL --initial-advertise-peer-urls=URL` (use etcdctl before"
+    " 3.5), where FILE is member/snap/db in its data directory. Start it with NEW, and re-add the other members",
     logs_stale_probe_failures=True,
     logs_late_heartbeats=True,
     older=(

@@ -213,21 +213,30 @@ def etcd_lost_majority(folder: Path) -> Iterator[Row]:
             cluster.clients["e3"] in _shell(cluster, f"{look} 2>/dev/null; true", "e3"),
         )
         words = _etcd_says("disks are lost", cluster, "e3").partition("disks are lost, ")[2].splitlines()[0]
-        save, restore = (
-            command.replace("NAME", "e3").replace("URL", cluster.peers["e3"])
-            for command in re.findall("`(.*?)`", words)
-        )
-        _shell(cluster, save, "e3")
-        cluster.lose_data("e3")
+        (restore,) = re.findall("`(.*?)`", words)
+        cluster.kill("e3")
+        (folder / "e3").rename(folder / "old")
         program = "etcdutl" if shutil.which("etcdutl") else "etcdctl"
-        _shell(cluster, restore.replace("etcdutl", program).replace("NEW", "e3"), "e3")
+        values = {
+            "etcdutl": program,
+            "FILE": "old/member/snap/db",
+            "NEW": "e3",
+            "NAME": "e3",
+            "URL": cluster.peers["e3"],
+        }
+        for placeholder, value in values.items():
+            restore = restore.replace(placeholder, value)
+        _shell(cluster, restore, "e3")
         cluster.start("e3")
         yield Row("two of 3 are lost", "the data is kept", words, "kept" in _shell(cluster, "etcdctl get key", "e3"))
         cluster.peers = {"e3": cluster.peers["e3"]}
         _shell(cluster, f"etcdctl member add e4 --learner --peer-urls={cluster.new_member('e4')}", "e3")
         cluster.start("e4")
         _shell(cluster, promote := _command(_etcd_says("promote", cluster, "e3"), "etcdctl member promote"), "e3")
-        _shell(cluster, "etcdctl put key new", "e4")
+        _shell(cluster, "etcdctl put other new", "e4")
+        yield Row(
+            "the new member's data", "it has the old key", words, "kept" in _shell(cluster, "etcdctl get key", "e4")
+        )
         yield Row("a new member after that", "it votes", promote, bool(_etcd_says("2/2 servers up", cluster, "e3")))
 
 
