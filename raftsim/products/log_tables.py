@@ -3,8 +3,9 @@
 `ops/logs/message_table.py` merges these files with the generic tables in its own directory, which document the syntax
 for messages and causes. All keys are optional:
 
-- `signature` is a regular expression for the words and default ports that identify the product in a log line.
-- `ignored` has a `pattern` for lines to skip, and a `word` that all of those lines contain.
+- `detection` has regular expressions that identify the product. `loggers` matches the names of its loggers, `signature`
+  matches text that only its servers write, and `hints` matches weaker signs, such as default ports. `other_loggers`
+  matches loggers that don't speak for a server. `distributions` has a pattern for each distribution that runs it.
 - `fields` lists the keys that hold each field in structured logs.
 - `events` lists the messages for each kind of event.
 - `causes.NAME` adds `messages` to a cause. With `before`, it defines a new cause that's checked before the named one.

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from raftsim.ops.logs.events import Logs
 
 _HEAD_BYTES: Final = 1 << 16
+_HEAD_LINES: Final = 100
 _BAR_WIDTH: Final = 20  # width of the progress bar, in characters
 
 
@@ -36,38 +37,49 @@ def _read_head(path: str) -> bytes:
 
 
 def are_logs(paths: Sequence[str]) -> bool:
-    """Return whether the first file should be read as a log.
-
-    That's the case for a pipe, and for text that doesn't start like a trace.
-    """
-    if paths[0] == "-" or (os.path.exists(paths[0]) and not os.path.isfile(paths[0]) and not os.path.isdir(paths[0])):
+    """Return whether the files should be read as logs. That's the case unless the first one is missing or a trace."""
+    if paths[0] == "-" or (os.path.exists(paths[0]) and not os.path.isfile(paths[0])):
         return True
     head = next(filter(None, map(_read_head, paths)), b"").lstrip()
-    if not head or b'"schema"' in head.partition(b"\n")[0]:
-        return False
-    from raftsim.ops.logs.classify_lines import first_time
+    if not head:
+        return os.path.isfile(paths[0]) and not os.path.getsize(paths[0])
+    first_line = head.partition(b"\n")[0]
+    if not first_line.startswith(b"{"):
+        return True
+    from raftsim.ops.logs.reading.json_documents import is_document
+    from raftsim.ops.logs.reading.parse_line import parse_line
 
-    return not head.startswith(b"{") or first_time(head) is not None
+    text = head.decode(errors="replace")
+    lines = map(parse_line, text.split("\n")[:_HEAD_LINES])
+    return b'"schema"' not in first_line and (is_document(text) or any(line.timestamp or line.level for line in lines))
 
 
 def reject_log(path: str) -> None:
     """Raise a Failure that suggests the right command if `path` is a server log."""
     if not os.path.isfile(path) or path.endswith((".yaml", ".yml")):
         return
-    from raftsim.ops.logs.classify_lines import first_time, known_lines
+    from raftsim.ops.logs.reading.parse_line import parse_line
 
-    head = _read_head(path)
-    if any(line.time for line in known_lines(head, 0)) or (first_time(head) and b"[INFO]" in head):
+    lines = map(parse_line, _read_head(path).decode(errors="replace").split("\n")[:_HEAD_LINES])
+    if any(line.timestamp and line.level for line in lines):
         raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)
 
 
-def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs, list[Answer]]:
+def explain_logs(paths: Sequence[str], *, anonymous: bool = False, product: str = "") -> tuple[Logs, list[Answer]]:
     """Read and analyze server logs.
 
     Raises Failure if the files can't be read or aren't logs.
     """
+    from raftsim.ops.logs.anonymize import anonymize
     from raftsim.ops.logs.answers import answers
-    from raftsim.ops.logs.events import Unreadable, anonymize, read_logs
+    from raftsim.ops.logs.read_logs import read_logs
+    from raftsim.ops.logs.reading.product_detection import PRODUCT_CHOICES
+    from raftsim.ops.logs.reading.sources import Unreadable
+
+    if product and product not in PRODUCT_CHOICES:
+        raise Failure(
+            f"-product: unknown product {product!r}. Use one of: {', '.join(PRODUCT_CHOICES)}", code=BAD_INPUT
+        )
 
     def show(path: str, bytes_read: int) -> None:
         # We don't know the size of a pipe, or the uncompressed size of a compressed file.
@@ -76,9 +88,9 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs
         progress.show(f"{bar}{bytes_read / 1e6:,.0f} MB read (log {paths.index(path) + 1} of {len(paths)})")
 
     with failing(Unreadable, code=BAD_INPUT), Progress() as progress:
-        logs = read_logs(paths, show)
-    if not (logs.events or logs.is_log):
-        description = f"not a raftsim trace or a log from {any_title()}" if logs.lines else "the input is empty"
+        logs = read_logs(paths, show, product=product)
+    if not logs.is_log:
+        description = f"not a raftsim trace or a log from {any_title()}" if logs.lines else "no log lines found"
         raise Failure(f"{', '.join(paths)}: {description}", code=BAD_INPUT)
     if anonymous:
         anonymize(logs)

@@ -28,17 +28,30 @@ from raftsim.trace.server_names import Names
     usage_code=BAD_INPUT,
 )
 @click.argument("files", metavar="LOG... | TRACE [EVENT]", nargs=-1, required=True, type=click.Path(allow_dash=True))
-@option("anonymize", help="Replace the names and addresses in the logs so that you can share the output.")
+@option("anonymize", help="Replace names, addresses, IDs, paths, and tokens so that you can share the output.")
+@option(
+    "product",
+    value="NAME",
+    help="The product that wrote the logs, if they don't identify it: nomad, consul, vault, openbao, etcd, k3s, rke2, "
+    "or kubeadm.",
+)
 @option("scenario", value="FILE", help="Save the first incident in the logs as a scenario for 'raftsim run'.")
 @option("report", value="FILE", help="Save the incidents as an HTML report, with the same view as 'raftsim ui'.")
 @document_options("Output the incidents as JSON.")
 def explain(
-    *, files: tuple[str, ...], anonymize: bool, scenario: str | None, report: str | None, form: OutputFormat | None
+    *,
+    files: tuple[str, ...],
+    anonymize: bool,
+    product: str | None,
+    scenario: str | None,
+    report: str | None,
+    form: OutputFormat | None,
 ) -> None:
     """Analyze server logs or a trace.
 
     Each LOG is a Nomad, Consul, Vault, or etcd server log in text or JSON format. Logs from journald, Docker, and
-    Kubernetes also work. Use "-" to read standard input. For each incident, raftsim prints the cause, the outcome, what
+    Kubernetes also work, as do directories, archives, and CSV or JSON exports.
+    Use "-" to read standard input. For each incident, raftsim prints the cause, the outcome, what
     to do next, and the log lines that support the diagnosis. If the logs don't establish a cause, it says so. Nothing
     is sent over the network.
 
@@ -50,13 +63,13 @@ def explain(
     you pass -scenario and there's no scenario for the cause.
     """
     if are_logs(files):
-        _explain_logs(files, anonymize=anonymize, scenario=scenario, report=report, form=form)
+        _explain_logs(files, anonymize=anonymize, product=product, scenario=scenario, report=report, form=form)
         return
 
     context = click.get_current_context()
     file, *rest = files
     with bad_traces():
-        if rest[1:] or anonymize or scenario or report or form or not all(argument.isdecimal() for argument in rest):
+        if rest[1:] or anonymize or product or scenario or report or form or not all(map(str.isdecimal, rest)):
             with TraceReader(file):  # Open the file first, so that a missing log isn't described as a trace.
                 context.fail(f"{file} is a trace, so you can only pass one event number and no options")
         event = click.IntRange(min=1).convert(click.INT(rest[0]), None, context) if rest else None
@@ -65,14 +78,20 @@ def explain(
 
 
 def _explain_logs(
-    files: Sequence[str], *, anonymize: bool, scenario: str | None, report: str | None, form: OutputFormat | None
+    files: Sequence[str],
+    *,
+    anonymize: bool,
+    product: str | None,
+    scenario: str | None,
+    report: str | None,
+    form: OutputFormat | None,
 ) -> None:
     from raftsim.ops.logs import answers, timeline_page
 
     for name, file in (("scenario", scenario), ("report", report)):
         if file:
             check_writable(name, file)
-    logs, incidents = explain_logs(files, anonymous=anonymize)
+    logs, incidents = explain_logs(files, anonymous=anonymize, product=(product or "").lower())
     if report:
         write_new(report, timeline_page.page(logs, incidents))
     steps = answers.scenario(incidents[0]) if incidents else ""

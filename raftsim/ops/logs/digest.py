@@ -62,7 +62,7 @@ class Group:
     _spans: dict[tuple[str, str], _Span] = field(default_factory=dict)
 
     def add(self, line: LogLine) -> None:
-        self.count += 1
+        self.count += line.count
         source = (line.file, line.server)
         if source in self._spans:
             self._spans[source].last = line
@@ -154,7 +154,7 @@ class Digest:
         if group := self._groups.get(key):
             group.add(line)
         else:
-            self.overflow += 1
+            self.overflow += line.count
 
     def _key(self, line: LogLine, role: str) -> _Key:
         message = template(line.message or line.text)

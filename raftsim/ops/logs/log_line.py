@@ -44,3 +44,5 @@ class LogLine:
     """The inner error: the value of an error field, or else what follows the first ": " in the message."""
     own: bool = True
     """Whether the product itself wrote the line, rather than a neighbor such as the kubelet, kernel, or systemd."""
+    count: int = 1
+    """How many lines this one stands for. Long runs of similar lines are collapsed."""

@@ -92,10 +92,11 @@ class Matches:
         key = (line.file, line.server, kind, new.error_class, new.values.get("peer"), line.own)
         cause = new.message.cause if new.message else ""
         if match := self._groups.get(key):
-            match.count += 1
+            match.count += line.count
             match.first = min(match.first, line, key=_position)
             match.last = max(match.last, line, key=_position)
         elif len(self._groups) < MAX_MATCHES or (cause and cause not in self._causes):
+            new.count = line.count
             self._groups[key] = new
             self._causes.add(cause)
 

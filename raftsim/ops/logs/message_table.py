@@ -31,14 +31,11 @@ def _merge_messages(generic: Table, products: dict[str, Table]) -> Table:
             events[kind] += messages
         for name, keys in product.get("fields", {}).items():
             fields.setdefault(name, []).extend(keys)
-    ignored = [product["ignored"] for product in products.values() if "ignored" in product]
     return generic | {
         "events": events,
         "fields": fields,
         "harmless": _merge_rows(generic["harmless"], [product.get("harmless", {}) for product in products.values()]),
-        "ignored": [generic["ignored"], *(rule["pattern"] for rule in ignored)],
-        "ignored_words": [rule["word"] for rule in ignored],
-        "products": {key: product["signature"] for key, product in products.items() if "signature" in product},
+        "detection": {key: product["detection"] for key, product in products.items() if "detection" in product},
     }
 
 

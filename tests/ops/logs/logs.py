@@ -7,7 +7,7 @@ name of a file tells what was done to the three servers.
 from pathlib import Path
 
 from raftsim.ops.logs.answers import answers
-from raftsim.ops.logs.events import read_logs
+from raftsim.ops.logs.read_logs import read_logs
 
 RECORDED = Path(__file__).parent / "recorded"
 

@@ -4,7 +4,7 @@ from itertools import combinations
 import pytest
 
 from raftsim.ops.logs.causes import CAUSES, HARMLESS, UNEXPLAINED, Proofs
-from raftsim.ops.logs.events import read_logs
+from raftsim.ops.logs.read_logs import read_logs
 from raftsim.ops.logs.shared_wording import Voters, quorum_loss
 from raftsim.trace.sentences import phrase
 from raftsim.trace.server_names import Names

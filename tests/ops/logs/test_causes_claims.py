@@ -5,7 +5,7 @@ import re
 import pytest
 
 from raftsim.ops.logs.causes import HARMLESS
-from raftsim.ops.logs.events import read_logs
+from raftsim.ops.logs.read_logs import read_logs
 from tests.ops.logs.logs import (
     STEPS_DOWN,
     address,

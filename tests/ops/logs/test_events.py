@@ -6,9 +6,11 @@ from random import Random
 
 import pytest
 
-from raftsim.ops.logs import classify_lines, events
+from raftsim.ops.logs import classify_lines, timeline
+from raftsim.ops.logs.anonymize import anonymize
 from raftsim.ops.logs.answers import answers, text
-from raftsim.ops.logs.events import anonymize, read_logs
+from raftsim.ops.logs.read_logs import read_logs
+from raftsim.ops.logs.reading import blocks
 from raftsim.ops.logs.timeline_page import page
 from tests.ops.logs.logs import RECORDED, STEPS_DOWN, at, explained, failed, late, recorded, written
 
@@ -97,12 +99,12 @@ def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
     right = read_logs(written(tmp_path, logs))
     wrong = read_logs(written(tmp_path, logs | {server: [shifted(line, seconds) for line in logs[server]]}))
     assert not right.notes
-    assert f"The times of {server} are shifted by {-seconds:+,} s" in wrong.notes[0]
+    assert f"Timestamps from {server} were shifted by {-seconds:+,} s" in wrong.notes[0]
     assert [one.cause for one in answers(wrong)] == [one.cause for one in answers(right)]
 
 
 def test_line_numbers_over_blocks_and_long_lines(tmp_path):
-    filler = ["x" * 100] * 3000 + ["y" * 3 * classify_lines.BLOCK_BYTES] + ["z"] * 10
+    filler = ["x" * 100] * 3000 + ["y" * 3 * blocks.BLOCK_BYTES] + ["z"] * 10
     logs = read_logs(written(tmp_path, {"a": [*filler, at(0, STEPS_DOWN)]}))
     assert [event.number for event in logs.events] == [3012] == [logs.lines]
 
@@ -110,10 +112,10 @@ def test_line_numbers_over_blocks_and_long_lines(tmp_path):
 def test_memory_has_a_limit(tmp_path, monkeypatch):
     repeats = [at(n / 10, failed(2, "EOF")) for n in range(2000)]
     assert len(read_logs(written(tmp_path, {"a": repeats})).events) < 20
-    monkeypatch.setattr(events, "MAX_EVENTS", 50)
+    monkeypatch.setattr(timeline, "MAX_EVENTS", 50)
     logs = read_logs(written(tmp_path, {"a": [at(n, STEPS_DOWN) for n in range(200)]}))
     assert [event.number for event in logs.events] == list(range(151, 201))
-    assert logs.notes == ["Lines before 2024-03-01 10:02:30 are left out: there are too many events."]
+    assert logs.notes == ["The timeline starts at 2024-03-01 10:02:30, because the logs have too many events."]
 
 
 def test_the_text_has_a_limit(tmp_path):

@@ -1,0 +1,86 @@
+"""Split a file into blocks of records, with one record on each line whatever the file's format."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from io import BufferedReader
+from itertools import chain, islice
+from typing import IO, Final, NamedTuple, cast
+
+from raftsim.ops.logs.reading import csv_exports, json_documents
+from raftsim.ops.logs.reading.wrapped_lines import rejoin
+
+BLOCK_BYTES: Final = 1 << 18
+MAX_LINE_BYTES: Final = 1 << 14  # Longer lines are truncated.
+_RECORDS_PER_BLOCK: Final = 1000
+_PASTE_BYTES: Final = 1 << 16  # Only files up to this size are checked for wrapped lines.
+_OPENING_FENCE: Final = re.compile(rb"\s*```\w*\r?(?=\n)")
+
+
+class Block(NamedTuple):
+    """Consecutive records. `numbers` has the line on which each record starts, and `lines` is how many were read."""
+
+    data: bytes
+    numbers: Sequence[int]
+    lines: int
+
+
+def read_blocks(stream: IO[bytes]) -> Iterator[Block]:
+    """Yield the records of a UTF-8 stream. The rows of CSV exports and JSON documents become JSON lines."""
+    chunks = _chunks(stream)
+    head = next(chunks, b"")
+    if fence := _OPENING_FENCE.match(head):
+        head = b"\n" * fence[0].count(b"\n") + head[fence.end() :]
+    chunks = chain([head], chunks)
+    sample = head[:_PASTE_BYTES].decode(errors="replace")
+    if json_documents.is_document(sample):
+        yield from _batches(json_documents.records(chunks))
+    elif layout := csv_exports.detect_layout(sample):
+        lines = (line for block in _line_blocks(chunks) for line in block.data.decode(errors="replace").split("\n"))
+        yield from _batches(csv_exports.records(lines, layout))
+    elif 0 < len(head) < _PASTE_BYTES:
+        lines = re.split(r"\r?\n" if "\n" in sample else "\r", sample.removesuffix("\n"))
+        numbers, records = zip(*rejoin(lines), strict=True)
+        yield Block("\n".join(records).encode(), numbers, len(lines))
+        next(islice(chunks, 1, None), None)  # This raises the error if the file is only short because a read failed.
+    else:
+        yield from _line_blocks(chunks)
+
+
+def _chunks(stream: IO[bytes]) -> Iterator[bytes]:
+    """Yield the stream's contents. If a read fails, the data before the failure is still yielded."""
+    chunk = b""
+    try:
+        while data := cast("BufferedReader", stream).read1(BLOCK_BYTES):
+            chunk += data
+            if len(chunk) >= BLOCK_BYTES:
+                full, chunk = chunk, b""
+                yield full
+    except Exception:
+        if chunk:
+            yield chunk
+        raise
+    yield chunk
+
+
+def _line_blocks(chunks: Iterable[bytes]) -> Iterator[Block]:
+    number, unfinished = 1, b""
+    for chunk in chunks:
+        is_classic_mac = b"\n" not in chunk and b"\r" in chunk[:-1]
+        data, separator, rest = (unfinished + (chunk.replace(b"\r", b"\n") if is_classic_mac else chunk)).rpartition(
+            b"\n"
+        )
+        unfinished = rest.lstrip(b"\0")[:MAX_LINE_BYTES]
+        if separator:
+            count = data.count(b"\n") + 1
+            yield Block(data, range(number, number + count), count)
+            number += count
+    if unfinished:
+        yield Block(unfinished, [number], 1)
+
+
+def _batches(records: Iterator[tuple[int, str]]) -> Iterator[Block]:
+    while batch := list(islice(records, _RECORDS_PER_BLOCK)):
+        data = "\n".join(text[:MAX_LINE_BYTES] for _, text in batch).encode(errors="replace")
+        yield Block(data, [number for number, _ in batch], len(batch))
