@@ -57,7 +57,9 @@ def test_openbao_uses_the_vault_catalog(tmp_path: Path) -> None:
     ],
 )
 def test_a_failed_start_does_not_prove_corruption(tmp_path: Path, error: str) -> None:
-    (match,) = matches(tmp_path, "nomad", f"==> Error starting agent: server setup failed: Failed to start Raft: {error}")
+    (match,) = matches(
+        tmp_path, "nomad", f"==> Error starting agent: server setup failed: Failed to start Raft: {error}"
+    )
     assert match.message
     assert match.message.confidence is not Confidence.PROVEN
 

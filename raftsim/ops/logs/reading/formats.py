@@ -46,11 +46,12 @@ _ESCAPE: Final = re.compile(r'\\++(?:(["/])|[nrt]|u00(3[ce]|26))?')
 
 STARTUP_ERROR: Final = re.compile(
     r"(?:==> )?(?:Error|Failed|Unable)\b[ :]|panic: |fatal error: |runtime: out of memory|unexpected fault address"
-    r"|SIG(?:SEGV|BUS|ABRT|ILL): |flag provided but not defined"
+    r"|SIG(?:SEGV|BUS|ABRT|ILL): |flag provided but not defined|error (?:loading configuration|parsing Seal)"
 )
 # Lines that only a server's startup or crash prints, unlike "Error: ..." from a CLI or a shell.
 SERVER_OUTPUT: Final = re.compile(
     r"==> |panic: |fatal error: |Error (?:initializing|loading|starting|parsing|configuring|creating|checking)"
+    r"|error (?:loading configuration|parsing Seal)"
 )
 # Lowercase fragments of the words that error messages use.
 ERROR_WORDS: Final = (
