@@ -41,7 +41,7 @@ class _Aliases:
         self._redactor = redactor = Redactor(_catalog_words())
         self.text = cache(redactor.redact)
         self._files: dict[str, str] = {}
-        everything = (*logs.events, *lines)
+        everything: list[Event | LogLine] = [*logs.events, *lines]
         servers = [line.server for line in everything]
         servers += [event[key] for event in logs.events for key in _SERVER_FIELDS]
         servers += [voter for event in logs.events for voter in event.voters]
@@ -51,8 +51,8 @@ class _Aliases:
         for line in lines:
             if _LOGGER_NAME.fullmatch(line.logger) and line.own and not line.logger.startswith(_CONFIGURABLE_LOGGERS):
                 redactor.allow(line.logger)
-        for line in everything:
-            redactor.learn(line.text)
+        for text in {line.text for line in everything}:
+            redactor.learn(text)
         for match in logs.matches:
             for key in {"peer", "name", "host", "node"} & match.values.keys():
                 redactor.add_name(match.values[key])

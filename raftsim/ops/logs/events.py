@@ -126,7 +126,7 @@ def clusters(events: Sequence[Event]) -> list[list[Event]]:
     if len(confirmed) < 2:
         return [list(events)]
     by_group = defaultdict[str, list[Event]](list)
-    others = []
+    others: list[Event] = []
     for event in events:
         group = group_of[event.server]
         (by_group[group] if group in confirmed else others).append(event)

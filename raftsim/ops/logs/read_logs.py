@@ -26,7 +26,7 @@ from raftsim.ops.logs.reading.selection import Selector
 from raftsim.ops.logs.reading.sources import Source, Unreadable, read_sources
 from raftsim.ops.logs.reading.timestamps import Timestamp
 from raftsim.ops.logs.server_identity import assign_servers, identify_servers, name_peers
-from raftsim.ops.logs.timeline import Timeline, needs_every_line
+from raftsim.ops.logs.timeline import Timeline, longest_gap_s
 
 MAX_ORIGINS: Final = 20_000  # Further hosts and programs in a file are treated as one.
 _NO_LEADER_EVENTS: Final = ("no-leader", "no-peers", "not-member")
@@ -69,7 +69,7 @@ class _Collector:
 
     def __init__(self) -> None:
         self._literals = catalog_literals()
-        self.scanner = Scanner(Selector([*self._literals, *(message.words for message in MESSAGES)]), needs_every_line)
+        self.scanner = Scanner(Selector([*self._literals, *(message.words for message in MESSAGES)]), longest_gap_s)
         self.timeline = Timeline()
         self.kept = KeptLines()
         self.origins: dict[tuple[str, str, str], Origin] = {}
@@ -144,7 +144,8 @@ def _resolve_products(logs: Logs, collector: _Collector, choice: str) -> None:
 
 def _resolve_servers(logs: Logs, lines: list[LogLine], collector: _Collector) -> None:
     file_servers = server_names({origin.file for origin in collector.origins.values()})
-    for line in (*logs.events, *lines):
+    everything: list[Event | LogLine] = [*logs.events, *lines]
+    for line in everything:
         line.server = line.server or file_servers[line.file] or UNNAMED
     events_by_log = defaultdict[tuple[str, str], list[Event]](list)
     lines_by_log = defaultdict[tuple[str, str], list[LogLine]](list)
@@ -172,7 +173,8 @@ def _drop_outdated_announcements(events: list[Event]) -> None:
 def _resolve_clocks(logs: Logs, lines: list[LogLine]) -> None:
     logs.shifts = [shift for cluster in clusters(logs.events) for shift in find_clock_shifts(cluster)]
     shifts = {shift.server: shift.by_s for shift in logs.shifts}
-    for line in (*logs.events, *lines):
+    everything: list[Event | LogLine] = [*logs.events, *lines]
+    for line in everything:
         if line.time:
             line.time += shifts.get(line.server, 0)
     logs.events.sort(key=lambda event: event.time)

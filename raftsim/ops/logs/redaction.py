@@ -31,7 +31,7 @@ _NAME_IN_CONTEXT: Final = re.compile(
     rf"""(?:EventMember\w+:|[Ss]uspect|Marking|lookup|from:|Node\ name:|Datacenter:|Region:|DC:|Namespace:|,\ not|CN=
           |[Rr]emoving\ server|[Aa]dding\ (?:LAN\ |WAN\ )?server|elected:|reconnect\ to|address\ for|ping\ to|ping:
           |\{{(?:Voter|Nonvoter)|user[/:]|role/|[Nn]ame:|://)\ ?['"]?({_WORD})
-      | (?<!\w)['"`]({_WORD})['"`](?!\ ?:)
+      | (?<!\w)['"`](?<!":["])(?<!":\ ["])({_WORD})['"`](?!\ ?:)
       | (?<![\w.-])({_WORD})(?:=https?://|:\d{{4,5}}\b|\ \(Addr:)""",
     re.VERBOSE,
 )

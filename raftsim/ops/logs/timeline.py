@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from math import inf
 from typing import Final
 
 from raftsim.ops.logs.classify_lines import classify, messages_with
@@ -23,9 +24,12 @@ _MEMBER: Final = re.compile(
 _MEMBER_IN_JSON: Final = re.compile(r'"ID":"([^"]+)","Address":"([^"]+)"')
 
 
-def needs_every_line(keywords: Keywords) -> bool:
-    """Return whether skipping some repeats of a line with these keywords could change the timeline."""
-    return any(message.kind not in _FLOOD_EVENTS for message in messages_with(keywords))
+def longest_gap_s(keywords: Keywords) -> float:
+    """Return for how long repeats of a line with these keywords can be skipped without changing the timeline."""
+    kinds = {message.kind for message in messages_with(keywords)}
+    if not kinds:
+        return inf
+    return REPEAT_S / 3 if kinds <= _FLOOD_EVENTS else 0
 
 
 class Timeline:

@@ -9,6 +9,7 @@ from itertools import chain, islice
 from typing import IO, Final, NamedTuple, cast
 
 from raftsim.ops.logs.reading import csv_exports, json_documents
+from raftsim.ops.logs.reading.csv_exports import Layout
 from raftsim.ops.logs.reading.wrapped_lines import rejoin
 
 BLOCK_BYTES: Final = 1 << 18
@@ -24,10 +25,16 @@ class Block(NamedTuple):
     data: bytes
     numbers: Sequence[int]
     lines: int
+    layout: Layout | None = None
+
+    def text(self, record: bytes) -> str:
+        """Decode one of the records. A row of a CSV export becomes a JSON object."""
+        text = record[:MAX_LINE_BYTES].decode(errors="replace")
+        return csv_exports.as_json(text, self.layout) if self.layout else text
 
 
 def read_blocks(stream: IO[bytes]) -> Iterator[Block]:
-    """Yield the records of a UTF-8 stream. The rows of CSV exports and JSON documents become JSON lines."""
+    """Yield the records of a UTF-8 stream. A JSON document becomes JSON lines."""
     chunks = _chunks(stream)
     head = next(chunks, b"")
     if fence := _OPENING_FENCE.match(head):
@@ -37,12 +44,11 @@ def read_blocks(stream: IO[bytes]) -> Iterator[Block]:
     if json_documents.is_document(sample):
         yield from _batches(json_documents.records(chunks))
     elif layout := csv_exports.detect_layout(sample):
-        lines = (line for block in _line_blocks(chunks) for line in block.data.decode(errors="replace").split("\n"))
-        yield from _batches(csv_exports.records(lines, layout))
+        yield from _row_blocks(chunks, layout)
     elif 0 < len(head) < _PASTE_BYTES:
-        lines = re.split(r"\r?\n" if "\n" in sample else "\r", sample.removesuffix("\n"))
-        numbers, records = zip(*rejoin(lines), strict=True)
-        yield Block("\n".join(records).encode(), numbers, len(lines))
+        pasted = re.split(r"\r?\n" if "\n" in sample else "\r", sample.removesuffix("\n").removesuffix("\r"))
+        numbers, records = zip(*rejoin(pasted), strict=True)
+        yield Block("\n".join(records).encode(), numbers, len(pasted))
         next(islice(chunks, 1, None), None)  # This raises the error if the file is only short because a read failed.
     else:
         yield from _line_blocks(chunks)
@@ -53,7 +59,7 @@ def _chunks(stream: IO[bytes]) -> Iterator[bytes]:
     chunk = b""
     try:
         while data := cast("BufferedReader", stream).read1(BLOCK_BYTES):
-            chunk += data
+            chunk += data.replace(b"\0", b"")  # Log rotation and power loss can leave a run of zeros.
             if len(chunk) >= BLOCK_BYTES:
                 full, chunk = chunk, b""
                 yield full
@@ -71,13 +77,24 @@ def _line_blocks(chunks: Iterable[bytes]) -> Iterator[Block]:
         data, separator, rest = (unfinished + (chunk.replace(b"\r", b"\n") if is_classic_mac else chunk)).rpartition(
             b"\n"
         )
-        unfinished = rest.lstrip(b"\0")[:MAX_LINE_BYTES]
+        unfinished = rest[:MAX_LINE_BYTES]
         if separator:
             count = data.count(b"\n") + 1
             yield Block(data, range(number, number + count), count)
             number += count
     if unfinished:
         yield Block(unfinished, [number], 1)
+
+
+def _row_blocks(chunks: Iterable[bytes], layout: Layout) -> Iterator[Block]:
+    has_header = layout.has_header
+    for block in _line_blocks(chunks):
+        lines = block.data.split(b"\n")
+        if has_header:
+            header = next((position for position, line in enumerate(lines) if line.strip()), 0)
+            lines[header], has_header = b"", False
+        positions, rows = zip(*csv_exports.join_rows(lines, layout), strict=True)
+        yield Block(b"\n".join(rows), [block.numbers[position] for position in positions], block.lines, layout)
 
 
 def _batches(records: Iterator[tuple[int, str]]) -> Iterator[Block]:

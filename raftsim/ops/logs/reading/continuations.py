@@ -37,11 +37,12 @@ def join_continuations(line: ParsedLine, following: Iterable[str]) -> tuple[Pars
 
 
 def _continues(line: ParsedLine, parts: list[str], text: str) -> bool:
+    is_problem = line.level >= Level.WARN or bool(STARTUP_ERROR.match(line.body))
     if _CONTINUATION.match(text):
-        return line.format is not Format.UNKNOWN or bool(STARTUP_ERROR.match(line.body))
+        # An error that's joined to a routine line would be lost.
+        return is_problem or (line.level is not Level.UNKNOWN and (bool(parts) or text.endswith("=")))
     if STACK_FRAME.match(text) or STARTUP_ERROR.match(text):
         return False
-    is_problem = line.level >= Level.WARN or bool(STARTUP_ERROR.match(line.body))
     has_open_quote = not line.body.startswith("{") and " ".join((line.body, *parts)).count('"') % 2 == 1
     return is_problem and (has_open_quote or (parts[-1] if parts else line.body).endswith(":"))
 

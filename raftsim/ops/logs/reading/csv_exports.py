@@ -6,6 +6,7 @@ import csv
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -14,6 +15,7 @@ from raftsim.ops.logs.reading.json_records import HOST_KEYS, MESSAGE_KEYS, TIME_
 from raftsim.ops.logs.reading.timestamps import TIMESTAMP, parse_timestamp
 
 _SAMPLE_ROWS: Final = 20
+_LONGEST_ROW_LINES: Final = 100
 _COLUMN_NAME: Final = re.compile(r"(?:[A-Za-z_@#][\w@. ()/\[\]-]{0,60})?")
 _NAME: Final = re.compile(r"[A-Za-z][\w.-]*|\d+\.\d+\.\d+\.\d+")
 
@@ -28,7 +30,7 @@ def detect_layout(head: str) -> Layout | None:
     """Return the layout of a file that starts with `head`, or None if the file isn't a table of log lines."""
     lines = head.lstrip().split("\n")[: 5 * _SAMPLE_ROWS]
     for delimiter in ",;\t":
-        rows = [row for _, row in islice(_rows(lines, delimiter), _SAMPLE_ROWS)]
+        rows = list(islice(_rows(lines, delimiter), _SAMPLE_ROWS))
         if not rows or len(rows[0]) < 2:
             continue
         if _is_header(rows[0], rows[1:]):
@@ -43,30 +45,33 @@ def detect_layout(head: str) -> Layout | None:
     return None
 
 
-def records(lines: Iterable[str], layout: Layout) -> Iterator[tuple[int, str]]:
-    """Yield each row as a JSON object, with the number of its first line."""
-    encode = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
-    for number, row in islice(_rows(lines, layout.delimiter), layout.has_header, None):
-        if len(row) < len(layout.columns):
-            yield number, " ".join(row).replace("\n", " ")
-            continue
-        last = len(layout.columns) - 1
-        row[last:] = [layout.delimiter.join(row[last:])]  # Some tools don't quote the last column.
-        yield number, encode(dict(zip(layout.columns, row, strict=True)))
+def join_rows(lines: Sequence[bytes], layout: Layout) -> Iterator[tuple[int, bytes]]:
+    """Yield each row on a single line, with the position of its first line. A quoted cell can span lines."""
+    cell_start = f'{layout.delimiter}"'.encode()
+    position = 0
+    while position < len(lines):
+        row, end = lines[position], position + 1
+        if row.count(b'"') % 2 and (row.startswith(b'"') or cell_start in row):
+            later = range(end, min(position + _LONGEST_ROW_LINES, len(lines)))
+            end = next((closing + 1 for closing in later if lines[closing].count(b'"') % 2), end)
+            row = b" ".join(lines[position:end])
+        yield position, row
+        position = end
 
 
-def _rows(lines: Iterable[str], delimiter: str) -> Iterator[tuple[int, list[str]]]:
-    reader = csv.reader((line.replace("\r", "") + "\n" for line in lines), delimiter=delimiter)
-    while True:
-        number = reader.line_num + 1
-        try:
-            row = next(reader)
-        except StopIteration:
-            return
-        except csv.Error:
-            continue  # A cell is too large, probably because its closing quote is missing.
-        if row:
-            yield number, row
+def as_json(row: str, layout: Layout) -> str:
+    """Convert a row to a JSON object. A line that doesn't fit the layout is returned unchanged."""
+    cells = next(_rows([row], layout.delimiter), [])
+    if len(cells) < len(layout.columns):
+        return row
+    last = len(layout.columns) - 1
+    cells[last:] = [layout.delimiter.join(cells[last:])]  # Some tools don't quote the last column.
+    return json.dumps(dict(zip(layout.columns, cells, strict=True)), separators=(",", ":"), ensure_ascii=False)
+
+
+def _rows(lines: Iterable[str], delimiter: str) -> Iterator[list[str]]:
+    with suppress(csv.Error):
+        yield from filter(None, csv.reader((line.replace("\r", "") for line in lines), delimiter=delimiter))
 
 
 def _is_header(row: Sequence[str], rows: Sequence[Sequence[str]]) -> bool:

@@ -42,7 +42,7 @@ _FIELD: Final = re.compile(rf'(?<!\S)({_KEY})=(?:\[?"((?:[^"\\]|\\.)*+)"?|(\S*))
 _FIRST_FIELD: Final = re.compile(rf"(?:^|: +|  |\t){_KEY}=")
 _ERROR_FIELD: Final = re.compile(r" err(?:or)?=")
 # JSON escape sequences, at any depth of quoting.
-_ESCAPE: Final = re.compile(r'\\++(?:(["/])|[nrt]|u00(3[ce]|26))?')
+_ESCAPE: Final = re.compile(r'\\++(?:(["/])|[nrt]|u([0-9a-cA-C][0-9a-fA-F]{3}))?')
 
 STARTUP_ERROR: Final = re.compile(
     r"(?:==> )?(?:Error|Failed|Unable)\b[ :]|panic: |fatal error: |runtime: out of memory|unexpected fault address"
@@ -111,5 +111,6 @@ def unescape(text: str) -> str:
 
 def _unescaped(match: re.Match[str]) -> str:
     if match[2]:
-        return chr(int(match[2], 16))
+        character = chr(int(match[2], 16))
+        return character if character.isprintable() else " "
     return match[1] or ("\\" if match[0].endswith("\\") else " ")

@@ -15,7 +15,7 @@ from raftsim.ops.logs.reading.product_detection import Attribution
 
 MAX_KEPT_LINES: Final = 30_000  # A long line counts as several.
 _CHARS_PER_LINE: Final = 500
-_LONG_RUN: Final = 50
+_LONG_RUN: Final = 20
 _SHORT_RUN: Final = 2
 _WITHOUT_HEX: Final = str.maketrans("", "", "0123456789abcdef")
 _ADDRESS_OR_ID: Final = re.compile(r"\b(?:\d{1,3}(?:\.\d{1,3}){3}|[0-9a-f]{15,16}\b)")

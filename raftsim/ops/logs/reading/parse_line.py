@@ -20,9 +20,10 @@ _COLOR: Final = re.compile(r"(?:\x1b|\\u001b|\\x1b|#033|\^\[)\[[\d;]{0,20}[mK]")
 _PASTED_CHARACTERS: Final = {0xA0: " ", 0x201C: '"', 0x201D: '"', 0xFEFF: "", 0x200B: "", 0: ""}
 _HTML_ENTITIES: Final = {"&quot;": '"', "&#34;": '"', "&#39;": "'", "&lt;": "<", "&gt;": ">", "&amp;": "&"}
 _HTML_ENTITY: Final = re.compile("|".join(_HTML_ENTITIES))
+_JSON_ENVELOPE: Final = re.compile(r'\s*\{ ?"')
 _FORMATS: Final = {"klog": Format.KLOG, "generic": Format.GENERIC}
 _JSON_TAIL: Final = re.compile(r'"(?:@?level|msg|@message)" ?: ?"')
-_NESTED_LINE: Final = re.compile(rf'\s*(?:\{{\\*"|(?:raft|time=")?{TIMESTAMP.pattern}|\[[A-Z]{{3,5}}\] )')
+_NESTED_LINE: Final = re.compile(rf'\s*"?(?:\{{\\*"|(?:raft|time=")?{TIMESTAMP.pattern}|\[[A-Z]{{3,5}}\] )')
 _QUOTED_MESSAGE: Final = re.compile(r'"((?:[^"\\]|\\.)*+)"(?= \w|$)')
 _HOST_NAME: Final = re.compile(r"[\w.:/\[\]-]{1,253}")
 
@@ -44,7 +45,7 @@ def _clean(text: str) -> str:
     text = _COLOR.sub("", text)
     if not text.isascii() or "\0" in text:
         text = text.translate(_PASTED_CHARACTERS)
-    if "&" in text:
+    if "&" in text and not _JSON_ENVELOPE.match(text):
         text = _HTML_ENTITY.sub(lambda entity: _HTML_ENTITIES[entity[0]], text)
     if "\n" in text:
         text = " ".join(map(str.strip, text.splitlines()))

@@ -111,7 +111,9 @@ class Detection:
         deployed = {_DISTRIBUTIONS[self._distribution][0]} if self._distribution else set()
         found = {self._best(origin.signs) for origin in origins} - {""} or set(self._by_origin.values()) - {""}
         found = found or {self._forks.get(product, product) for product in named} or deployed
-        self.products = [self._choice] if choice else [product for product in REAL_PRODUCTS if product in found]
+        self.products: list[str] = (
+            [self._choice] if choice else [product for product in REAL_PRODUCTS if product in found]
+        )
 
     def product(self, line: Attribution) -> str:
         only_product = self.products[0] if len(self.products) == 1 else ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate, compress
 from typing import Final, NamedTuple
@@ -18,6 +18,10 @@ from raftsim.ops.logs.reading.formats import ERROR_WORDS
 _HEX: Final = b"0123456789abcdef"
 _CACHED_SHAPE_BYTES: Final = 1 << 23
 _SEARCHED_BYTES: Final = 4096
+# Random names make every line's shape unique. After this many shapes, paths and long values are left out of them.
+_PRECISE_SHAPES: Final = 5000
+_PATH: Final = re.compile(rb'/[^ "\n\t,\]]{6,}')
+_LONG_VALUE: Final = re.compile(rb'=[^ "\n\t,]{9,}')
 # Signs of a warning or an error, besides ERROR_WORDS. A line that merely looks like one is dropped after it's parsed.
 _ALARMING: Final = ("warn", "[err", "erro", "fata", "pani", "crit", "wrn ", "ftl ", "w | ", "e | ", "c | ", "==> ")
 _ALARMING_PATTERNS: Final = (re.compile(rb"[WEF]\d{4} \d\d:"), re.compile(rb'"PRIORITY" ?: ?"[0-4]'))
@@ -26,10 +30,11 @@ Keywords = tuple[str, ...]
 
 
 class Candidate(NamedTuple):
-    """The lines in a block that have the same shape, and the keywords that they contain."""
+    """The lines in a block that have the same shape, their keywords, and how often that shape has occurred so far."""
 
     positions: list[int]
     keywords: Keywords
+    occurrences: int
 
 
 class Selector:
@@ -43,30 +48,38 @@ class Selector:
         self._selected: dict[bytes, Keywords] = {}
         self._seen = set[bytes]()
         self._seen_bytes = 0
+        self._learned = 0
+        self._occurrences = Counter[bytes]()
 
     def select(self, block: bytes, lines: Sequence[bytes]) -> list[Candidate]:
         """Return the candidates among `lines`, which is `block` split at line breaks."""
         if self._seen_bytes > _CACHED_SHAPE_BYTES:
             self._selected, self._seen, self._seen_bytes = {}, set(), 0
-        shapes = block.translate(None, _HEX).split(b"\n")
+            self._occurrences.clear()
+        without_hex = block.translate(None, _HEX)
+        if self._learned > _PRECISE_SHAPES:
+            without_hex = _LONG_VALUE.sub(b"=", _PATH.sub(b"/", without_hex))
+        shapes = without_hex.split(b"\n")
         if not self._seen.issuperset(shapes):
             examples = dict(zip(shapes, lines, strict=True))
             self._learn({shape: line for shape, line in examples.items() if shape not in self._seen})
         positions = defaultdict[bytes, list[int]](list)
         for position in compress(range(len(shapes)), map(self._selected.__contains__, shapes)):
             positions[shapes[position]].append(position)
-        return [Candidate(shape_positions, self._selected[shape]) for shape, shape_positions in positions.items()]
+        self._occurrences.update({shape: len(positions[shape]) for shape in positions})
+        return [Candidate(positions[shape], self._selected[shape], self._occurrences[shape]) for shape in positions]
 
     def _learn(self, examples: dict[bytes, bytes]) -> None:
         shapes, lines = list(examples), [line[:_SEARCHED_BYTES] for line in examples.values()]
         self._seen.update(shapes)
+        self._learned += len(shapes)
         self._seen_bytes += sum(map(len, shapes)) + 100 * len(shapes)
         line_ends = list(accumulate(len(line) + 1 for line in lines))
-        for offset, keyword in self._occurrences(b"\n".join(lines) + b"\n"):
+        for offset, keyword in self._find_keywords(b"\n".join(lines) + b"\n"):
             shape = shapes[bisect(line_ends, offset)]
             self._selected[shape] = (*self._selected.get(shape, ()), keyword)
 
-    def _occurrences(self, text: bytes) -> Iterator[tuple[int, str]]:
+    def _find_keywords(self, text: bytes) -> Iterator[tuple[int, str]]:
         """Yield the offset of each keyword's first occurrence in each line."""
         lower = text.lower()
         words = set(lower.split())
