@@ -8,17 +8,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.inner_errors import SECONDARY_ERRORS, ErrorClass, classify_error
 from raftsim.ops.logs.log_line import Level, LogLine
 
 MAX_GROUPS: Final = 1000  # Beyond this, the lines of the least important groups are only counted.
 MAX_VARIANTS: Final = 20  # Beyond this, lines that start alike are grouped by the class of their inner error.
 MAX_SOURCES: Final = 16  # per group
-
-# The roles that a line can have in the catalogs.
-CAUSE: Final = "cause"
-SYMPTOM: Final = "symptom"
-NOISE: Final = "noise"
 
 _TEMPLATE_CHARS: Final = 300  # from each end of a text
 _OPENING_WORDS: Final = 3
@@ -35,7 +31,9 @@ _VARIABLE_LIST: Final = re.compile(r"\*(?:[\s,:]{1,2}\*)+")
 
 # A line without a level gets here only if it looks like an error.
 _LEVEL_WEIGHTS: Final = {Level.FATAL: 70, Level.ERROR: 30, Level.UNKNOWN: 30, Level.WARN: 22}
-_ROLE_WEIGHTS: Final = {CAUSE: 25, "": 8, SYMPTOM: 0, NOISE: -100}
+_ROLE_WEIGHTS: Final = {Role.CAUSE: 25, None: 8, Role.SYMPTOM: 0, Role.NOISE: -100}
+# These errors show that another server is down, but not why.
+_PEER_DOWN_ERRORS: Final = (ErrorClass.REFUSED, ErrorClass.SEALED)
 
 
 @dataclass(slots=True)
@@ -54,8 +52,8 @@ class Group:
     """
 
     example: LogLine
-    role: str
-    """The role of the lines in the catalogs, or "" if they aren't listed."""
+    role: Role | None
+    """The role of the lines in the catalogs, or None if they aren't listed."""
     error_class: ErrorClass | None
     count: int = 0
     has_more_servers: bool = False
@@ -89,9 +87,13 @@ class Group:
         return max(line.time for line in self.lines)
 
     @property
+    def is_noise(self) -> bool:
+        return self.role is Role.NOISE
+
+    @property
     def weight(self) -> int:
         """How likely the lines are to explain an outage. The count is ignored, because effects repeat the most."""
-        return _LEVEL_WEIGHTS.get(self.example.level, 10) + _ROLE_WEIGHTS.get(self.role, 0) + self._error_weight()
+        return _LEVEL_WEIGHTS.get(self.example.level, 10) + _ROLE_WEIGHTS[self.role] + self._error_weight()
 
     def _error_weight(self) -> int:
         if self.error_class is None:
@@ -100,7 +102,7 @@ class Group:
             return -10
         if self.error_class in SECONDARY_ERRORS:
             return 0
-        return 15 if self.error_class is ErrorClass.REFUSED else 30
+        return 15 if self.error_class in _PEER_DOWN_ERRORS else 30
 
 
 class _Family(NamedTuple):
@@ -108,7 +110,7 @@ class _Family(NamedTuple):
 
     own: bool
     level: Level
-    role: str
+    role: Role | None
     opening: str
 
 
@@ -140,12 +142,11 @@ class Digest:
         for group in self._groups.values():
             yield from group.lines
 
-    def add(self, line: LogLine, known: str | None = None) -> None:
-        """Count a line. `known` is its role in the catalogs, if it has one.
+    def add(self, line: LogLine, role: Role | None = None) -> None:
+        """Count a line. `role` is None if the catalogs don't list it.
 
         A line below the warning level is ignored unless the catalogs or its inner error show that it's a problem.
         """
-        role = str(known or "")
         if line.level in (Level.DEBUG, Level.INFO) and not _reports_problem(line, role):
             return
         key = self._key(line, role)
@@ -156,7 +157,7 @@ class Digest:
         else:
             self.overflow += line.count
 
-    def _key(self, line: LogLine, role: str) -> _Key:
+    def _key(self, line: LogLine, role: Role | None) -> _Key:
         message = template(line.message or line.text)
         family = _Family(line.own, line.level, role, opening(message))
         reasons = [line.fields[name] for name in _REASON_FIELDS if name in line.fields]
@@ -203,7 +204,7 @@ def _error_class(line: LogLine) -> ErrorClass | None:
     return classify_error(line.error) or classify_error(line.message or line.text)
 
 
-def _reports_problem(line: LogLine, role: str) -> bool:
+def _reports_problem(line: LogLine, role: Role | None) -> bool:
     if role:
-        return role != NOISE
+        return role is not Role.NOISE
     return bool(line.error) and classify_error(line.error) not in (None, ErrorClass.CANCELED)

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, Final
 
-from raftsim.ops.logs.digest import MAX_GROUPS, NOISE, Digest, Group, template
+from raftsim.ops.logs.digest import MAX_GROUPS, Digest, Group, template
 from raftsim.ops.logs.digest_ranking import Location, Selection, ranked, select
-from raftsim.ops.logs.events import clock
+from raftsim.ops.logs.events import UNNAMED, clock
 from raftsim.ops.logs.excerpts import excerpt, line_excerpt
 from raftsim.ops.logs.log_line import Level
 from raftsim.report.formatting import count
 from raftsim.trace.sentences import printable
 
 _NAMED_SERVERS: Final = 4
-_LEVEL_NOUNS: Final = {Level.FATAL: "fatal error", Level.ERROR: "error", Level.WARN: "warning"}
+_LINE_BREAKS_AND_TABS: Final = re.compile(r"[\r\n\t\N{NO-BREAK SPACE}]+")
+_LEVEL_NOUNS: Final = {Level.FATAL: "fatal error", Level.ERROR: "error", Level.WARN: "warning", Level.INFO: "info line"}
 
 
 def digest_text(digest: Digest, quoted: Collection[Location] = ()) -> str:
@@ -40,7 +42,7 @@ def digest_json(digest: Digest) -> dict[str, Any]:
 
 def has_problems(digest: Digest) -> bool:
     """Check whether any warning or error isn't known to be harmless."""
-    return digest.overflow > 0 or any(group.role != NOISE for group in digest.groups)
+    return digest.overflow > 0 or any(not group.is_noise for group in digest.groups)
 
 
 def sections(selection: Selection, follows_evidence: bool) -> list[tuple[str, list[Group]]]:
@@ -49,7 +51,7 @@ def sections(selection: Selection, follows_evidence: bool) -> list[tuple[str, li
     headed_groups = [
         (f"{subject}, most important first", selection.own),
         ("Logged by other programs, so possibly unrelated", selection.others),
-        ("Usually harmless", selection.harmless),
+        ("Usually harmless on their own", selection.harmless),
     ]
     return [(heading, groups) for heading, groups in headed_groups if groups]
 
@@ -57,7 +59,7 @@ def sections(selection: Selection, follows_evidence: bool) -> list[tuple[str, li
 def caption(group: Group) -> str:
     """Summarize a group, such as "3 errors on n1, 2024-02-06 08:20:11 to 08:20:31 (disk full)"."""
     text = count(group.count, _LEVEL_NOUNS.get(group.example.level, "line"))
-    if group.servers:
+    if group.servers not in ([], [UNNAMED]):
         text += f" on {_server_list(group)}"
     if group.first_time:
         text += f", {_time_range(group)}"
@@ -68,7 +70,7 @@ def caption(group: Group) -> str:
 
 def size(groups: Sequence[Group]) -> str:
     lines = sum(group.count for group in groups)
-    is_harmless = all(group.role == NOISE for group in groups)
+    is_harmless = all(group.is_noise for group in groups)
     return f"{count(len(groups), 'more group')} with {count(lines, 'harmless line' if is_harmless else 'line')}"
 
 
@@ -83,7 +85,8 @@ def _group_lines(groups: Sequence[Group]) -> Iterator[str]:
     for group in groups:
         example = group.example
         yield printable(f"  {caption(group)}")
-        yield printable(f"    {example.file}:{example.number}: {' '.join(line_excerpt(example).splitlines())}")
+        one_line = _LINE_BREAKS_AND_TABS.sub(" ", line_excerpt(example))
+        yield printable(f"    {example.file}:{example.number}: {one_line}")
 
 
 def _server_list(group: Group) -> str:
@@ -110,7 +113,7 @@ def _group_json(group: Group) -> dict[str, Any]:
         "Servers": group.servers,
         "Error": excerpt(example.error),
         "ErrorClass": str(group.error_class or ""),
-        "Role": group.role,
+        "Role": str(group.role or ""),
         "Own": example.own,
         "Example": {"File": example.file, "Line": example.number, "Text": line_excerpt(example)},
     }

@@ -7,17 +7,19 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.ops.logs.digest import NOISE, Digest, Group, opening, template
+from raftsim.ops.logs.digest import Digest, Group, opening, template
 from raftsim.ops.logs.log_line import Level
 
 MAX_SHOWN_GROUPS: Final = 20
 _RESERVED_FOR_OTHERS: Final = 5  # The servers' own lines can't crowd out this many groups from other programs.
-_SHOWN_HARMLESS: Final = 3
+_SHOWN_HARMLESS: Final = 5
 
+# A group is recent if it lasts into the final quarter of the logs, or into their last five minutes if that's shorter.
+_RECENT_FRACTION: Final = 0.25
 _RECENT_S: Final = 300
-_FIRST_ERROR_BONUS: Final = 15
+_FIRST_ERROR_BONUS: Final = 18
 _LAST_ERROR_BONUS: Final = 8
-_RECENT_BONUS: Final = 10
+_RECENT_BONUS: Final = 16
 _SAME_ERROR_PENALTY: Final = 12
 _SAME_OPENING_PENALTY: Final = 4
 
@@ -38,9 +40,9 @@ class Selection:
 def select(digest: Digest, quoted: Collection[Location] = ()) -> Selection:
     """Choose the groups to show. Groups that the reader has already seen, as one of the `quoted` lines, are skipped."""
     groups = ranked([group for group in digest.groups if not _is_quoted(group, quoted)])
-    own = [group for group in groups if group.role != NOISE and group.example.own]
-    others = [group for group in groups if group.role != NOISE and not group.example.own]
-    harmless = [group for group in groups if group.role == NOISE]
+    own = [group for group in groups if not group.is_noise and group.example.own]
+    others = [group for group in groups if not group.is_noise and not group.example.own]
+    harmless = [group for group in groups if group.is_noise]
 
     own = own[: MAX_SHOWN_GROUPS - min(len(others), _RESERVED_FOR_OTHERS)]
     others = others[: MAX_SHOWN_GROUPS - len(own)]
@@ -74,9 +76,11 @@ def _by_score(groups: Sequence[Group]) -> list[Group]:
 def _timing_bonuses(groups: Sequence[Group]) -> Counter[Group]:
     """Favor each server's first error, which often causes the rest, its last error, and whatever is still happening."""
     end_time = max((group.last_time for group in groups), default=0.0)
-    bonuses = Counter({group: _RECENT_BONUS for group in groups if end_time - group.last_time <= _RECENT_S})
+    start_time = min((group.first_time for group in groups if group.first_time), default=0.0)
+    recent_time = end_time - min(_RECENT_S, _RECENT_FRACTION * (end_time - start_time))
+    bonuses = Counter({group: _RECENT_BONUS for group in groups if group.last_time >= recent_time})
 
-    errors = [group for group in groups if group.role != NOISE and group.example.level >= Level.ERROR]
+    errors = [group for group in groups if not group.is_noise and group.example.level >= Level.ERROR]
     occurrences = [(line, group) for group in errors for line in group.lines]
     occurrences.sort(key=lambda occurrence: (occurrence[0].time, occurrence[0].number))
     first_errors = {line.server: group for line, group in reversed(occurrences)}

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from itertools import islice, product
 from string import ascii_lowercase
 
+from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.digest import Digest
 from raftsim.ops.logs.log_line import Level, LogLine
 
@@ -17,11 +18,11 @@ def line(message: str, error: str = "", level: Level = Level.ERROR, *, server: s
     return LogLine(f"{server}.log", 0, text, server=server, level=level, message=message, error=error, own=own)
 
 
-def digest_of(lines: Iterable[LogLine | tuple[LogLine, str]]) -> Digest:
+def digest_of(lines: Iterable[LogLine | tuple[LogLine, Role]]) -> Digest:
     """Add lines, each with an optional role, numbering them and spacing them one second apart."""
     digest = Digest()
     for number, entry in enumerate(lines, 1):
-        log_line, role = entry if isinstance(entry, tuple) else (entry, "")
+        log_line, role = entry if isinstance(entry, tuple) else (entry, None)
         log_line.number, log_line.time = number, START + number
         digest.add(log_line, role)
     return digest

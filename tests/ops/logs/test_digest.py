@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
+from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.digest import MAX_GROUPS, MAX_SOURCES, MAX_VARIANTS
 from raftsim.ops.logs.log_line import Level
+from raftsim.ops.logs.read_logs import read_logs
 from tests.ops.logs.digests import START, digest_of, line, words
 
 
@@ -31,9 +35,9 @@ def test_info_lines_count_only_if_they_report_a_problem() -> None:
     digest = digest_of(
         [
             line("joined", "n2", Level.INFO),
-            (line("compacted", "", Level.INFO), "noise"),
+            (line("compacted", "", Level.INFO), Role.NOISE),
             line("TLS handshake error", "tls: bad certificate", Level.INFO),
-            (line("removed from the cluster", "", Level.INFO), "cause"),
+            (line("removed from the cluster", "", Level.INFO), Role.CAUSE),
         ]
     )
     assert [group.example.number for group in digest.groups] == [3, 4]
@@ -65,3 +69,12 @@ def test_full_digest_keeps_a_fatal_line_and_counts_the_rest() -> None:
 def test_servers_per_group_are_limited() -> None:
     (group,) = digest_of(line("failed", server=name) for name in words(100)).groups
     assert (group.count, len(group.servers), group.has_more_servers) == (100, MAX_SOURCES, True)
+
+
+def test_startup_banner_is_not_an_error(tmp_path: Path) -> None:
+    log = tmp_path / "vault.log"
+    log.write_text(
+        '   Listener 1: tcp (addr: "10.0.0.1:8200", tls: "disabled")\n'
+        "2024-03-20T10:00:00.000Z [ERROR] core: something new\n"
+    )
+    assert [group.example.number for group in read_logs([str(log)]).digest.groups] == [2]

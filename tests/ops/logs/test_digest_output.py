@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.digest import MAX_GROUPS, Digest
 from raftsim.ops.logs.digest_output import digest_json, digest_text, has_problems
 from raftsim.ops.logs.log_line import Level
@@ -11,7 +12,7 @@ from tests.ops.logs.digests import digest_of, line, words
 def test_text_has_a_section_for_each_kind_of_line() -> None:
     digest = digest_of(
         [
-            (line("no checks", level=Level.WARN), "noise"),
+            (line("no checks", level=Level.WARN), Role.NOISE),
             line("pod failed", own=False),
             line("write failed", "no space left on device"),
             line("write failed", "no space left on device", server="n2"),
@@ -26,7 +27,7 @@ def test_text_has_a_section_for_each_kind_of_line() -> None:
         "  1 error on n1, 2023-11-14 22:13:22",
         "    n1.log:2: pod failed",
         "",
-        "Usually harmless:",
+        "Usually harmless on their own:",
         "  1 warning on n1, 2023-11-14 22:13:21",
         "    n1.log:1: no checks",
     ]
@@ -46,5 +47,5 @@ def test_control_characters_never_reach_the_terminal() -> None:
 
 def test_only_harmless_lines_are_no_problem() -> None:
     assert digest_text(Digest()) == ""
-    assert not has_problems(digest_of([(line("no checks"), "noise")]))
+    assert not has_problems(digest_of([(line("no checks"), Role.NOISE)]))
     assert has_problems(digest_of([line("something new")]))

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.digest_ranking import MAX_SHOWN_GROUPS, select
 from raftsim.ops.logs.log_line import Level, LogLine
 from tests.ops.logs.digests import digest_of, line, words
 
 
 def effects(error: str = "No cluster leader") -> list[LogLine]:
-    return [line(f"{name} failed", error) for name in words(60)] * 3
+    return [line(f"{name} failed", error) for name in words(60) * 3]
 
 
 @pytest.mark.parametrize(
@@ -29,9 +30,9 @@ def test_one_line_in_the_middle_of_many_effects_is_near_the_top(decisive: LogLin
     assert decisive in [group.example for group in selection.own[:5]]
 
 
-def test_first_error_comes_first_among_equals() -> None:
+def test_first_and_last_errors_come_first_among_equals() -> None:
     digest = digest_of([line("slow", level=Level.WARN), *effects("")])
-    assert select(digest).own[0].example.message == "aaa failed"
+    assert {group.example.message for group in select(digest).own[:2]} == {"aaa failed", "ach failed"}
 
 
 def test_other_programs_get_a_separate_share() -> None:
@@ -44,6 +45,11 @@ def test_other_programs_get_a_separate_share() -> None:
 
 
 def test_symptom_is_shown_unless_it_is_already_quoted() -> None:
-    digest = digest_of([(line("can't commit"), "symptom")])
+    digest = digest_of([(line("can't commit"), Role.SYMPTOM)])
     assert select(digest).own
     assert not select(digest, {("n1.log", 1)}).own
+
+
+def test_error_that_continues_outranks_one_from_startup() -> None:
+    digest = digest_of([line("can't join", "EOF"), *[line("can't replicate", "i/o timeout") for _ in range(20)]])
+    assert select(digest).own[0].example.message == "can't replicate"

@@ -57,7 +57,7 @@ SERVER_OUTPUT: Final = re.compile(
 ERROR_WORDS: Final = (
     *("error", "err=", '"err"', "err ", "fail", "fatal", "panic", "warning", "unable", "cannot", "can't", "could not"),
     *("couldn't", "denied", "refus", "reject", "invalid", "corrupt", "mismatch", "timed out", "o timeout", ": timeout"),
-    *("exceeded", "expired", "unreachable", "unavailable", "unhealthy", "unexpected", "unsupported", "x509", "tls: "),
+    *("exceeded", "expired", "unreachable", "unavailable", "unhealthy", "unexpected", "unsupported", "x509", ": tls: "),
     *("no space", "no such", "no route", "no leader", "no cluster leader", "not found", "not permitted", "not allowed"),
     *("not a member", "read-only file", "too many", "out of memory", "out of range", "oom-kill", "killed", "segfault"),
     *("already in use", "reset by", "broken pipe", "is sealed", "forbidden", "unauthorized", ": eof"),
