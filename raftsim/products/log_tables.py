@@ -1,19 +1,16 @@
-"""Load each product's `logs.toml`, which contains its log messages and advice for product-specific causes.
+"""Load each product's `logs.toml`, which contains the messages of its Raft timeline.
 
 `ops/logs/message_table.py` merges these files with the generic tables in its own directory, which document the syntax
-for messages and causes. All keys are optional:
+for messages. All keys are optional:
 
 - `detection` has regular expressions that identify the product. `loggers` matches the names of its loggers, `signature`
   matches text that only its servers write, and `hints` matches weaker signs, such as default ports. `other_loggers`
   matches loggers that don't speak for a server. `distributions` has a pattern for each distribution that runs it.
 - `fields` lists the keys that hold each field in structured logs.
 - `events` lists the messages for each kind of event.
-- `causes.NAME` adds `messages` to a cause. With `before`, it defines a new cause that's checked before the named one.
-- `harmless.NAME` adds `messages` to a harmless event. With `says`, it defines a new one.
 
 If a line matches several messages of the same kind, the first message wins. The shared files come first, followed by
-the products in registry order. Messages in `first_events`, or in a cause's `first_messages`, take precedence over all
-others.
+the products in registry order. Messages in `first_events` take precedence over all others.
 """
 
 from __future__ import annotations

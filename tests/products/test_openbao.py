@@ -13,7 +13,7 @@ from raftsim.products.openbao.find import FINDER
 from raftsim.products.programs import find_program
 from tests.cli.conftest import stub
 from tests.cli.stub import Stub
-from tests.ops.logs.logs import at, explained
+from tests.ops.logs.logs import advice, at, explained
 from tests.products import samples
 from tests.products.saved import model_of, read, scenario_of
 
@@ -76,7 +76,7 @@ def test_one_openbao_line_identifies_all_logs(tmp_path: Path) -> None:
     }
     answers = explained(tmp_path, logs)
     assert {answer.product for answer in answers} == {"openbao"}
-    assert any("bao operator init" in " ".join(answer.lines()) for answer in answers)
+    assert any("bao status" in advice(answer) for answer in answers)
 
 
 @pytest.mark.linux

@@ -12,7 +12,7 @@ from raftsim.cli.printing.progress import Progress
 from raftsim.products.registry import any_title
 
 if TYPE_CHECKING:
-    from raftsim.ops.logs.answers import Answer
+    from raftsim.ops.logs.diagnosis.conclusion import Conclusion
     from raftsim.ops.logs.events import Logs
 
 _HEAD_BYTES: Final = 1 << 16
@@ -65,13 +65,13 @@ def reject_log(path: str) -> None:
         raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)
 
 
-def explain_logs(paths: Sequence[str], *, anonymous: bool = False, product: str = "") -> tuple[Logs, list[Answer]]:
+def explain_logs(paths: Sequence[str], *, anonymous: bool = False, product: str = "") -> tuple[Logs, list[Conclusion]]:
     """Read and analyze server logs.
 
     Raises Failure if the files can't be read or aren't logs.
     """
     from raftsim.ops.logs.anonymize import anonymize
-    from raftsim.ops.logs.answers import answers
+    from raftsim.ops.logs.diagnosis.diagnose import diagnose
     from raftsim.ops.logs.read_logs import read_logs
     from raftsim.ops.logs.reading.product_detection import PRODUCT_CHOICES
     from raftsim.ops.logs.reading.sources import Unreadable
@@ -94,4 +94,4 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False, product: str 
         raise Failure(f"{', '.join(paths)}: {description}", code=BAD_INPUT)
     if anonymous:
         anonymize(logs)
-    return logs, answers(logs)
+    return logs, diagnose(logs)

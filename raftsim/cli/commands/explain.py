@@ -86,25 +86,26 @@ def _explain_logs(
     report: str | None,
     form: OutputFormat | None,
 ) -> None:
-    from raftsim.ops.logs import answers, timeline_page
+    from raftsim.ops.logs import timeline_page
+    from raftsim.ops.logs.diagnosis import incident_scenario, json_output, text_output
 
     for name, file in (("scenario", scenario), ("report", report)):
         if file:
             check_writable(name, file)
-    logs, incidents = explain_logs(files, anonymous=anonymize, product=(product or "").lower())
+    logs, conclusions = explain_logs(files, anonymous=anonymize, product=(product or "").lower())
     if report:
-        write_new(report, timeline_page.page(logs, incidents))
-    steps = answers.scenario(incidents[0]) if incidents else ""
-    if scenario and steps:
-        write_new(scenario, steps)
+        write_new(report, timeline_page.page(logs, conclusions))
+    scenario_text = incident_scenario.scenario(conclusions[0]) if scenario and conclusions else ""
+    if scenario and scenario_text:
+        write_new(scenario, scenario_text)
     if form:
-        form.show({"Lines": logs.lines, "Notes": logs.notes, "Incidents": [incident.plain() for incident in incidents]})
+        form.show(json_output.document(logs, conclusions))
     else:
-        print(answers.text(logs, incidents))
-    if scenario and not steps:
-        if not incidents:
-            raise Failure("-scenario: the logs contain no incidents")
-        raise Failure(f"-scenario: no scenario is available for the cause {incidents[0].cause.name}")
+        print(text_output.text(logs, conclusions))
+    if scenario and not conclusions:
+        raise Failure("-scenario: the logs contain no incidents")
+    if scenario and not scenario_text:
+        raise Failure(f"-scenario: no scenario is available for the cause {conclusions[0].cause.id}")
 
 
 def _key_events(file: str) -> Iterator[str]:

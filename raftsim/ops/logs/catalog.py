@@ -22,9 +22,10 @@ A `[cause.ID]` has these keys. A product can redefine a cause from causes.toml.
 - `scenario` has the steps that reproduce the cause when the leader is named `old`, and `cluster` has their settings.
 
 A step has a `description` and optionally a `command`, a `condition` that completes "Only if ...", and `destructive`.
-Its templates can also use the product's commands, which advice.py lists. `distributions` limits a step to servers that
-run in one of those distributions, where "" means none. Without that key, the step's command is only for servers
-outside any distribution, and the others get just the description.
+Its templates can also use the product's commands, which diagnosis/advice.py lists. `distributions` limits a step to
+servers that run in one of those distributions, where "" means none. Without that key, the step's command is only for
+servers outside any distribution, and the others get just the description. `procedure` lists operations from the
+product's facts whose instructions follow the step.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ from enum import StrEnum
 
 from raftsim.ops.logs.inner_errors import ErrorClass
 from raftsim.ops.why.findings import Cause, Confidence, Step
+from raftsim.products.procedures import Operation
 
 
 class Role(StrEnum):
@@ -69,10 +71,15 @@ class Message:
 
 @dataclass(frozen=True, slots=True)
 class StepTemplate:
-    """A repair step with placeholders. `distributions` is None if the step doesn't list any."""
+    """A repair step with placeholders. `distributions` is None if the step doesn't list any.
+
+    `is_generic` is true if the step doesn't come from a product's catalog.
+    """
 
     step: Step
     distributions: tuple[str, ...] | None = None
+    procedure: tuple[Operation, ...] = ()
+    is_generic: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Final
 
 from raftsim.http.go_values import parse_duration
-from raftsim.ops.logs.message_table import CAUSE_TABLE, TABLE
+from raftsim.ops.logs.message_table import TABLE
 
 _LONGEST_LEAD_IN: Final = 160  # characters between the start of a message and its literal text
 
@@ -46,18 +46,14 @@ def _literal_text(source: str) -> str:
     return literal
 
 
-MESSAGES: Final = [
-    _message(kind, source)
-    for kind, row in [*TABLE["events"].items(), *CAUSE_TABLE.items(), *TABLE["harmless"].items()]
-    for source in (row if isinstance(row, list) else row.get("messages", ()))
-]
+MESSAGES: Final = [_message(kind, source) for kind, sources in TABLE["events"].items() for source in sources]
 _FIELD_NAMES: Final = {key: name for name, keys in TABLE["fields"].items() for key in keys}
 _FIELD: Final = re.compile(
     rf'[ ",{{]({"|".join(_FIELD_NAMES)})(?:=|": ?)"?(?!Node )(?:\{{\w+ \S+ (?=\S+}}))?([\w.:\[\]-]*\w)'
 )
 _NUMERIC_FIELDS: Final = ("term", "needed", "ours", "theirs")
 _NUMBER: Final = re.compile(r"\d{1,20}")
-_REASONS: Final = {reason: re.compile(source) for reason, (source, _) in TABLE["reasons"].items()}
+_REASONS: Final = {reason: re.compile(source) for reason, source in TABLE["reasons"].items()}
 
 
 @lru_cache(maxsize=1024)

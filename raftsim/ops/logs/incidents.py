@@ -1,18 +1,16 @@
-"""Group events into incidents, and describe how each incident ended."""
+"""Group events into incidents: elections, lost leaders, and unreachable servers."""
 
 from __future__ import annotations
 
 from bisect import bisect
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from functools import cached_property, partial
+from functools import cached_property
 from math import inf
 from typing import Final
 
-from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
-from raftsim.ops.logs.message_table import TABLE
-from raftsim.report.formatting import count, duration_text
+from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event
 
 STABLE_PERIOD_S: Final = 5  # An incident ends once the cluster has had a leader and no problems for this long.
 # Problems that recur on the same server within this time belong to the same incident.
@@ -24,7 +22,7 @@ CAMPAIGN_EVENTS: Final = ("timeout", "candidate", "not-won", "pre-vote")
 _ABOUT_PEER: Final = {"has-leader", "old-log", "stranger", "late", "unreachable", "removal", "newer-term"}
 _SYMPTOMS: Final = {"no-leader", "no-commit", "slow-request", "late-heartbeat", "behind", "installed", "old-leader"}
 _INFORMATIONAL: Final = {"follower", "reached", "config", "change", "compacted", "vote", "higher-term", "rpc-refused"}
-_BENIGN: Final = {*HAS_LEADER_EVENTS[2:], *_INFORMATIONAL, "asks", *TABLE["harmless"]}
+_BENIGN: Final = {"follows", "announced", "asks", *_INFORMATIONAL}
 
 
 def leader_of(event: Event) -> str:
@@ -79,8 +77,10 @@ class Incident:
     @cached_property
     def loss(self) -> Event | None:
         """The first sign that the leader is missing."""
-        signs = (e for e in self.events if _lost_leader(e) or (e.kind == "stop" and e.server == self.old))
-        return next(signs, None) or next(iter(self.find(*CAMPAIGN_EVENTS)), None)
+        for event in self.events:
+            if _lost_leader(event) or (event.kind == "stop" and event.server == self.old):
+                return event
+        return next(iter(self.find(*CAMPAIGN_EVENTS)), None)
 
     @cached_property
     def elections(self) -> list[Event]:
@@ -109,140 +109,143 @@ class Incident:
     @cached_property
     def is_open(self) -> bool:
         """Whether the logs end with a server still looking for a leader, and no sign that the cluster has one."""
-        leader, leaderless = self.old, dict[str, str]()  # Map each leaderless server to the kind of its last event.
-        leaderless_kinds = (*CAMPAIGN_EVENTS, "no-peers")
-        for event in self.events:
-            if (reported_leader := leader_of(event)) and (event.kind != "has-leader" or reported_leader != self.old):
-                leader, leaderless = reported_leader, {}
-            elif event.kind == "follower" and leaderless.get(event.server) in CAMPAIGN_EVENTS[1:] and not event["term"]:
-                del leaderless[event.server]  # hashicorp/raft doesn't include the leader in this message.
-            elif event.kind in ("behind", "installed"):
-                leaderless.pop(event.server, None)
-            elif _lost_leader(event) == leader != "" or (
-                event.kind in leaderless_kinds and (leaderless or not self.elections)
-            ):
-                leaderless[event.server] = event.kind
+        leaderless = self._leaderless_servers()
+        if len(leaderless) != 1 or self.find(*STEP_DOWN_EVENTS):
+            return bool(leaderless)
+        # A single leaderless server may be isolated from a cluster that works.
         recent = self.find("has-leader", "late", "unreachable", after=self.events[-1].time - 2 * REPEAT_S)
-        leader_signs = [e for e in recent if e.kind != "unreachable"][2:] or [
-            e for e in recent if e["peer"] in leaderless
-        ]
-        return bool(leaderless) and not (leader_signs and not self.find(*STEP_DOWN_EVENTS) and len(leaderless) == 1)
+        leader_signs = [event for event in recent if event.kind != "unreachable"]
+        is_missed = any(event["peer"] in leaderless for event in recent)
+        return not (len(leader_signs) > 2 or is_missed)
 
-    def outcome(self) -> str:
-        format_time, end = partial(clock, start=self.events[0].time), self.events[-1].time
-        if self.is_open:
-            hint = "" if self.find("candidate", "follower", "stop") else " Lines of the level INFO would name it."
-            return f"The lines name no new leader{f' until {format_time(end)}' if end else ''}.{hint}"
-        if not (self.elections and (self.loss or self.elections[0].kind == "leader")):
-            return ""
-        first, last = self.elections[0], self.elections[-1]
-        # A timeout only proves that this particular server had no leader, and only until it became a follower again.
-        find_own = partial(self.find, by=first.server, before=first.time - 0.001)
-        last_followed_time = max((event.time for event in find_own("follower", "follows")), default=-inf)
-        step_downs = self.find(*STEP_DOWN_EVENTS, "stop", by=self.old, before=first.time + 1) if self.old else []
-        signs = step_downs or (find_own("timeout", after=last_followed_time) if first.kind == "leader" else [])
-        text, leaderless_s = leader_of(first), first.time - signs[0].time if signs else 0
-        if leaderless_s >= 1:
-            bound = "" if step_downs else "at least "
-            span = f"no leader for {bound}{duration_text(leaderless_s)}, until"
-            text = f"The lines name {span} {text}" if step_downs else f"{text} heard {span} it"
-        text += " was elected" if first.kind == "leader" else " was seen as the leader"
-        if leader_of(first) == self.old:
-            text += " again"
-        text += f" at {format_time(first.time)}." if first.time else "."
-        if later_elections := len(self.elections) - 1:
-            text += f" {count(later_elections, 'more election')} followed; {leader_of(last)} won the last."
-        return text
+    def _leaderless_servers(self) -> set[str]:
+        leader = self.old
+        last_kinds: dict[str, str] = {}  # the kind of each leaderless server's last event
+        for event in self.events:
+            reported_leader = leader_of(event)
+            was_candidate = last_kinds.get(event.server) in ("candidate", "not-won", "pre-vote")
+            is_searching = event.kind in (*CAMPAIGN_EVENTS, "no-peers") and (last_kinds or not self.elections)
+            if reported_leader and (event.kind != "has-leader" or reported_leader != self.old):
+                leader, last_kinds = reported_leader, {}
+            elif event.kind == "follower" and was_candidate and not event["term"]:
+                del last_kinds[event.server]  # hashicorp/raft doesn't include the leader in this message.
+            elif event.kind in ("behind", "installed"):
+                last_kinds.pop(event.server, None)
+            elif is_searching or (leader and _lost_leader(event) == leader):
+                last_kinds[event.server] = event.kind
+        return set(last_kinds)
 
 
 def incidents(events: Iterable[Event]) -> Iterator[Incident]:
     """Split one cluster's events into incidents."""
     cluster, incident = _Cluster(), Incident()
     for event in events:
-        is_stopping = event.time - cluster.stopped.get(event.server, -inf) < ELECTION_S
-        if is_stopping and event.kind in ("unreachable", "quorum-lost", "deposed", *CAMPAIGN_EVENTS):
+        if cluster.is_shutdown_effect(event):
             if event.kind == "deposed":
                 incident.leader_before = incident.leader_before or event.server
-            # A server that's shutting down closes its own connections and doesn't need a leader. Its peers may be
-            # stopping too.
             continue
-        # If a server stops after the cluster has regained a leader, that's a separate incident.
-        is_separate = event.kind == "stop" and cluster.has_leader and not cluster.stopped
-        is_separate = is_separate and max(cluster.recovered.values(), default=-inf) > event.time - STABLE_PERIOD_S
-        is_separate = is_separate and not any(earlier.kind == "transfer" for earlier in incident.events)
-        if event.kind not in _BENIGN and (cluster.starts_incident(event, incident.leader_before) or is_separate):
-            # The first signs of the new incident may involve a server from the previous one, so move the most recent
-            # events to the new incident.
-            start_time = event.time if is_separate else event.time - STABLE_PERIOD_S / 2
-            split_index = bisect(incident.events, start_time, key=lambda earlier: earlier.time)
-            yield Incident(incident.leader_before, incident.config, incident.events[:split_index])
-            incident = Incident(
-                cluster.leader if cluster.has_leader else "", incident.config, incident.events[split_index:]
-            )
+        if (start_time := cluster.new_incident_time(event, incident)) is not None:
+            split = bisect(incident.events, start_time, key=lambda earlier: earlier.time)
+            yield Incident(incident.leader_before, incident.config, incident.events[:split])
+            incident = Incident(cluster.leader if cluster.has_leader else "", incident.config, incident.events[split:])
         incident.events.append(event)
         incident.config = event if event.voters else incident.config
         incident.leader_before = incident.leader_before or _lost_leader(event)
-        cluster.note(event, incident.leader_before)
+        cluster.update(event, incident.leader_before)
     if incident.events:
         yield incident
 
 
 class _Cluster:
-    """The state of a cluster, based on the events seen so far.
-
-    In the methods, `old` is the leader from before the current incident.
-    """
+    """The state of a cluster, based on the events seen so far. `old_leader` is the leader from before the incident."""
 
     def __init__(self) -> None:
-        self.leader, self.has_leader = "", True  # The last known leader, and whether it's still the leader.
-        # When each server stopped. The entry is removed once the server is up again.
-        self.stopped: dict[str, float] = {}
-        self._stops: dict[str, float] = {}  # when each server last stopped
-        self._last = inf  # when a new problem last appeared
-        # When each server last had a problem. The entry is removed once the server recovers.
-        self._last_problem: dict[str, float] = {}
-        self.recovered: dict[str, float] = {}  # When each server was last reached or last knew of a leader.
+        self.leader = ""  # the last known leader
+        self.has_leader = True  # whether it's still the leader
+        self._last_new_problem = inf  # when a new problem last appeared
+        # Each of these maps a server to a time.
+        self._down_since: dict[str, float] = {}
+        self._last_stop: dict[str, float] = {}
+        self._last_problem: dict[str, float] = {}  # only for servers that haven't recovered
+        self._last_recovery: dict[str, float] = {}  # when it was last reached or last knew of a leader
 
-    def starts_incident(self, event: Event, old: str) -> bool:
-        is_about_old_leader = old not in ("", self.leader) and old in (event.server, _lost_leader(event))
-        subject = old if is_about_old_leader else (event.kind in _ABOUT_PEER and event["peer"]) or event.server
+    def is_shutdown_effect(self, event: Event) -> bool:
+        """Check whether an event comes from a stopping server, which closes its connections and needs no leader."""
+        is_stopping = _elapsed(self._down_since, event.server, event) < ELECTION_S
+        return is_stopping and event.kind in ("unreachable", "quorum-lost", "deposed", *CAMPAIGN_EVENTS)
+
+    def new_incident_time(self, event: Event, incident: Incident) -> float | None:
+        """Return when the new incident starts, or None if the event belongs to the current one."""
+        if event.kind in _BENIGN:
+            return None
+        is_separate_stop = self._is_stop_after_recovery(event, incident)
+        is_new_problem = self._record_problem(event, incident.leader_before)
+        if is_separate_stop:
+            return event.time
+        # The first signs of a new incident may involve a server from the previous one, so start a little earlier.
+        return event.time - STABLE_PERIOD_S / 2 if is_new_problem else None
+
+    def _is_stop_after_recovery(self, event: Event, incident: Incident) -> bool:
+        if event.kind != "stop" or not self.has_leader or self._down_since:
+            return False
+        just_recovered = max(self._last_recovery.values(), default=-inf) > event.time - STABLE_PERIOD_S
+        return just_recovered and not any(earlier.kind == "transfer" for earlier in incident.events)
+
+    def _record_problem(self, event: Event, old_leader: str) -> bool:
+        """Record an event that shows a problem, and return whether it starts a new incident."""
+        is_about_old_leader = old_leader not in ("", self.leader) and old_leader in (event.server, _lost_leader(event))
+        subject = event["peer"] if event.kind in _ABOUT_PEER and event["peer"] else event.server
+        if is_about_old_leader:
+            subject = old_leader
         # Probes and retries can report a failure after the server has recovered.
-        is_stale = event.time - self.recovered.get(subject, -inf) < STABLE_PERIOD_S
-        continues = is_stale or event.time - self._last_problem.get(subject, -inf) < SAME_INCIDENT_S
-        # An isolated server loses contact with all of its peers.
-        if event.kind == "unreachable" and event.server != self.leader:
-            continues = continues or event.time - self._last_problem.get(event.server, -inf) < SAME_INCIDENT_S
-        elif event.kind in ("stop", "transfer"):
-            continues = False
-        elif is_about_old_leader and _lost_leader(event) == old:
-            continues = True  # A paused leader may not learn of its successor until hours later.
-        elif event.kind == "timeout" and event.time - self._stops.get(event["leader"], -inf) < ELECTION_S:
-            continues = True
+        is_stale = _elapsed(self._last_recovery, subject, event) < STABLE_PERIOD_S
+        recurs = is_stale or _elapsed(self._last_problem, subject, event) < SAME_INCIDENT_S
+        continues = self._continues(event, recurs, is_about_old_leader and _lost_leader(event) == old_leader)
+
         is_symptom = event.kind in _SYMPTOMS
         quiet_period_s = STABLE_PERIOD_S if self.has_leader and not is_symptom else SAME_INCIDENT_S
-        is_new = not continues and event.time - self._last > quiet_period_s
-        if is_new or not self.has_leader or not (continues or is_symptom) or self._last == inf:
-            self._last = event.time
+        is_new = not continues and event.time - self._last_new_problem > quiet_period_s
+        if is_new or not self.has_leader or not (continues or is_symptom) or self._last_new_problem == inf:
+            self._last_new_problem = event.time
         if not is_stale and (continues or not is_symptom):
             self._last_problem[subject] = event.time
         return is_new
 
-    def note(self, event: Event, old: str) -> None:
-        reported_leader, lost_leader = leader_of(event), _lost_leader(event)
-        if event.kind in HAS_LEADER_EVENTS and reported_leader and not (event.kind == "announced" and self.has_leader):
-            if reported_leader != self.leader or not self.has_leader:
-                self._last_problem, self._last = {old: event.time}, event.time
-            self.leader, self.has_leader = reported_leader, True
-        elif lost_leader and (lost_leader != old or self.leader in ("", old)):
-            self.leader, self.has_leader = lost_leader, False
-        elif event.kind in (*CAMPAIGN_EVENTS, "no-peers", "no-leader") and not self.leader:
-            self.has_leader = False
+    def _continues(self, event: Event, recurs: bool, reports_old_loss: bool) -> bool:
+        if event.kind == "unreachable" and event.server != self.leader:
+            # An isolated server loses contact with all of its peers.
+            return recurs or _elapsed(self._last_problem, event.server, event) < SAME_INCIDENT_S
+        if event.kind in ("stop", "transfer"):
+            return False
+        follows_stop = event.kind == "timeout" and _elapsed(self._last_stop, event["leader"], event) < ELECTION_S
+        # A paused leader may not learn of its successor until hours later.
+        return recurs or reports_old_loss or follows_stop
+
+    def update(self, event: Event, old_leader: str) -> None:
+        self._update_leader(event, old_leader)
         if event.kind in (*HAS_LEADER_EVENTS, "reached"):
             recovered_server = event["peer"] if event.kind == "reached" else event.server
             self._last_problem.pop(recovered_server, None)
-            self.recovered[recovered_server] = event.time
+            self._last_recovery[recovered_server] = event.time
         if event.kind == "stop":
-            self.stopped[event.server] = self._stops[event.server] = event.time
+            self._down_since[event.server] = self._last_stop[event.server] = event.time
             self.has_leader = self.has_leader and event.server != self.leader
         elif event.kind in ("start", "reached", "candidate"):
-            self.stopped.pop(event.server, None)
+            self._down_since.pop(event.server, None)
+
+    def _update_leader(self, event: Event, old_leader: str) -> None:
+        reported_leader, lost_leader = leader_of(event), _lost_leader(event)
+        is_old_news = event.kind == "announced" and self.has_leader
+        if event.kind in HAS_LEADER_EVENTS and reported_leader and not is_old_news:
+            if reported_leader != self.leader or not self.has_leader:
+                self._last_problem, self._last_new_problem = {old_leader: event.time}, event.time
+            self.leader, self.has_leader = reported_leader, True
+        elif lost_leader and (lost_leader != old_leader or self.leader in ("", old_leader)):
+            self.leader, self.has_leader = lost_leader, False
+        elif event.kind in (*CAMPAIGN_EVENTS, "no-peers", "no-leader") and not self.leader:
+            self.has_leader = False
+
+
+def _elapsed(times: Mapping[str, float], server: str, event: Event) -> float:
+    """Return the seconds from a server's entry in `times` to the event, or infinity if there's no entry."""
+    return event.time - times.get(server, -inf)

@@ -18,7 +18,7 @@ from raftsim.products.log_catalogs import catalog_directories, catalog_files
 
 Table = dict[str, Any]
 
-_GENERIC_FILES: Final = ("causes.toml",)
+_GENERIC_FILES: Final = ("causes.toml", "timeline_causes.toml")
 _MIN_LITERAL_CHARS: Final = 8
 _REQUIRED_KEYS: Final = {Role.CAUSE: ("cause", "confidence"), Role.SYMPTOM: ("activity",), Role.NOISE: ("note",)}
 _OPTIONAL_KEYS: Final = ("errors", "subject", "ended_by", "class", "activity", "note")
@@ -47,16 +47,16 @@ def catalog_for(product: str) -> Catalog:
 
 @cache
 def _directory_catalog(directory: str) -> Catalog:
-    return _read_files(catalog_files(directory))
+    return _read_files(catalog_files(directory), is_generic=False)
 
 
 @cache
 def _generic_catalog() -> Catalog:
-    return _read_files(files(__package__) / name for name in _GENERIC_FILES)
+    return _read_files([files(__package__) / name for name in _GENERIC_FILES], is_generic=True)
 
 
-def _read_files(paths: Iterable[Traversable]) -> Catalog:
-    return _merge([parse_catalog(path.read_text(encoding="utf-8"), str(path)) for path in paths])
+def _read_files(paths: Iterable[Traversable], *, is_generic: bool) -> Catalog:
+    return _merge([parse_catalog(path.read_text(encoding="utf-8"), str(path), is_generic=is_generic) for path in paths])
 
 
 def _merge(parts: list[Catalog]) -> Catalog:
@@ -79,7 +79,7 @@ def check_references(catalog: Catalog) -> None:
                 raise BadCatalog(f"cause {cause.id}: unknown repair {step!r}")
 
 
-def parse_catalog(text: str, source: str) -> Catalog:
+def parse_catalog(text: str, source: str, *, is_generic: bool = False) -> Catalog:
     """Parse one file. `source` identifies it in errors."""
     with _reading(source):
         document = tomllib.loads(text)
@@ -90,11 +90,11 @@ def parse_catalog(text: str, source: str) -> Catalog:
             messages.append(_message(row))
     for name, row in document.get("cause", {}).items():
         with _reading(f"{source}: cause {name}"):
-            causes[name] = _cause(name, row)
+            causes[name] = _cause(name, row, is_generic)
     for name, row in document.get("repair", {}).items():
         with _reading(f"{source}: repair {name}"):
             _check_keys(row, required=("steps",), optional=())
-            repairs[name] = tuple(map(_step, row["steps"]))
+            repairs[name] = tuple(_step(step, is_generic) for step in row["steps"])
     return Catalog(tuple(messages), causes, repairs)
 
 
@@ -137,24 +137,27 @@ def _message(row: Table) -> Message:
     )
 
 
-def _cause(name: str, row: Table) -> KnownCause:
+def _cause(name: str, row: Table, is_generic: bool) -> KnownCause:
     _check_keys(row, required=("class", "summary"), optional=("details", "steps", "scenario", "cluster"))
-    steps = row.get("steps", ())
+    steps = [row["steps"]] if isinstance(row.get("steps"), str) else row.get("steps", ())
     return KnownCause(
         id=name,
         category=Cause(row["class"]),
         summary=row["summary"],
         details=tuple(row.get("details", ())),
-        steps=(steps,) if isinstance(steps, str) else tuple(s if isinstance(s, str) else _step(s) for s in steps),
+        steps=tuple(step if isinstance(step, str) else _step(step, is_generic) for step in steps),
         scenario=row.get("scenario", ""),
         cluster=row.get("cluster", {}),
     )
 
 
-def _step(row: Table) -> StepTemplate:
-    _check_keys(row, required=("description",), optional=("command", "destructive", "condition", "distributions"))
+def _step(row: Table, is_generic: bool) -> StepTemplate:
+    _check_keys(
+        row, required=("description",), optional=("command", "destructive", "condition", "distributions", "procedure")
+    )
     step = Step(row["description"], row.get("command", ""), row.get("destructive", False), row.get("condition", ""))
-    return StepTemplate(step, tuple(row["distributions"]) if "distributions" in row else None)
+    distributions = tuple(row["distributions"]) if "distributions" in row else None
+    return StepTemplate(step, distributions, tuple(row.get("procedure", ())), is_generic)
 
 
 def required_literals(pattern: str) -> list[str]:

@@ -1,14 +1,19 @@
-"""Render the diagnoses and the digest as a single HTML document without scripts."""
+"""Render the conclusions and the digest as a single HTML document without scripts."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from raftsim.ops.logs.answers import MAX_SHOWN, Answer, notes, nothing_found
-from raftsim.ops.logs.causes import FAULT, HARMLESS
+from raftsim.ops.logs.diagnosis.advice import steps_for
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote, Verdict
+from raftsim.ops.logs.diagnosis.text_output import MAX_SHOWN, label, no_cause_lines, notes, period
+from raftsim.ops.logs.diagnosis.wording import history_remarks, location, related_remarks, summary
+from raftsim.ops.logs.digest_html import digest_section
+from raftsim.ops.logs.digest_output import has_problems
 from raftsim.ops.logs.events import Event, Logs, clock
 from raftsim.ops.logs.timeline_chart import describe, overview, timeline
+from raftsim.ops.why.findings import Step
 from raftsim.report.formatting import count
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import html_document
@@ -17,46 +22,66 @@ from raftsim.report.html_document import html_document
 _MARKS: Final = 120
 
 
-def page(logs: Logs, answers: Sequence[Answer]) -> str:
-    shown = answers[:MAX_SHOWN]
-    total = sum(1 + len(answer.repeats) for answer in answers)
+def page(logs: Logs, conclusions: Sequence[Conclusion]) -> str:
+    shown = conclusions[:MAX_SHOWN]
+    total = sum(1 + len(conclusion.repeats) for conclusion in conclusions)
     title = f"{count(total, 'incident')} in {count(logs.lines, 'line')}"
-    remarks = [*([] if answers else nothing_found(logs)), *notes(logs, answers)]
+    remarks = [*no_cause_lines(logs, conclusions), *notes(logs, conclusions)]
     header = tag("header", tag("h1", title), *(tag("p", remark) for remark in remarks), overview(_occurrences(shown)))
-    sections = [_incident_section(number, answer) for number, answer in enumerate(shown, 1)]
-    return html_document(title, _verdict(answers), header, tag("main", *sections))
+    sections = [_section(number, conclusion) for number, conclusion in enumerate(shown, 1)]
+    return html_document(
+        title, _verdict(logs, conclusions), header, tag("main", *sections, digest_section(logs.digest))
+    )
 
 
-def _verdict(answers: Sequence[Answer]) -> str:
-    levels = {answer.level for answer in answers} - {HARMLESS}
-    if FAULT in levels:
+def _verdict(logs: Logs, conclusions: Sequence[Conclusion]) -> str:
+    verdicts = {conclusion.verdict for conclusion in conclusions}
+    if Verdict.FAULT in verdicts:
         return "violated"
-    return "open" if levels else "pass"
+    return "open" if Verdict.UNEXPLAINED in verdicts or has_problems(logs.digest) else "pass"
 
 
-def _occurrences(answers: Sequence[Answer]) -> list[tuple[int, float]]:
+def _occurrences(conclusions: Sequence[Conclusion]) -> list[tuple[int, float]]:
     return [
-        (number, occurrence.time)
-        for number, answer in enumerate(answers, 1)
-        for occurrence in [answer, *answer.repeats[-_MARKS:]]
+        (number, occurrence.start)
+        for number, conclusion in enumerate(conclusions, 1)
+        for occurrence in [conclusion, *conclusion.repeats[-_MARKS:]]
+        if occurrence.start
     ]
 
 
-def _incident_section(number: int, answer: Answer) -> Html:
-    events = answer.incident.events
-    marked_events = _marked_events(events, answer.proof)
-    anchors = {event: f"line-{number}-{index}" for index, event in enumerate(marked_events)}
-    lines = [_line(event, anchor, is_evidence=event in answer.proof) for event, anchor in anchors.items()]
+def _section(number: int, conclusion: Conclusion) -> Html:
+    remarks = [*history_remarks(conclusion), *related_remarks(conclusion)]
+    steps = [_step(step) for step in steps_for(conclusion)]
     return tag(
         "section",
-        tag("h2", f"{number}. {clock(answer.time, date=True)}", tag("small", answer.level)),
-        tag("p", answer.says, class_="reason"),
-        *(tag("p", *_with_code(remark)) for remark in answer.remarks()),
-        timeline(events, anchors, answer.proof),
-        tag("p", "The evidence is below. Click a dot on the timeline to see its log line.", class_="aside"),
-        tag("ol", *lines, class_="lines"),
+        tag("h2", f"{number}. {label(conclusion)}", tag("small", period(conclusion))),
+        tag("p", *_with_code(summary(conclusion)), class_="reason"),
+        *(tag("p", *_with_code(remark)) for remark in remarks),
+        tag("ol", *steps) if steps else None,
+        *_evidence(number, conclusion),
         id=f"answer-{number}",
     )
+
+
+def _step(step: Step) -> Html:
+    if step.command:
+        return tag("li", *_with_code(f"{step.instruction}:"), tag("pre", step.command))
+    return tag("li", *_with_code(step.as_line()))
+
+
+def _evidence(number: int, conclusion: Conclusion) -> Iterator[Html]:
+    """Render the quoted lines, with a timeline if the conclusion was drawn from an incident."""
+    if conclusion.incident is None:
+        yield tag("ol", *(_line(quote, None, is_evidence=True) for quote in conclusion.evidence), class_="lines")
+        return
+    events = conclusion.incident.events
+    evidence = [quote for quote in conclusion.evidence if isinstance(quote, Event)]
+    anchors = {event: f"line-{number}-{index}" for index, event in enumerate(_marked_events(events, evidence))}
+    lines = [_line(event, anchor, is_evidence=event in evidence) for event, anchor in anchors.items()]
+    yield timeline(events, anchors, evidence)
+    yield tag("p", "The evidence is below. Click a dot on the timeline to see its log line.", class_="aside")
+    yield tag("ol", *lines, class_="lines")
 
 
 def _marked_events(events: Sequence[Event], evidence: Sequence[Event]) -> list[Event]:
@@ -72,6 +97,7 @@ def _with_code(text: str) -> Iterator[str]:
         yield tag("code", part) if index % 2 else part
 
 
-def _line(event: Event, anchor: str, *, is_evidence: bool) -> Html:
-    caption = tag("small", f"{clock(event.time)} {describe(event)} ({event.file}:{event.number})")
-    return tag("li", caption, tag("pre", event.text), id=anchor, class_="proof" if is_evidence else None)
+def _line(quote: Quote, anchor: str | None, *, is_evidence: bool) -> Html:
+    description = describe(quote) if isinstance(quote, Event) else quote.server
+    caption = tag("small", f"{clock(quote.time) if quote.time else ''} {description} ({location(quote)})")
+    return tag("li", caption, tag("pre", quote.text), id=anchor, class_="proof" if is_evidence else None)

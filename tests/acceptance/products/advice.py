@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from raftsim.ops.logs.message_table import CAUSE_TABLE
+from raftsim.ops.logs.diagnosis.advice import printable_repairs
 from raftsim.ops.plan.runbook import RunbookStep, runbook_steps
 from raftsim.products.registry import PRODUCTS as FACTS
 from tests.acceptance.products.plans import forecast, foretold
@@ -46,6 +46,10 @@ def _runbook(product: str, do: str) -> list[RunbookStep]:
     nodes = [{"id": name, "product_name": name} for name in ("n1", "n2", "n3")]
     head = {"name": "x", "cluster": {"product": product, "raft_protocol": 3, "nodes": nodes}}
     return runbook_steps(plan(head, do))[1:]
+
+
+def _explain_commands(product: str, cause: str) -> list[str]:
+    return [step.command for step in printable_repairs(product)[cause] if step.command]
 
 
 def _described(steps: list[RunbookStep]) -> str:
@@ -154,7 +158,7 @@ def vault_init(folder: Path) -> Iterator[Row]:
             wait_until(lambda: self.ask("n1", "/v1/sys/init"))
 
     with Typed(folder, 1) as servers:
-        init = re.findall("`(.*?)`", CAUSE_TABLE["not-initialized"]["next"])[0]
+        init = "vault operator init"
         printed = servers.type(init, "n1")
         keys, (servers.token,) = re.findall(r"Unseal Key \d: (\S+)", printed), re.findall(r"Root Token: (\S+)", printed)
         for key in keys[:3]:
@@ -257,7 +261,7 @@ def etcd_members(folder: Path) -> Iterator[Row]:
             yield Row(f"readdress {role}", f"{healthy} healthy", _described(steps), right)
         for command in (
             facts.status_command,
-            *(re.findall("`(.*?)`", CAUSE_TABLE[cause]["next"])[0] for cause in ("inconsistent", "other-cluster")),
+            *(_explain_commands("etcd", cause)[0] for cause in ("inconsistent", "other-cluster")),
         ):
             yield Row("a look", "it answers", command, cluster.clients[other] in _shell(cluster, command, other))
         cluster.kill(follower)
@@ -274,8 +278,9 @@ def etcd_quota(folder: Path) -> Iterator[Row]:
         )
         look = _command(_etcd_says("NOSPACE", cluster, "e1"), "etcdctl alarm list")
         yield Row("the quota is used up", "it lists the alarm", look, "NOSPACE" in _shell(cluster, look, "e1"))
-        compact, defrag, disarm, _ = re.findall("`(.*?)`", words := CAUSE_TABLE["quota"]["next"])
-        _shell(cluster, compact.replace("REVISION", str(cluster.status("e1")["header"]["revision"])), "e1")
+        compact, defrag, disarm = commands = _explain_commands("etcd", "quota")[:3]
+        words = "; ".join(commands)
+        _shell(cluster, compact, "e1")
         for name in cluster.peers:
             _shell(cluster, defrag, name)
         _shell(cluster, disarm, "e1")

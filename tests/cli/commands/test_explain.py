@@ -77,9 +77,11 @@ def test_standard_input():
 
 
 def test_quiet_log_is_accepted_but_other_files_are_not(tmp_path, capsys):
-    quiet, other = written(tmp_path, {"quiet": [at(0, "snapshot complete")], "other": ["Dear reader"]})
+    quiet, other = written(
+        tmp_path, {"quiet": [at(0, "snapshot complete").replace("WARN", "INFO")], "other": ["Dear reader"]}
+    )
     assert main(["explain", quiet]) == 0
-    assert capsys.readouterr().out == "No election and no fault that raftsim knows, in 1 line.\n"
+    assert capsys.readouterr().out == "No problems found in 1 line.\n"
     assert main(["explain", other]) == 2
     assert "not a raftsim trace or a log" in capsys.readouterr().err
     for files in ([quiet, "missing.log"], ["missing.log", quiet], ["missing.log", "missing-too.log"]):

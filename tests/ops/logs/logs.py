@@ -6,7 +6,8 @@ name of a file tells what was done to the three servers.
 
 from pathlib import Path
 
-from raftsim.ops.logs.answers import answers
+from raftsim.ops.logs.diagnosis.advice import steps_for
+from raftsim.ops.logs.diagnosis.diagnose import diagnose
 from raftsim.ops.logs.read_logs import read_logs
 
 RECORDED = Path(__file__).parent / "recorded"
@@ -29,11 +30,15 @@ def written(folder, logs):
 
 
 def explained(folder, logs):
-    return answers(read_logs(written(folder, logs)))
+    return diagnose(read_logs(written(folder, logs)))
 
 
 def causes(folder, logs):
-    return [answer.cause.name for answer in explained(folder, logs)]
+    return [conclusion.cause.id for conclusion in explained(folder, logs)]
+
+
+def advice(conclusion):
+    return " ".join(step.as_line() for step in steps_for(conclusion))
 
 
 def at(second, message, module="nomad.raft"):
@@ -71,3 +76,9 @@ def config(*voters):
 
 STEPS_DOWN = "failed to contact quorum of nodes, stepping down"
 NOT_WON = "Election timeout reached, restarting election"
+
+
+def incidents(folder, logs):
+    """Return the conclusions about incidents, including those that are listed under another cause."""
+    conclusions = [one for conclusion in explained(folder, logs) for one in (conclusion, *conclusion.related)]
+    return [conclusion for conclusion in conclusions if conclusion.incident]

@@ -8,7 +8,10 @@ import pytest
 
 from raftsim.ops.logs import classify_lines, timeline
 from raftsim.ops.logs.anonymize import anonymize
-from raftsim.ops.logs.answers import answers, text
+from raftsim.ops.logs.diagnosis.diagnose import diagnose
+from raftsim.ops.logs.diagnosis.json_output import document
+from raftsim.ops.logs.diagnosis.text_output import text
+from raftsim.ops.logs.diagnosis.wording import incident_outcome, summary
 from raftsim.ops.logs.read_logs import read_logs
 from raftsim.ops.logs.reading import blocks
 from raftsim.ops.logs.timeline_page import page
@@ -31,7 +34,7 @@ WRAPPERS = {  # each names the host, and has a time of its own that is wrong
 
 
 def told(found):
-    return [(answer.says, answer.incident.outcome()) for answer in found]
+    return [(summary(answer), incident_outcome(answer)) for answer in found]
 
 
 @pytest.mark.parametrize("wrapper", WRAPPERS)
@@ -46,7 +49,9 @@ def test_wrappers_change_nothing(name, wrapper, tmp_path):
 def test_newest_line_first(name, tmp_path):
     logs = recorded(name)
     backwards = {server: logs[server][::-1] for server in logs}
-    assert [one.says for one in explained(tmp_path, backwards)] == [one.says for one in explained(tmp_path, logs)]
+    assert [summary(one) for one in explained(tmp_path, backwards)] == [
+        summary(one) for one in explained(tmp_path, logs)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -55,12 +60,12 @@ def test_newest_line_first(name, tmp_path):
 def test_files_as_people_save_them(saved, tmp_path):
     original = RECORDED / "nomad-leader-killed.log"
     (tmp_path / "saved").write_bytes(saved(original.read_bytes().replace(b"\n", b"\r\n").rstrip()))
-    assert told(answers(read_logs([str(tmp_path / "saved")]))) == told(answers(read_logs([str(original)])))
+    assert told(diagnose(read_logs([str(tmp_path / "saved")]))) == told(diagnose(read_logs([str(original)])))
 
 
 def test_logs_that_are_pasted_one_after_another(tmp_path):
     [answer] = explained(tmp_path, {"all": [line for log in recorded("nomad-leader-frozen").values() for line in log]})
-    assert answer.says.startswith("The leader 127.0.0.1:5213 stood still")
+    assert summary(answer).startswith("The leader 127.0.0.1:5213 stood still")
 
 
 def test_files_of_one_name_are_named_by_their_folders(tmp_path):
@@ -68,7 +73,7 @@ def test_files_of_one_name_are_named_by_their_folders(tmp_path):
     for server, log in recorded("nomad-leader-frozen").items():
         (tmp_path / server).mkdir()
         paths += written(tmp_path / server, {"nomad": log})
-    assert answers(read_logs(paths))[0].says.startswith("The leader n3 stood still")
+    assert summary(diagnose(read_logs(paths))[0]).startswith("The leader n3 stood still")
 
 
 def test_two_products_on_the_same_hosts_are_two_clusters(tmp_path):
@@ -81,7 +86,7 @@ def test_two_products_on_the_same_hosts_are_two_clusters(tmp_path):
         for server in ("n1", "n2", "n3")
     }
     found = explained(tmp_path, logs)
-    assert {(one.product, one.cause.name) for one in found} == {("nomad", "leader-ended"), ("consul", "leader-ended")}
+    assert {(one.product, one.cause.id) for one in found} == {("nomad", "leader-ended"), ("consul", "leader-ended")}
 
 
 def shifted(line, seconds):
@@ -100,7 +105,7 @@ def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
     wrong = read_logs(written(tmp_path, logs | {server: [shifted(line, seconds) for line in logs[server]]}))
     assert not right.notes
     assert f"Timestamps from {server} were shifted by {-seconds:+,} s" in wrong.notes[0]
-    assert [one.cause for one in answers(wrong)] == [one.cause for one in answers(right)]
+    assert [one.cause for one in diagnose(wrong)] == [one.cause for one in diagnose(right)]
 
 
 def test_line_numbers_over_blocks_and_long_lines(tmp_path):
@@ -120,8 +125,8 @@ def test_memory_has_a_limit(tmp_path, monkeypatch):
 
 def test_the_text_has_a_limit(tmp_path):
     logs = read_logs(written(tmp_path, {"a": [at(200 * k, failed(k, "EOF")) for k in range(40)]}))
-    assert text(logs, answers(logs)).count("cannot reach") == 30
-    assert text(logs, answers(logs)).endswith("the first 30 of 40 answers; -json has all.")
+    assert text(logs, diagnose(logs)).count("cannot reach") == 30
+    assert text(logs, diagnose(logs)).endswith("the first 30 of 40 conclusions. Use -json to see them all.")
 
 
 def test_every_message_is_found_by_its_words():
@@ -135,20 +140,18 @@ def test_anonymous_answers_have_the_same_causes_and_no_names(path, tmp_path):
     secret = path.read_text().replace("127.0.0.1", "10.77.0.1").replace("/var/lib", "/secret")
     (tmp_path / "secret.log").write_text(re.sub(r"\bn(\d)\b", r"secret\1", secret))
     logs = read_logs([str(tmp_path / "secret.log")])
-    before = [answer.cause for answer in answers(logs)]
+    before = [answer.cause for answer in diagnose(logs)]
     anonymize(logs)
-    found = answers(logs)
+    found = diagnose(logs)
     assert [answer.cause for answer in found] == before
-    shown = (
-        text(logs, found) + json.dumps([answer.plain() for answer in found]) + page(logs, found).partition("<body")[2]
-    )
+    shown = text(logs, found) + json.dumps(document(logs, found)) + page(logs, found).partition("<body")[2]
     assert not re.search(r"secret|10\.77|[0-9a-f]{12}", shown)
 
 
 def test_text_stays_text(tmp_path):
     logs = read_logs(written(tmp_path, {"<b>{x}": [at(0, late(2) + " \x07<script>")]}))
-    assert "\x07" not in text(logs, answers(logs))
-    assert not re.search("<script|<b>", page(logs, answers(logs)))
+    assert "\x07" not in text(logs, diagnose(logs))
+    assert not re.search("<script|<b>", page(logs, diagnose(logs)))
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -160,5 +163,5 @@ def test_damaged_lines_raise_nothing(seed, tmp_path):
         for line in rng.sample(every, 80)
     ]
     logs = read_logs(written(tmp_path, {"a": cut, "b": [line.partition("| ")[2] for line in cut]}))
-    assert text(logs, answers(logs))
-    assert page(logs, answers(logs))
+    assert text(logs, diagnose(logs))
+    assert page(logs, diagnose(logs))

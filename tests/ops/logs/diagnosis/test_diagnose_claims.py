@@ -4,23 +4,26 @@ import re
 
 import pytest
 
-from raftsim.ops.logs.causes import HARMLESS
+from raftsim.ops.logs.diagnosis.conclusion import Verdict
+from raftsim.ops.logs.diagnosis.wording import incident_outcome, summary
 from raftsim.ops.logs.read_logs import read_logs
+from tests.ops.logs.diagnosis.test_diagnose import CUT_OFF, NO_ROUTE, WINS, etcd, stands
 from tests.ops.logs.logs import (
     STEPS_DOWN,
     address,
+    advice,
     at,
     causes,
     config,
     explained,
     failed,
+    incidents,
     late,
     recorded,
     role,
     timeout,
     written,
 )
-from tests.ops.logs.test_causes import CUT_OFF, NO_ROUTE, WINS, etcd, stands
 
 REFUSED = "connect: connection refused"
 STOP = "shutting down server"
@@ -44,50 +47,47 @@ def test_a_follower_that_was_away_makes_no_frozen_leader(tmp_path):
 
 def test_a_freeze_names_its_premises(tmp_path):
     [by_two_clocks] = explained(tmp_path, {"a": [at(9, STEPS_DOWN), at(9, role(1, "follower"))], "b": WINS})
-    assert "stood still" in by_two_clocks.says
-    assert "unless its clock is ahead or lines are missing" in by_two_clocks.says
+    assert "stood still" in summary(by_two_clocks)
+    assert "its clock isn't ahead and that no lines are missing" in summary(by_two_clocks)
 
 
 def test_a_time_of_another_day_has_its_date(tmp_path):
     [frozen] = explained(tmp_path, {"a": next_day([at(9, STEPS_DOWN), at(9, role(1, "follower"))]), "b": WINS})
-    assert "only at 2024-03-02 10:00:09" in frozen.says
+    assert "until 2024-03-02 10:00:09" in summary(frozen)
     [gap] = explained(tmp_path, {"b": [at(0, timeout(1)), *next_day([at(0, "New leader elected: b", "consul")])]})
-    assert gap.incident.outcome() == "b was seen as the leader at 2024-03-02 10:00:00."
+    assert incident_outcome(gap) == "b was seen as the leader at 2024-03-02 10:00:00."
 
 
 @pytest.mark.parametrize("later", [[at(0, STOP)], [at(0, config(1, 2, 3)), *stands(1, 1)]])
 def test_the_leader_before_a_gap_is_only_the_last_known_one(later, tmp_path):
     found = explained(tmp_path, {"a": [at(0, role(1, "leader")), *next_day(later)]})
-    assert "last known leader a" in max(found, key=lambda answer: answer.time).says
+    assert "last known leader a" in summary(max(found, key=lambda answer: answer.start))
 
 
 def test_two_lost_servers_of_an_unknown_number_are_no_reason_to_recover(tmp_path):
-    assert "Only if a majority is lost" in explained(tmp_path, {"a": ALONE[1:], **STOPPED})[0].next
+    assert "Rebuild" not in advice(explained(tmp_path, {"a": ALONE[1:], **STOPPED})[0])
 
 
 def test_a_server_that_followed_again_was_not_without_a_leader_all_the_time(tmp_path):
     lines = [*stands(2)[:2], at(1, role(2, "follower")), *stands(2, 60)[:2], at(62, role(2, "leader"))]
-    assert explained(tmp_path, {"b": lines})[0].incident.outcome().startswith("b heard no leader for at least 2.00")
+    assert incident_outcome(explained(tmp_path, {"b": lines})[0]).endswith("for at least 2.00\xa0s.")
 
 
 def test_warnings_alone_cannot_show_a_winner(tmp_path):
     [filtered] = explained(tmp_path, grep("WARN|ERROR", "nomad-leader-killed"))
-    assert "Lines of the level INFO would name it" in filtered.incident.outcome()
-    assert "INFO" not in explained(tmp_path, {"a": stands(1)})[0].incident.outcome()
+    assert "would only appear in INFO lines" in incident_outcome(filtered)
+    assert "INFO" not in incident_outcome(explained(tmp_path, {"a": stands(1)})[0])
 
 
 def test_a_shutdown_that_is_filtered_out_is_no_crash(tmp_path):
-    assert (
-        "unless the lines of a shutdown are missing"
-        in explained(tmp_path, grep("raft", "nomad-leader-stopped"))[0].says
-    )
+    assert "unless those lines are missing" in summary(explained(tmp_path, grep("raft", "nomad-leader-stopped"))[0])
 
 
 def test_the_leader_of_another_cluster_ends_no_incident(tmp_path):
     lost = [at(0, config(1, 2, 3)), *stands(1, 1), *misses(3, 2, 3)]
     other = [at(0, config(7, 8, 9)), *stands(7, 1), at(4, role(7, "leader"))]
-    first, second = explained(tmp_path, {"a": lost, "x": other})
-    assert (first.cause.name, first.is_unfinished, second.cause.name) == ("alone", True, "first-election")
+    first, second = incidents(tmp_path, {"a": lost, "x": other})
+    assert (first.cause.id, first.is_ongoing, second.cause.id) == ("alone", True, "first-election")
 
 
 def test_two_clusters_get_the_answers_that_each_gets_alone(tmp_path):
@@ -97,8 +97,8 @@ def test_two_clusters_get_the_answers_that_each_gets_alone(tmp_path):
 
     one = recorded("nomad-leader-killed")
     other = {f"x{server}": [moved(line) for line in lines] for server, lines in recorded("nomad-two-killed").items()}
-    apart = {answer.says for logs in (one, other) for answer in explained(tmp_path, logs)}
-    assert {answer.says for answer in explained(tmp_path, one | other)} == apart
+    apart = {summary(answer) for logs in (one, other) for answer in explained(tmp_path, logs)}
+    assert {summary(answer) for answer in explained(tmp_path, one | other)} == apart
 
 
 STOPPED = {"b": [at(99, role(2, "follower")), at(100, STOP)], "c": [at(99, role(3, "follower")), at(100, STOP)]}
@@ -106,20 +106,20 @@ ALONE = [at(0, config(1, 2, 3)), *stands(1, 101), *misses(103, 2, 3)]
 
 
 def test_a_count_of_voters_names_its_source(tmp_path):
-    assert "A majority needs 2 of the 3 voters last logged" in explained(tmp_path, {"a": ALONE})[0].says
-    assert "by the last logged configuration" in explained(tmp_path, {"a": ALONE, **STOPPED})[0].says
+    assert "last logged configuration has 3 voters" in summary(incidents(tmp_path, {"a": ALONE})[0])
+    assert "According to the last logged configuration" in summary(incidents(tmp_path, {"a": ALONE, **STOPPED})[0])
 
 
 def test_voters_are_not_counted_by_a_configuration_that_a_later_line_contradicts(tmp_path):
     needs_three = at(104, "pre-vote campaign failed, waiting for election timeout: term=5 refused=2 votesNeeded=3")
     assert not any(
-        "of 3" in one.says or "of the 3" in one.says
+        "of 3" in summary(one) or "of the 3" in summary(one)
         for one in explained(tmp_path, {"a": [*ALONE, needs_three], **STOPPED})
     )
 
 
 def test_the_stop_of_an_agent_that_is_no_voter_proves_no_lost_majority(tmp_path):
-    assert causes(tmp_path, {"a": ALONE, "x": [at(99, role(9, "follower")), at(100, STOP)]})[0] == "alone"
+    assert "no-quorum" not in causes(tmp_path, {"a": ALONE, "x": [at(99, role(9, "follower")), at(100, STOP)]})
 
 
 def test_a_start_that_does_not_help_proves_no_lost_majority(tmp_path):
@@ -127,7 +127,9 @@ def test_a_start_that_does_not_help_proves_no_lost_majority(tmp_path):
         *ALONE,
         *(line for second in range(110, 200, 10) for line in [*stands(1, second), *misses(second + 2, 2, 3)]),
     ]
-    assert causes(tmp_path, {"a": cut_off, "b": [at(130, config(1, 2, 3)), at(130, role(2, "follower"))]})[0] == "alone"
+    assert "no-quorum" not in causes(
+        tmp_path, {"a": cut_off, "b": [at(130, config(1, 2, 3)), at(130, role(2, "follower"))]}
+    )
 
 
 def test_an_election_of_another_cluster_moves_no_clock(tmp_path):
@@ -149,20 +151,20 @@ def test_a_change_of_members_in_etcd_is_no_start(tmp_path):
 
 def test_a_leader_that_is_cut_off_may_have_a_follower_beside_it(tmp_path):
     logs = {"a": [*CUT_OFF, *stands(1, 3), at(5, failed(2, NO_ROUTE))], "b": WINS}
-    assert "is isolated from the majority" in explained(tmp_path, logs)[0].says
+    assert "was isolated from the majority" in summary(explained(tmp_path, logs)[0])
 
 
 def test_a_peer_that_is_down_is_not_the_other_side_of_a_cut(tmp_path):
     leader = [at(0, role(1, "leader")).replace("T10", "T09"), at(0, late(2)), at(3, late(2, "3s"))]
     follower = [*stands(2, 1), *misses(2, 3)]
     assert "cut-off" not in causes(tmp_path, {"a": leader, "b": follower})
-    both = explained(tmp_path, {"a": leader, "b": [*follower, at(3, failed(1, NO_ROUTE))]})
-    assert both[0].says.startswith("b is isolated from a (there is no route to the host) and")
+    both = incidents(tmp_path, {"a": leader, "b": [*follower, at(3, failed(1, NO_ROUTE))]})
+    assert summary(both[0]).startswith("b is isolated from a (no route to host) and")
 
 
 def test_a_peer_that_is_away_denies_no_new_leader(tmp_path):
     lines = [etcd(1, "rafthttp: peer b2 became inactive"), etcd(2, "raft: raft.node: a1 elected leader c3 at term 5")]
-    assert "No line shows a new leader" not in explained(tmp_path, {"a": lines})[0].says
+    assert "No line shows a new leader" not in summary(explained(tmp_path, {"a": lines})[0])
 
 
 NOT_HARMLESS = {
@@ -190,24 +192,24 @@ NOT_HARMLESS = {
 @pytest.mark.parametrize("name", NOT_HARMLESS)
 def test_trouble_is_not_called_harmless(name, tmp_path):
     first = explained(tmp_path, NOT_HARMLESS[name])[0]
-    assert first.level != HARMLESS
-    assert first.next
+    assert first.verdict != Verdict.HARMLESS
+    assert advice(first)
 
 
 def test_every_server_that_stops_is_named(tmp_path):
-    assert "So does the log of c" in explained(tmp_path, STOPPED)[0].says
+    assert "also show a shutdown of c" in summary(explained(tmp_path, STOPPED)[0])
 
 
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        (etcd(0, "db file is flocked by another process, or taking too long"), "or the file loads slowly"),
-        (at(0, "write /dev/stdout: input/output error", "agent"), "reports that a read or write failed"),
+        (etcd(0, "db file is flocked by another process, or taking too long"), "or the file is slow to load"),
+        (at(0, "write /dev/stdout: input/output error", "agent"), "can't read or write a file"),
         (at(0, "Installed remote snapshot"), "or a snapshot"),
     ],
 )
 def test_one_message_says_no_more_than_its_words(line, words, tmp_path):
-    assert words in explained(tmp_path, {"a": [line]})[0].says
+    assert words in summary(explained(tmp_path, {"a": [line]})[0])
 
 
 def test_a_panic_that_is_recovered_ends_no_server(tmp_path):
@@ -221,4 +223,4 @@ def test_lines_with_whole_seconds_do_not_turn_a_log_round(tmp_path):
         f"raft2024/03/01 10:00:30 INFO: {own} became candidate at term 2",
         f"raft2024/03/01 10:00:30 INFO: {own} became leader at term 2",
     ]
-    assert [answer.level for answer in explained(tmp_path, {"a": lines})] == [HARMLESS]
+    assert [answer.verdict for answer in explained(tmp_path, {"a": lines})] == [Verdict.HARMLESS]

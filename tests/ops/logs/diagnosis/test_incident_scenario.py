@@ -1,4 +1,4 @@
-"""The answers as a scenario and as a page."""
+"""Conclusions as a scenario and as an HTML report."""
 
 import re
 from dataclasses import replace
@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.ops.logs.answers import scenario
-from raftsim.ops.logs.causes import CAUSES
+from raftsim.ops.logs.diagnosis.incident_scenario import scenario
+from raftsim.ops.logs.load_catalog import catalog_for
 from tests.ops.logs.logs import RECORDED, explained, recorded
 
 
@@ -18,9 +18,12 @@ def test_a_cause_without_a_scenario_says_so(tmp_path, capsys):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("product", ["consul", "etcd"])
-@pytest.mark.parametrize("cause", [cause for cause in CAUSES if cause.steps], ids=lambda cause: cause.name)
-def test_every_scenario_runs(cause, product, tmp_path, capsys):
+@pytest.mark.parametrize(
+    ("product", "cause_id"),
+    [(key, name) for key in ("consul", "etcd") for name, cause in catalog_for(key).causes.items() if cause.scenario],
+)
+def test_every_scenario_runs(product, cause_id, tmp_path, capsys):
+    cause = catalog_for(product).causes[cause_id]
     [answer] = explained(tmp_path, recorded("nomad-leader-frozen"))
     (tmp_path / "it.yaml").write_text(scenario(replace(answer, cause=cause, product=product)))
     assert main(["run", "-seed=1", str(tmp_path / "it.yaml")]) == 0, capsys.readouterr()

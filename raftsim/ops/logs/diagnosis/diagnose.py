@@ -1,0 +1,91 @@
+"""Draw every conclusion that a set of logs supports."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from raftsim.ops.logs.catalog import Role
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.history import History
+from raftsim.ops.logs.diagnosis.incident_causes import incident_conclusions
+from raftsim.ops.logs.diagnosis.message_causes import message_conclusions
+from raftsim.ops.logs.diagnosis.missing_servers import missing_server_conclusions
+from raftsim.ops.logs.diagnosis.ranking import ranked
+from raftsim.ops.logs.diagnosis.restarts import restart_conclusions, shutdown_conclusions
+from raftsim.ops.logs.events import REPEAT_S, Event, Logs, clusters
+from raftsim.ops.logs.log_line import Level, LogLine
+from raftsim.ops.logs.matches import Match
+from raftsim.ops.why.findings import Cause
+
+_NOTES_PER_CONCLUSION: Final = 2
+_ANNOTATED_CONCLUSIONS: Final = 30
+_SERVER_EVENTS: Final = ("candidate", "leader", "start", "unreachable")
+# A server with one of these problems is unreachable even though the network works.
+_DISABLING_CAUSES: Final = (
+    Cause.SEALED, Cause.SEAL, Cause.UNINITIALIZED, Cause.NOT_A_MEMBER, Cause.FOREIGN, Cause.ADDRESS,
+)  # fmt: skip
+
+
+def diagnose(logs: Logs) -> list[Conclusion]:
+    """Return the conclusions, most important first. A host may run several products, so each is analyzed separately."""
+    events, matches = defaultdict[str, list[Event]](list), defaultdict[str, list[Match]](list)
+    # Client agents log some of the same events, so only products with a server's events count.
+    server_products = [event.product for event in logs.events if event.kind in _SERVER_EVENTS and event.product]
+    default_product = next(iter(server_products or [event.product for event in logs.events if event.product]), "")
+    known_products = set(server_products)
+    for event in logs.events:
+        events[event.product if event.product in known_products else default_product].append(event)
+    for match in logs.matches:
+        matches[match.last.product or default_product].append(match)
+
+    lines = [*logs.matches.lines(), *logs.digest.lines()]
+    conclusions = []
+    for product in dict.fromkeys((*events, *matches)):
+        product_lines = [line for line in lines if line.product in ("", product)]
+        history = History(events[product], product_lines, logs.names)
+        conclusions += _product_conclusions(product, events[product], matches[product], history)
+    result = ranked(conclusions)
+    for conclusion in result[:_ANNOTATED_CONCLUSIONS]:
+        _add_notes(conclusion, matches[conclusion.product])
+    return result
+
+
+def _product_conclusions(
+    product: str, events: Sequence[Event], matches: Sequence[Match], history: History
+) -> Iterator[Conclusion]:
+    from_messages = list(message_conclusions(matches, product, history))
+    yield from from_messages
+
+    from_events = list(restart_conclusions(history, product))
+    disabled = {server for cause in (*from_messages, *from_events) if _disables(cause) for server in cause.servers}
+    from_events += missing_server_conclusions(history, product, disabled)
+    for cluster in clusters(events):
+        from_events += incident_conclusions(cluster, product, history)
+    # A shutdown that no other server noticed is only worth reporting if nothing else went wrong.
+    if all(conclusion.is_harmless for conclusion in (*from_messages, *from_events)):
+        from_events += shutdown_conclusions(history, product)
+    for conclusion in from_events:
+        conclusion.distribution = events[0].distribution
+        yield conclusion
+
+
+def _disables(conclusion: Conclusion) -> bool:
+    is_disabling = conclusion.cause.category in _DISABLING_CAUSES and not conclusion.is_incidental
+    return conclusion.is_ongoing and (conclusion.is_fatal or is_disabling)
+
+
+def _add_notes(conclusion: Conclusion, matches: Sequence[Match]) -> None:
+    """Explain the harmless warnings that were logged during an incident, because they look like part of it."""
+    if conclusion.incident is None or conclusion.is_harmless:
+        return
+    event_locations = {(event.file, event.number) for event in conclusion.incident.events}
+    notes: dict[str, LogLine] = {}
+    for match in matches:
+        message, line = match.message, match.first
+        is_harmless_warning = message and message.role is Role.NOISE and line.level >= Level.WARN
+        is_during_incident = conclusion.start <= line.time <= conclusion.end + REPEAT_S
+        if message and is_harmless_warning and is_during_incident and (line.file, line.number) not in event_locations:
+            notes.setdefault(message.note, line)
+    conclusion.notes = [*notes.items()][:_NOTES_PER_CONCLUSION]

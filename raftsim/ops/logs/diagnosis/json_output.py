@@ -1,0 +1,69 @@
+"""Build the document that `raftsim explain -json` prints. Its keys are public."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from raftsim.ops.logs.diagnosis.advice import steps_for
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.ranking import importance
+from raftsim.ops.logs.diagnosis.wording import history_remarks, incident_outcome, quoted, related_remarks, summary
+from raftsim.ops.logs.digest_output import digest_json
+from raftsim.ops.logs.events import Logs, clock
+from raftsim.ops.why.findings import Finding, finding_json
+
+
+def document(logs: Logs, conclusions: Sequence[Conclusion]) -> dict[str, Any]:
+    return {
+        "Lines": logs.lines,
+        "Notes": logs.notes,
+        "Products": logs.products,
+        "Findings": [_finding_json(problem) for problem in problems(conclusions)],
+        "Incidents": [_incident_json(conclusion) for conclusion in conclusions],
+        "Digest": digest_json(logs.digest),
+    }
+
+
+def problems(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
+    """Return the conclusions that aren't harmless, with related symptoms as separate items after their causes."""
+    causes = [conclusion for conclusion in conclusions if not conclusion.is_harmless]
+    symptoms = sorted((symptom for cause in causes for symptom in cause.related), key=importance)
+    return sorted(causes + symptoms, key=lambda conclusion: not conclusion.is_ongoing)
+
+
+def finding(conclusion: Conclusion) -> Finding:
+    """Convert a conclusion to the form that `raftsim why` uses."""
+    return Finding(
+        cause=conclusion.cause.category,
+        servers=conclusion.servers,
+        summary=summary(conclusion),
+        evidence=tuple(map(quoted, conclusion.evidence)),
+        confidence=conclusion.confidence,
+        steps=steps_for(conclusion),
+    )
+
+
+def _finding_json(conclusion: Conclusion) -> dict[str, Any]:
+    return {**finding_json(finding(conclusion)), "Cause": conclusion.cause.id, "Ongoing": conclusion.is_ongoing}
+
+
+def _incident_json(conclusion: Conclusion) -> dict[str, Any]:
+    times = sorted(occurrence.start for occurrence in (conclusion, *conclusion.repeats) if occurrence.start)
+    steps = steps_for(conclusion)
+    next_steps = " ".join(
+        f"{step.instruction}: `{step.command}`." if step.command else step.as_line() for step in steps
+    )
+    next_remarks = [f"Next: {next_steps}"] if steps else []
+    return {
+        "Cause": conclusion.cause.id,
+        "Level": conclusion.verdict.value,
+        "Product": conclusion.product,
+        "Times": [clock(time, date=True) for time in times],
+        "Says": summary(conclusion),
+        "Outcome": incident_outcome(conclusion),
+        "Unfinished": conclusion.is_ongoing,
+        "Next": next_steps,
+        "Remarks": [*history_remarks(conclusion), *next_remarks, *related_remarks(conclusion)],
+        "Proof": [{"File": quote.file, "Line": quote.number, "Text": quote.text} for quote in conclusion.evidence],
+    }

@@ -1,0 +1,251 @@
+"""Draw conclusions from single messages.
+
+A message is either a cause itself, or a symptom whose inner error may point to a likely cause. That also works for
+errors that no catalog lists.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Final
+
+from raftsim.ops.logs.catalog import KnownCause, Role, Subject
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.history import QUIET_S, History
+from raftsim.ops.logs.inner_errors import ErrorClass
+from raftsim.ops.logs.load_catalog import catalog_for
+from raftsim.ops.logs.log_line import Level
+from raftsim.ops.logs.matches import Match
+from raftsim.ops.why.findings import Cause, Confidence
+
+# Errors that a healthy server doesn't get, and the likely cause for each.
+_SERIOUS_ERRORS: Final = {
+    ErrorClass.CERTIFICATE: "refused-certificate",
+    ErrorClass.CERTIFICATE_EXPIRED: "certificate-expired",
+    ErrorClass.CLUSTER_MISMATCH: "other-cluster",
+    ErrorClass.DISK_FULL: "disk-full",
+    ErrorClass.DISK_IO: "disk-error",
+    ErrorClass.MEMORY: "out-of-memory",
+    ErrorClass.OPEN_FILES: "open-files",
+    ErrorClass.QUOTA: "quota",
+    ErrorClass.READ_ONLY: "disk-error",
+}
+# Errors that can also come from a single bad request or an optional feature.
+_OTHER_ERRORS: Final = {
+    ErrorClass.ACL: "access-denied",
+    ErrorClass.ADDRESS_IN_USE: "port-in-use",
+    ErrorClass.ADDRESS_UNAVAILABLE: "address-unavailable",
+    ErrorClass.CONFIGURATION: "bad-configuration",
+    ErrorClass.CORRUPT: "damaged-data",
+    ErrorClass.CREDENTIALS: "cloud-credentials",
+    ErrorClass.DNS: "name-not-resolved",
+    ErrorClass.ENCRYPTION_KEY: "wrong-key",
+    ErrorClass.FORMAT_VERSION: "other-version",
+    ErrorClass.KMS_KEY: "kms-key",
+    ErrorClass.LICENSE: "invalid-license",
+    ErrorClass.LOCKED: "locked",
+    ErrorClass.MISSING_FILE: "missing-file",
+    ErrorClass.PERMISSION: "no-permission",
+    ErrorClass.RATE_LIMIT: "limit-reached",
+    ErrorClass.TLS_MISMATCH: "tls-mismatch",
+    ErrorClass.TOO_LARGE: "too-large",
+}
+# Errors that only identify a cause if the server exits with them.
+_FATAL_ERRORS: Final = {ErrorClass.DECODE: "undecodable-data", ErrorClass.UNEXPECTED_EOF: "undecodable-data"}
+
+# Either side of a connection can be responsible for these.
+_CONNECTION_ERRORS: Final = frozenset(
+    {
+        ErrorClass.CERTIFICATE,
+        ErrorClass.CERTIFICATE_EXPIRED,
+        ErrorClass.CLUSTER_MISMATCH,
+        ErrorClass.DNS,
+        ErrorClass.TLS_MISMATCH,
+    }
+)
+
+_FATAL: Final = "fatal"
+_GENERAL_CAUSES: Final = (_FATAL, "log-not-written")  # The inner error can narrow these down.
+_CAUSE_QUIET_S: Final = 900  # Some causes are only logged every few minutes.
+_DIALED_ADDRESS: Final = re.compile(r"(?:dial tcp |->)([\w.\[\]-]{1,253}:\d{1,5})")
+
+
+def message_conclusions(matches: Iterable[Match], product: str, history: History) -> list[Conclusion]:
+    """Return a conclusion for each match that shows a problem, except during a normal startup or shutdown."""
+    conclusions = []
+    for match in matches:
+        if (graded := _grade(match, product, history)) is None:
+            continue
+        conclusion = _conclusion(match, *graded, product, history)
+        is_event = history.is_event(match.first) or history.is_event(match.last)
+        # The timeline rules say more about the symptoms that they know.
+        if not (
+            _is_routine(conclusion, match, history) or (conclusion.is_symptom and is_event and not conclusion.is_fatal)
+        ):
+            conclusions.append(conclusion)
+    return _without_counterclaims(conclusions)
+
+
+def _without_counterclaims(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
+    """Resolve reports about peers. If two servers blame each other, believe the one that more servers agree with."""
+    reporters = defaultdict[tuple[str, str], set[str]](set)
+    for conclusion in conclusions:
+        for server in conclusion.servers:
+            reporters[conclusion.cause.id, server].add(conclusion.values["server"])
+
+    result = []
+    for conclusion in conclusions:
+        cause, reporter = conclusion.cause.id, conclusion.values["server"]
+        if conclusion.servers in ((), (reporter,)):
+            result.append(conclusion)
+            continue
+        support, opposition = reporters[cause, conclusion.servers[0]], reporters[cause, reporter] - {reporter}
+        if len(opposition) <= len(support):
+            conclusion.has_repair_target = len(support) > max(len(opposition), 1)
+            result.append(conclusion)
+    return result
+
+
+def _grade(match: Match, product: str, history: History) -> tuple[KnownCause, Confidence] | None:
+    causes, message = catalog_for(product).causes, match.message
+    if message and message.role is Role.NOISE:
+        return None
+    inferred_cause = _infer_cause(match)
+    if inferred_cause == "refused-certificate" and history.is_event(match.first):
+        inferred_cause = "certificate"  # The line is about a Raft peer rather than a client.
+    if inferred_cause and not _has_specific_cause(match):
+        return _unless_passing(causes[inferred_cause], Confidence.LIKELY, match)
+    if message and message.cause not in ("", _FATAL):
+        return _unless_passing(causes[message.cause], message.confidence, match)
+    if _is_fatal(match):
+        return causes[_FATAL], Confidence.SYMPTOM
+    if message:
+        return replace(causes["symptom"], category=message.category or Cause.OTHER), Confidence.SYMPTOM
+    return None
+
+
+def _has_specific_cause(match: Match) -> bool:
+    return match.message is not None and match.message.cause not in ("", *_GENERAL_CAUSES)
+
+
+def _unless_passing(cause: KnownCause, confidence: Confidence, match: Match) -> tuple[KnownCause, Confidence]:
+    """Treat briefly denied requests as a symptom, because tokens also fail while a server restarts or has no leader."""
+    is_brief = match.last.time - match.first.time < QUIET_S
+    is_passing = cause.category is Cause.ACL and confidence is Confidence.LIKELY and is_brief and not _is_fatal(match)
+    return cause, Confidence.SYMPTOM if is_passing else confidence
+
+
+def _infer_cause(match: Match) -> str:
+    """Return the cause that the inner error points to, or ""."""
+    error_class, line = match.error_class, match.first
+    if error_class is None or not (line.own or match.message):
+        return ""
+    causes = dict(_SERIOUS_ERRORS)
+    if match.message or line.level is not Level.WARN:
+        causes |= _OTHER_ERRORS
+    if _is_fatal(match):
+        causes |= _FATAL_ERRORS
+    return causes.get(error_class, "")
+
+
+def _is_fatal(match: Match) -> bool:
+    is_listed_as_fatal = match.message is not None and match.message.cause == _FATAL
+    return is_listed_as_fatal or (match.last.level is Level.FATAL and match.last.own)
+
+
+def _is_failed_connection(match: Match) -> bool:
+    """Check whether the cause was inferred from a connection error, which doesn't show who is responsible."""
+    return match.error_class in _CONNECTION_ERRORS and not _has_specific_cause(match)
+
+
+def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product: str, history: History) -> Conclusion:
+    message, line = match.message, match.last
+    peer = _peer(match, history)
+    values = {**match.values, "server": line.server, "peer": peer or match.values.get("peer", "")}
+    if message and message.activity:
+        values["activity"] = message.activity
+    if match.error_class:
+        values["error_class"] = match.error_class.label
+    is_listed_cause = message is not None and message.cause == cause.id
+    is_serious = is_listed_cause or _is_fatal(match) or (message is not None and match.error_class in _SERIOUS_ERRORS)
+    servers = _affected_servers(match, confidence, peer)
+    return Conclusion(
+        cause=cause,
+        confidence=confidence,
+        servers=servers,
+        values=values,
+        evidence=[*dict.fromkeys((match.first, match.last))],
+        start=match.first.time,
+        end=line.time,
+        is_ongoing=_is_ongoing(match, confidence, peer, history),
+        product=line.product or product,
+        distribution=line.distribution,
+        is_fatal=_is_fatal(match),
+        has_repair_target=bool(servers) or cause.category is Cause.QUOTA,
+        is_incidental=not is_serious and (match.error_class not in _SERIOUS_ERRORS or cause.category is Cause.TLS),
+    )
+
+
+def _peer(match: Match, history: History) -> str:
+    """Return the name of the other server that a line mentions, or "" if it's not a known server."""
+    line = match.last
+    identifiers = [
+        match.values.get("peer", ""),
+        history.event_peer(line),
+        *line.fields.values(),
+        *_DIALED_ADDRESS.findall(line.error),
+    ]
+    names = (history.name(identifier) for identifier in identifiers if identifier and not identifier.isdecimal())
+    return next((name for name in names if name not in ("", line.server)), "")
+
+
+def _affected_servers(match: Match, confidence: Confidence, peer: str) -> tuple[str, ...]:
+    subject = match.message.subject if match.message else Subject.SELF
+    if _is_fatal(match) and subject is not Subject.PEER:
+        return (match.last.server,)
+    if confidence is Confidence.SYMPTOM:
+        return ()  # A healthy server logs the same symptoms when its peers fail.
+    if _is_failed_connection(match):
+        return (peer,) if peer and match.error_class is ErrorClass.DNS else ()
+    if subject is Subject.PEER:
+        return (peer,) if peer else ()
+    return (match.last.server,) if subject is Subject.SELF else ()
+
+
+def _is_ongoing(match: Match, confidence: Confidence, peer: str, history: History) -> bool:
+    server, time = match.last.server, match.last.time
+    restart = history.next_start(match.last)
+    if match.has_ended or (restart and history.has_recovered(server, restart.time)):
+        return False
+    if _is_fatal(match):
+        return not (time and history.has_recovered(server, time + QUIET_S))
+    quiet_s = history.last_seen(server) - time
+    if confidence is Confidence.SYMPTOM or (_is_failed_connection(match) and peer):
+        has_recovered = history.has_recovered(peer or server, time)
+        if confidence is Confidence.SYMPTOM:
+            has_recovered |= bool(history.find("leader", after=time))
+        return quiet_s <= QUIET_S and not has_recovered
+    # A message with a known ending describes a state, which lasts even if it's logged only once.
+    return quiet_s <= _CAUSE_QUIET_S or bool(match.message and match.message.ended_by)
+
+
+def _is_routine(conclusion: Conclusion, match: Match, history: History) -> bool:
+    """Check whether a healthy server logs the same lines when it starts or stops."""
+    server = match.last.server
+    if conclusion.is_fatal:
+        return False
+    if any(history.is_shutting_down(peer, conclusion.start) for peer in conclusion.servers if peer != server):
+        return conclusion.confidence is not Confidence.PROVEN
+    if conclusion.is_symptom or conclusion.is_incidental:
+        during_shutdown = history.is_shutting_down(server, conclusion.start)
+        if during_shutdown or history.is_starting_up(server, conclusion.start, conclusion.end):
+            return True
+    if conclusion.is_symptom:
+        return not conclusion.is_ongoing or match.error_class is ErrorClass.CANCELED
+    # Every server is uninitialized and sealed when it first starts.
+    category, is_brief = conclusion.cause.category, conclusion.end - conclusion.start <= QUIET_S
+    is_startup_state = category in (Cause.UNINITIALIZED, Cause.SEALED) or (category is Cause.SEAL and is_brief)
+    return is_startup_state and not conclusion.is_ongoing

@@ -1,0 +1,250 @@
+"""Decide which servers are down, paused, or isolated when the logs end.
+
+Both ends of a broken link report each other, and an isolated server reports every healthy peer. So a report only shows
+which server has the problem when it's compared with the other reports and with that server's own log.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+from math import inf
+from typing import Final
+
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.evidence import describe_failures
+from raftsim.ops.logs.diagnosis.history import QUIET_S, History
+from raftsim.ops.logs.diagnosis.incident_causes import time_values
+from raftsim.ops.logs.events import Event
+from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS
+from raftsim.ops.logs.load_catalog import catalog_for
+from raftsim.ops.why.findings import Confidence
+from raftsim.ops.why.names import listed
+
+_TRACKED_LINKS: Final = 100
+_CLOCK_ERROR_S: Final = 1.0
+_DETECTION_S: Final = 20  # the longest that peers take to report a server that's gone
+_STALE_S: Final = 8  # Probes can report a failure this long after the peer is back.
+_DIAL_TIMEOUT_S: Final = 11
+_LINK_REASONS: Final = ("route", "timeout", "buffer")
+
+
+@dataclass(frozen=True, slots=True)
+class _BrokenLink:
+    """One server's failures to reach a peer, since it last reached that peer."""
+
+    failures: list[Event]
+
+    @property
+    def reporter(self) -> str:
+        return self.failures[0].server
+
+    @property
+    def peer(self) -> str:
+        return self.failures[0]["peer"]
+
+    @property
+    def reason(self) -> str:
+        """The latest reason that says something about the peer or the network."""
+        reasons = (event["reason"] for event in reversed(self.failures))
+        return next((reason for reason in reasons if reason not in ("", "closed", "buffer")), "")
+
+
+@dataclass(frozen=True, slots=True)
+class _Missing:
+    """A server that others can't reach."""
+
+    server: str
+    links: list[_BrokenLink]
+
+    @property
+    def failures(self) -> list[Event]:
+        return sorted((event for link in self.links for event in link.failures), key=lambda event: event.time)
+
+    @property
+    def since(self) -> float:
+        return min(link.failures[0].time for link in self.links)
+
+    @property
+    def reasons(self) -> set[str]:
+        return {link.reason for link in self.links} - {""}
+
+
+def missing_server_conclusions(history: History, product: str, explained: Collection[str]) -> Iterator[Conclusion]:
+    """Yield a conclusion for each unreachable server. The `explained` servers have logged their own reason."""
+    links = [link for link in _broken_links(history) if link.reporter not in explained]
+    while suspects := _most_isolated(links, history, explained):
+        names = [suspect.server for suspect in suspects]
+        yield _running_server(suspects[0], names, history, product)
+        links = [link for link in links if link.peer not in names and _is_credible(link, links, names)]
+
+    # A server that fails early in its startup never logs its address, so its peers seem to miss another server.
+    unmatched = [missing for missing in _by_peer(links) if not history.has_log(missing.server)]
+    unidentified = [server for server in explained if not history.is_identified(server)]
+    for missing in _by_peer(links):
+        if missing.server in explained:
+            yield _conclusion("peer-away", Confidence.SYMPTOM, missing, product)
+        elif missing in unmatched and len(unmatched) <= len(unidentified):
+            yield replace(_conclusion("peer-away", Confidence.SYMPTOM, missing, product), servers=())
+        else:
+            yield _silent_server(missing, links, history, product)
+
+
+def _is_credible(link: _BrokenLink, links: Sequence[_BrokenLink], isolated: Collection[str]) -> bool:
+    """Check whether a report could be about its peer, rather than an effect of the reporter's own isolation."""
+    if link.reporter not in isolated or link.reason == "refused":
+        return True
+    return len(isolated) > 1 and {other.reporter for other in links if other.peer == link.peer} >= set(isolated)
+
+
+def _broken_links(history: History) -> list[_BrokenLink]:
+    failures: dict[tuple[str, str], list[Event]] = {}
+    for event in history.find("unreachable", "late", "reached", "start"):
+        link = (event.server, event["peer"])
+        if event.kind == "start":
+            failures = {other: events for other, events in failures.items() if other[0] != event.server}
+        elif event.kind == "reached":
+            failures.pop(link, None)
+        elif link in failures and event.time - failures[link][-1].time <= QUIET_S:
+            failures[link].append(event)
+        elif event["peer"] and (link in failures or len(failures) < _TRACKED_LINKS):
+            failures[link] = [event]
+    links = (_BrokenLink(_since_last_contact(events, history)) for events in failures.values())
+    return [link for link in links if link.failures and _is_still_broken(link, history)]
+
+
+def _since_last_contact(failures: list[Event], history: History) -> list[Event]:
+    """Drop the failures from before a recovery that the reporter didn't log, as a candidate doesn't."""
+    first = failures[0]
+    peer_contacts = history.find("reached", peer=first["peer"], after=first.time)[-1:]
+    later = [event for event in failures if all(event.time > contact.time for contact in peer_contacts)]
+    # If the reporter was the isolated one, its timeouts end when it's back.
+    own_contacts = history.find("reached", peer=first.server, after=first.time)[-1:]
+    if not history.is_leaderless(first.server) and "Vote" in failures[-1].words:
+        own_contacts += history.find("follower", "follows", by=first.server, after=first.time)[-1:]
+    # Attempts that started before the recovery still time out after it.
+    stale_until = max((event.time + _DIAL_TIMEOUT_S for event in (*peer_contacts, *own_contacts)), default=-inf)
+    is_stale = all(event["reason"] != "refused" and event.time < stale_until for event in later)
+    return [] if is_stale else later
+
+
+def _is_still_broken(link: _BrokenLink, history: History) -> bool:
+    last = link.failures[-1]
+    if history.last_seen(link.reporter) - last.time > QUIET_S or history.is_shutting_down(link.reporter, last.time):
+        return False
+    if history.find("leader", by=link.peer, after=last.time):
+        return False
+    if _ended_with_restart(link, history):
+        return False
+    # A few late responses are normal under load.
+    return any(event.kind == "unreachable" for event in link.failures)
+
+
+def _ended_with_restart(link: _BrokenLink, history: History) -> bool:
+    first, last = link.failures[0], link.failures[-1]
+    restart = history.last(link.peer, "start")
+    if restart is None or restart.time <= max(first.time - _CLOCK_ERROR_S, last.time - _STALE_S):
+        return False
+    # The timeline omits most repeats, so a failure that seems to have stopped has ended only if the reporter wouldn't
+    # have logged the recovery. A leader that's still replicating would have.
+    is_replicating = "Vote" not in last.words and not history.find("follower", by=link.reporter, after=last.time)
+    return last.facts.logs_stale_probe_failures or not is_replicating
+
+
+def _by_peer(links: Sequence[_BrokenLink]) -> list[_Missing]:
+    peers = sorted({link.peer for link in links})
+    return [_Missing(peer, [link for link in links if link.peer == peer]) for peer in peers]
+
+
+def _most_isolated(links: Sequence[_BrokenLink], history: History, explained: Collection[str]) -> list[_Missing]:
+    """Return the running server that's most clearly cut off, and any that the logs can't tell apart from it."""
+
+    def isolation(missing: _Missing) -> tuple[bool, int]:
+        reported_peers = sum(link.reporter == missing.server for link in links)
+        return history.is_leaderless(missing.server), len(missing.links) + reported_peers
+
+    running = [
+        missing
+        for missing in _by_peer(links)
+        if missing.server not in explained and _is_running(missing, history)
+        # A server that has a leader isn't isolated just because leaderless servers can't reach it.
+        if history.is_leaderless(missing.server) or not _has_only_leaderless_reporters(missing, history)
+    ]
+    if not running:
+        return []
+    worst = max(running, key=isolation)
+    reporters = {link.reporter for link in worst.links}
+    return [worst, *(other for other in running if other.server in reporters and isolation(other) == isolation(worst))]
+
+
+def _has_only_leaderless_reporters(missing: _Missing, history: History) -> bool:
+    return all(history.is_leaderless(link.reporter) for link in missing.links)
+
+
+def _is_running(missing: _Missing, history: History) -> bool:
+    server = missing.server
+    if history.final_stop(server):
+        return False
+    if history.find("start", by=server, after=missing.since - _CLOCK_ERROR_S) and history.before_restart(server):
+        return (
+            history.has_recovered(server, missing.since) or history.last_seen(server) > missing.since + _CLOCK_ERROR_S
+        )
+    is_campaigning = history.is_leaderless(server) and history.last_seen(server) > missing.since - _DETECTION_S / 2
+    return history.last_seen(server) > missing.since + _CLOCK_ERROR_S or (
+        is_campaigning and "refused" not in missing.reasons
+    )
+
+
+def _running_server(missing: _Missing, servers: list[str], history: History, product: str) -> Conclusion:
+    server = missing.server
+    own_signs = history.find(*CAMPAIGN_EVENTS, "unreachable", "not-member", by=server, after=missing.since)[-1:]
+    restarts = history.find("start", by=server, after=missing.since - _DETECTION_S)
+    has_restarted = restarts and history.before_restart(server)
+    if has_restarted and missing.reasons & {*_LINK_REASONS, "refused"}:
+        return _conclusion("moved", Confidence.LIKELY, missing, product, restarts[-1:])
+    if missing.reasons & set(_LINK_REASONS):
+        conclusion = _conclusion("link-broken", Confidence.LIKELY, missing, product, own_signs)
+        conclusion.servers = tuple(sorted(servers))
+        return conclusion
+    return _conclusion("peer-away", Confidence.SYMPTOM, missing, product)
+
+
+def _silent_server(missing: _Missing, links: Sequence[_BrokenLink], history: History, product: str) -> Conclusion:
+    server = missing.server
+    if stop := history.final_stop(server):
+        return _conclusion("shut-down", Confidence.PROVEN, missing, product, [stop])
+    reporter = missing.links[0].reporter
+    misses_several_peers = sum(link.reporter == reporter for link in links) > 1
+    is_reporter_suspect = len(missing.links) == 1 and misses_several_peers and history.is_leaderless(reporter)
+    if not _is_running(missing, history):
+        if "refused" in missing.reasons:
+            return _conclusion("down", Confidence.LIKELY, missing, product)
+        if history.has_log(server) and missing.reasons == {"timeout"} and not is_reporter_suspect:
+            return _conclusion("unresponsive", Confidence.LIKELY, missing, product)
+    conclusion = _conclusion("peer-away", Confidence.SYMPTOM, missing, product)
+    if _has_only_leaderless_reporters(missing, history):
+        conclusion.servers = ()  # The reporters may be the ones that are isolated.
+    return conclusion
+
+
+def _conclusion(
+    cause: str, confidence: Confidence, missing: _Missing, product: str, own_signs: Sequence[Event] = ()
+) -> Conclusion:
+    failures = missing.failures
+    first, last = failures[0], failures[-1]
+    reporters = listed(sorted(link.reporter for link in missing.links))
+    values = describe_failures(failures) | time_values(first, first.time)
+    values |= {"server": reporters if cause == "peer-away" else missing.server, "reporters": reporters}
+    if ":" in last["address"] and last["address"] != missing.server:
+        values["address"] = last["address"]
+    return Conclusion(
+        cause=catalog_for(product).causes[cause],
+        confidence=confidence,
+        servers=(missing.server,),
+        values=values,
+        evidence=[*sorted({first, last, *own_signs}, key=lambda event: (event.time, event.file, event.number))],
+        start=first.time,
+        end=last.time,
+        is_ongoing=True,
+        product=product,
+    )

@@ -1,0 +1,63 @@
+"""Find servers that were stopped for good, or that came back without their data or their peers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.history import History
+from raftsim.ops.logs.events import Event
+from raftsim.ops.logs.load_catalog import catalog_for
+from raftsim.ops.why.findings import Confidence
+
+
+def restart_conclusions(history: History, product: str) -> Iterator[Conclusion]:
+    """Compare each server's configuration at its latest start with what it logged before."""
+    for server in history.servers:
+        start, config = history.last(server, "start"), history.last(server, "config")
+        # etcd replays its old configurations when it starts, so only one in the start's own line is current.
+        if not (start and config and start.number == config.number):
+            continue
+        earlier = history.before_restart(server)
+        memberships = [event for event in earlier if event.kind in ("leader", "follows", "behind") or event.voters]
+        if memberships and config["empty"]:
+            is_ongoing = not history.has_recovered(server, start.time) or history.is_leaderless(server)
+            yield _conclusion("emptied", [memberships[-1], config], product, is_ongoing=is_ongoing)
+        elif len(config.voters) == 1 and (peer_sign := _last_sign_of_peers(earlier)):
+            is_ongoing = not history.find("change", by=server, after=start.time)
+            yield _conclusion("restarted-alone", [peer_sign, config], product, is_ongoing=is_ongoing)
+
+
+def shutdown_conclusions(history: History, product: str) -> Iterator[Conclusion]:
+    """Yield a conclusion for each server that ends with a shutdown, unless the whole cluster was stopped."""
+    stops = [stop for server in history.servers if (stop := history.final_stop(server))]
+    if len(stops) < len(history.servers):
+        for stop in stops:
+            yield _conclusion("shut-down", [stop], product, is_ongoing=True, confidence=Confidence.PROVEN)
+
+
+def _last_sign_of_peers(events: Sequence[Event]) -> Event | None:
+    """Return the latest event that shows other members, unless a later one shows that they were removed."""
+    for event in reversed(events):
+        if len(event.voters) > 1 or event.kind in ("behind", "reached"):
+            return event
+        if event.voters or event.kind == "removal":
+            return None
+    return None
+
+
+def _conclusion(
+    cause: str, events: list[Event], product: str, *, is_ongoing: bool, confidence: Confidence = Confidence.LIKELY
+) -> Conclusion:
+    last = events[-1]
+    return Conclusion(
+        cause=catalog_for(product).causes[cause],
+        confidence=confidence,
+        servers=(last.server,),
+        values={"server": last.server, "former_member": last.server},
+        evidence=[*events],
+        start=last.time,
+        end=last.time,
+        is_ongoing=is_ongoing,
+        product=product,
+    )

@@ -1,0 +1,87 @@
+"""Format conclusions for a terminal: the conclusion, what to do, the evidence, and then the digest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from raftsim.ops.logs.diagnosis.advice import steps_for
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.wording import history_remarks, quoted, related_remarks, summary
+from raftsim.ops.logs.digest_output import digest_text, has_problems
+from raftsim.ops.logs.events import Logs, clock
+from raftsim.ops.why.findings import Confidence
+from raftsim.report.formatting import count
+from raftsim.trace.sentences import printable
+
+MAX_SHOWN: Final = 30  # conclusions in text and HTML output
+_SHOWN_REMARKS: Final = 5
+_LABELS: Final = {
+    Confidence.PROVEN: "Proven cause",
+    Confidence.LIKELY: "Likely cause",
+    Confidence.SYMPTOM: "Symptom only",
+}
+
+
+def text(logs: Logs, conclusions: Sequence[Conclusion]) -> str:
+    """Format the whole output. Control characters from the logs are escaped."""
+    shown = conclusions[:MAX_SHOWN]
+    paragraphs = [no_cause_lines(logs, conclusions), *(list(conclusion_lines(conclusion)) for conclusion in shown)]
+    texts = ["\n".join(map(_printable, lines)) for lines in paragraphs]
+    locations = {(quote.file, quote.number) for conclusion in shown for quote in conclusion.evidence}
+    texts += [digest_text(logs.digest, locations), "\n".join(map(_printable, notes(logs, conclusions)))]
+    return "\n\n".join(filter(None, texts))
+
+
+def label(conclusion: Conclusion) -> str:
+    return "Harmless" if conclusion.is_harmless else _LABELS[conclusion.confidence]
+
+
+def period(conclusion: Conclusion) -> str:
+    """Return when a problem was logged and whether it ended."""
+    times = ""
+    if conclusion.start:
+        times = clock(conclusion.start, date=True)
+        if int(conclusion.end) > int(conclusion.start):
+            times += f" to {clock(conclusion.end, start=conclusion.start)}"
+    state = "not resolved in these logs" if conclusion.is_ongoing else "ended"
+    return times if conclusion.is_harmless else ", ".join(filter(None, (times, state)))
+
+
+def conclusion_lines(conclusion: Conclusion) -> Iterator[str]:
+    yield f"{label(conclusion)}: {summary(conclusion)}"
+    if when := period(conclusion):
+        yield f"  When: {when}"
+    for remark in (*history_remarks(conclusion), *related_remarks(conclusion)[:_SHOWN_REMARKS]):
+        yield f"  {remark}"
+    for number, step in enumerate(steps_for(conclusion), 1):
+        yield f"  {number}. {step.instruction}{':' if step.command else '.'}"
+        if step.command:
+            yield f"       {step.command}"
+    yield "  Evidence:"
+    for quote in conclusion.evidence:
+        yield f"    {quoted(quote)}"
+
+
+def no_cause_lines(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
+    """Return the headline for logs without a finding, so that errors are never summarized as harmless."""
+    if not all(conclusion.is_harmless for conclusion in conclusions):
+        return []
+    lines = count(logs.lines, "line")
+    if has_problems(logs.digest):
+        return [f"No cause identified in {lines}. Check the warnings and errors below."]
+    return [] if conclusions else [f"No problems found in {lines}."]
+
+
+def notes(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
+    """Return caveats about the input and the output."""
+    if len(conclusions) <= MAX_SHOWN:
+        return logs.notes
+    return [
+        *logs.notes,
+        f"Showing the first {MAX_SHOWN} of {len(conclusions):,} conclusions. Use -json to see them all.",
+    ]
+
+
+def _printable(line: str) -> str:
+    return printable(line.replace("\N{NO-BREAK SPACE}", " ").replace("\t", " "))

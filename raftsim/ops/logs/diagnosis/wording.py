@@ -1,0 +1,80 @@
+"""Fill in a cause's templates to describe a conclusion."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
+from raftsim.ops.logs.diagnosis.outcome import outcome
+from raftsim.ops.logs.events import UNNAMED, clock
+from raftsim.ops.logs.excerpts import excerpt, line_excerpt
+from raftsim.ops.logs.log_line import LogLine
+from raftsim.report.formatting import count
+
+_PLACEHOLDER: Final = re.compile(r"\{\{|\}\}|\{(\w+)\}")
+_DEFAULTS: Final = {
+    "peer": "a peer",
+    "peers": "a peer",
+    "old": "of that time",
+    "since": "before these lines",
+    "what": "index",
+    "why": "",
+}
+_OTHER_REPORTERS: Final = "The same problem is reported by {other_reporters}."
+
+
+def placeholders(template: str) -> set[str]:
+    return set(_PLACEHOLDER.findall(template)) - {""}
+
+
+def substitute(template: str, value_of: Callable[[str], str]) -> str:
+    """Replace each `{name}`. Doubled braces stand for single ones."""
+    return _PLACEHOLDER.sub(lambda match: value_of(match[1]) if match[1] else match[0][0], template)
+
+
+def sentence(template: str, values: Mapping[str, str]) -> str:
+    text = substitute(template, lambda name: values.get(name) or _DEFAULTS.get(name, "unknown"))
+    text = text.replace(f"leader {UNNAMED}", "leader")
+    return text[0].upper() + text[1:] if text.startswith((UNNAMED, "a peer")) else text
+
+
+def summary(conclusion: Conclusion) -> str:
+    """Return the cause, followed by the details that the logs provide."""
+    cause, values = conclusion.cause, conclusion.values
+    templates = [cause.summary]
+    if values.get("activity") and "activity" not in placeholders(cause.summary):
+        templates.append("As a result, it can't {activity}.")
+    available = {name for name, value in values.items() if value} | {"why", "what"}
+    templates += [detail for detail in (*cause.details, _OTHER_REPORTERS) if placeholders(detail) <= available]
+    return " ".join(sentence(template, values) for template in templates)
+
+
+def incident_outcome(conclusion: Conclusion) -> str:
+    return outcome(conclusion.incident) if conclusion.incident else ""
+
+
+def history_remarks(conclusion: Conclusion) -> list[str]:
+    """Return sentences about how the incident ended and whether it recurred."""
+    remarks = [incident_outcome(conclusion)]
+    if conclusion.repeats:
+        latest = clock(max(repeat.start for repeat in conclusion.repeats), date=True)
+        remarks.append(f"This happened {count(len(conclusion.repeats), 'more time')}, most recently at {latest}.")
+    return [remark for remark in remarks if remark]
+
+
+def related_remarks(conclusion: Conclusion) -> list[str]:
+    """Return a sentence for each related symptom and harmless line."""
+    symptoms = [f"Also: {summary(other)} ({location(other.evidence[0])})" for other in conclusion.related]
+    return symptoms + [f"Harmless: {note} ({location(quote)})" for note, quote in conclusion.notes]
+
+
+def location(quote: Quote) -> str:
+    return f"{quote.file}:{quote.number}"
+
+
+def quoted(quote: Quote) -> str:
+    """Return a line's location and its text, shortened without losing the inner error."""
+    text = line_excerpt(quote) if isinstance(quote, LogLine) else excerpt(quote.text)
+    return f"{location(quote)}: {' '.join(text.splitlines())}"
