@@ -27,6 +27,8 @@ _VARIABLE: Final = re.compile(
     """,
     re.VERBOSE,
 )
+# Some products, such as k3s, report failures at the info level.
+_FAILURE_WORDS: Final = re.compile(r"\b(?:failed|error|unable to|cannot|could not|not ready)\b", re.IGNORECASE)
 _VARIABLE_LIST: Final = re.compile(r"\*(?:[\s,:]{1,2}\*)+")
 
 # A line without a level gets here only if it looks like an error.
@@ -145,7 +147,7 @@ class Digest:
     def add(self, line: LogLine, role: Role | None = None) -> None:
         """Count a line. `role` is None if the catalogs don't list it.
 
-        A line below the warning level is ignored unless the catalogs or its inner error show that it's a problem.
+        A line below the warning level is ignored unless the catalogs or its wording show that it's a problem.
         """
         if line.level in (Level.DEBUG, Level.INFO) and not _reports_problem(line, role):
             return
@@ -207,4 +209,6 @@ def _error_class(line: LogLine) -> ErrorClass | None:
 def _reports_problem(line: LogLine, role: Role | None) -> bool:
     if role:
         return role is not Role.NOISE
+    if _FAILURE_WORDS.search(line.message):
+        return True
     return bool(line.error) and classify_error(line.error) not in (None, ErrorClass.CANCELED)

@@ -38,9 +38,10 @@ def test_info_lines_count_only_if_they_report_a_problem() -> None:
             (line("compacted", "", Level.INFO), Role.NOISE),
             line("TLS handshake error", "tls: bad certificate", Level.INFO),
             (line("removed from the cluster", "", Level.INFO), Role.CAUSE),
+            line("Failed to test the data store", "something new", Level.INFO),
         ]
     )
-    assert [group.example.number for group in digest.groups] == [3, 4]
+    assert [group.example.number for group in digest.groups] == [3, 4, 5]
 
 
 def test_corrections_to_retained_lines_apply_to_the_group() -> None:
