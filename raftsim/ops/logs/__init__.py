@@ -1,12 +1,9 @@
 """Analyze server logs for `raftsim explain`.
 
-Each product's messages are defined in `products/*/logs.toml`.
-
-- `message_table.py` merges those files with `messages.toml` and `causes.toml`.
-- `classify_lines.py` matches each line against the known messages.
-- `events.py` merges the events from all files in time order and identifies the servers.
-- `incidents.py` groups the events into incidents.
-- `causes.py` finds the evidence for an incident's cause.
-- `answers.py` formats each incident as text, JSON, or a scenario.
-- `timeline_page.py` shows the incidents on a timeline.
+- `read_logs.py` reads the files with the help of `reading/`, and passes the lines to the next three parts.
+- `timeline.py` extracts Raft events, as defined in `products/*/logs.toml`. `incidents.py` groups them.
+- `matches.py` looks lines up in the products' catalogs, and `inner_errors.py` classifies their errors.
+- `digest.py` groups every warning and error, known or not. `digest_ranking.py` chooses which groups to show.
+- `diagnosis/` draws conclusions from the incidents and matches, and formats them as text, JSON, or a scenario.
+- `timeline_page.py` renders the conclusions and the digest as HTML.
 """
