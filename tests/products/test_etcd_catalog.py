@@ -77,6 +77,11 @@ def test_certificate_errors_of_other_components_are_not_attributed_to_etcd(line:
     assert not _labels(_write(tmp_path, line))
 
 
+def test_a_corrupt_database_in_another_program_is_not_attributed_to_etcd(tmp_path: Path) -> None:
+    line = "Mar 05 10:00:03 node-a containerd[900]: panic: freepages: failed to get all reachable pages"
+    assert not _labels(_write(tmp_path, line))
+
+
 @pytest.mark.parametrize("name", ["etcd-transfer", "etcd-leader-stopped", "etcd-leader-killed"])
 def test_an_ordinary_leader_change_matches_no_cause(name: str) -> None:
     assert _labels(RECORDED / f"{name}.log") <= {"noise", "symptom"}
@@ -93,3 +98,11 @@ def test_commands_are_limited_to_their_distribution(program: str) -> None:
 def test_every_distribution_has_each_destructive_repair(repair: str, distribution: str) -> None:
     steps = [template.step for template in CATALOG.repairs[repair] if distribution in (template.distributions or ())]
     assert any(step.destructive for step in steps)
+
+
+def test_the_auth_logger_is_not_mistaken_for_vault(tmp_path: Path) -> None:
+    lines = (
+        "2019-03-05 10:00:00.000000 I | etcdmain: etcd Version: 3.3.11\n"
+        "2019-03-05 10:00:01.000000 W | auth: simple token is not cryptographically signed"
+    )
+    assert read_logs([str(_write(tmp_path, lines))]).products == ["etcd"]

@@ -129,9 +129,10 @@ def _searched_text(line: LogLine) -> str:
 def _applies(message: Message, found: re.Match[str], line: LogLine, error_class: ErrorClass | None) -> bool:
     if message.errors and error_class not in message.errors:
         return False
-    if line.own or error_class not in OS_ERRORS:
+    is_crash_cause = line.level is Level.FATAL and message.role is Role.CAUSE
+    if line.own or not (error_class in OS_ERRORS or is_crash_cause):
         return True
-    # A neighbor's error from the operating system matters only if it's about the server, as when the kernel kills it.
+    # A neighbor's crash or operating system error matters only if it's about the server, as when the kernel kills it.
     return any(f"({program})" in found[0] for program in program_names())
 
 
