@@ -31,7 +31,7 @@ TRUTH = {  # the cause, and words of the answer
     "consul-leader-killed": ("leader-ended", "leader n2 crashed or was killed. n2 started again"),
     "consul-two-killed": ("no-quorum", "n3 cannot reach"),
     "etcd-damaged": ("damaged-data", "n2 can't load its data"),
-    "etcd-emptied-as-new": ("already-member", "n2 starts with an empty data directory"),
+    "etcd-emptied-as-new": ("already-member", "n2 started with an empty data directory"),
     "etcd-follower-cut-off": ("newer-term", "n1 lost contact with the leader n3"),
     "etcd-leader-frozen": ("leader-frozen", "leader n1 stood still"),
     "etcd-leader-killed": ("leader-ended", "leader n3 crashed or was killed"),
