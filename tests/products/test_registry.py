@@ -20,7 +20,7 @@ def test_a_product_has_all_its_parts(key: str) -> None:
     assert load(key, "find").FINDER is not None or facts is FALLBACK
     assert load(key, "observe").OBSERVER.repairs.permissions
     assert load(key, "output").READER.facts is facts
-    assert log_tables()[key]["signature"]
+    assert log_tables()[key]["detection"]["signature"]
 
 
 def test_the_entry_points_load_only_facts() -> None:

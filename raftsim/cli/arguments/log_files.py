@@ -5,13 +5,15 @@ from __future__ import annotations
 import os
 import zlib
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.printing.progress import Progress
 from raftsim.products.registry import any_title
 
 if TYPE_CHECKING:
+    from io import BufferedReader
+
     from raftsim.ops.logs.diagnosis.conclusion import Conclusion
     from raftsim.ops.logs.events import Logs
 
@@ -30,7 +32,8 @@ def _read_head(path: str) -> bytes:
     try:
         if os.path.isfile(path):
             with open_decompressed(path) as file:
-                return file.read(_HEAD_BYTES)
+                # Unlike read, this also works if the file is truncated.
+                return cast("BufferedReader", file).read1(_HEAD_BYTES)
     except (OSError, EOFError, zlib.error):
         pass  # The trace reader reports this error later.
     return b""

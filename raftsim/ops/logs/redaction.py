@@ -30,12 +30,14 @@ _FIELD: Final = re.compile(
 _NAME_IN_CONTEXT: Final = re.compile(
     rf"""(?:EventMember\w+:|[Ss]uspect|Marking|lookup|from:|Node\ name:|Datacenter:|Region:|DC:|Namespace:|,\ not|CN=
           |[Rr]emoving\ server|[Aa]dding\ (?:LAN\ |WAN\ )?server|elected:|reconnect\ to|address\ for|ping\ to|ping:
-          |\{{(?:Voter|Nonvoter)|user[/:]|role/|[Nn]ame:|://)\ ?['"]?({_WORD})
+          |\{{(?:Voter|Nonvoter)|user[/:]|role/|[Nn]ame:|with\ name|://)\ ?['"]?({_WORD})
       | (?<!\w)['"`](?<!":["])(?<!":\ ["])({_WORD})['"`](?!\ ?:)
-      | (?<![\w.-])({_WORD})(?:=https?://|:\d{{4,5}}\b|\ \(Addr:)""",
+      | (?<![\w.-])({_WORD})(?:(?<!addr)(?<!address)(?<!url)=https?://|:\d{{4,5}}\b|\ \(Addr:|\ is\ reserved)
+      | (?<![\w.-])(?<!:\d\d[.,])({_WORD})\ (?:[\w./-]{{1,100}}\[\d+\]:|kernel:)
+      | ^({_WORD})\ +\| | \{{({_WORD})\ \d""",
     re.VERBOSE,
 )
-_CERTIFICATE_NAMES: Final = re.compile(r"valid for ([^\"]{1,2000}?), not ")
+_CERTIFICATE_NAMES: Final = re.compile(r"valid for ((?:[\w.*:-]++, )++)not ")
 _TOKEN: Final = re.compile(
     rf"""
       (?P<time>(?-x:{TIMESTAMP.pattern}))
@@ -46,6 +48,7 @@ _TOKEN: Final = re.compile(
     | (?<=://)(?P<login>[^\s/@"]{{1,300}}+)(?=@)
     | (?P<token>\b(?:hv[sbr]|[sbr])\.[\w-]{{20,}}+|\beyJ[\w.-]{{20,}}+|\bK10\w{{20,}}+::\S++
         |(?<![\w+/])(?=[a-z0-9+/]{{0,40}}[A-Z])[A-Za-z0-9+/]{{20,}}+={{1,2}}(?![\w"]\w))
+    | (?P<encoded>(?<=\[)(?:\d{{1,3}}\ ){{8,}}+\d*)
     | (?P<source>(?<![\w@./+-])[\w@./+-]{{1,300}}\.go\b)
     | (?P<email>(?<![\w.+-])[\w.+-]{{1,64}}+@[A-Za-z][\w-]{{0,60}}+\.[\w.-]++)
     | (?P<ipv6>(?<![\w:])(?:[0-9A-Fa-f]{{0,4}}:){{2,7}}[0-9A-Fa-f.]{{0,15}}+(?:%\w+)?(?!\w))
@@ -60,7 +63,7 @@ _IPV4: Final = re.compile(r"\d{1,3}(?:\.\d{1,3}){3}")
 _ID: Final = re.compile(r"[0-9A-Fa-f-]{12,}")
 _MEASUREMENT: Final = re.compile(
     r"v?\d{1,11}(?:\.\d{1,9}){0,2}(?:-(?:rc|beta|alpha)\.?\d*)?|(?:\d{1,9}(?:\.\d{1,9})?(?:[nuµm]?s|m|h|[kKMGT]?i?B)){1,3}"
-    r"|0x[0-9a-f]{1,8}|go1[\d.]+|\d{1,9}-\d{1,9}"
+    r"|0x[0-9a-f]{1,12}|go1[\d.]+|\d{1,9}-\d{1,9}"
 )
 _PUBLIC_NAME: Final = re.compile(
     r"(?:[\w-]+\.)?(?:github\.com|etcd\.io|hashicorp\.com|consul\.io|nomadproject\.io|vaultproject\.io|k8s\.io|golang\.org)"
@@ -114,7 +117,7 @@ class Redactor:
         for match in _NAME_IN_CONTEXT.finditer(text):
             self.add_name(match[match.lastindex or 0])
         for names in _CERTIFICATE_NAMES.findall(text):
-            for name in names.split(", "):
+            for name in names.split(", ")[:-1]:
                 self.add_name(name)
 
     def redact(self, text: str) -> str:
@@ -127,7 +130,7 @@ class Redactor:
                 return text
             case "secret":
                 return f"{match['secret_key']}REDACTED"
-            case "pem" | "token" | "login":
+            case "pem" | "encoded" | "token" | "login":
                 return "REDACTED"
             case "source":
                 return "/".join(text.split("/")[-2:]) if not text.startswith("/") else text.rpartition("/")[2]
@@ -146,7 +149,7 @@ class Redactor:
         return self.alias("ip", address)
 
     def _path_part(self, part: str) -> str:
-        if part.lower() in self._vocabulary or _PUBLIC_NAME.fullmatch(part) or re.fullmatch(r"v?\d{1,3}", part):
+        if part.lower() in self._vocabulary or _PUBLIC_NAME.fullmatch(part) or re.fullmatch(r"v?\d{1,5}", part):
             return part
         stem, dot, extension = part.partition(".")
         if dot and re.fullmatch(r"wal|snap|snap\.db|db|tmp|json|hcl|ya?ml|crt|key|pem|log|sock", extension):
@@ -181,5 +184,4 @@ def _is_local(address: str) -> bool:
 
 def _is_code(word: str) -> bool:
     """Return whether a dotted word is a Go name or a systemd unit, such as `Status.Ping`, rather than a hostname."""
-    first, *rest = word.split(".")
-    return len(rest) == 1 and (bool(re.fullmatch(r"(?:[A-Z][a-z]+)+", rest[0])) or rest[0] == "service") and bool(first)
+    return bool(re.fullmatch(r"[A-Za-z]+\.(?:[a-z]*[A-Z][a-z][A-Za-z]*|service)", word))

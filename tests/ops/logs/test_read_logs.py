@@ -1,3 +1,5 @@
+import gzip
+
 import pytest
 
 from raftsim.cli.main import main
@@ -44,6 +46,7 @@ def test_banners_and_stack_traces_are_not_errors(tmp_path):
         tmp_path,
         "==> Nomad agent configuration:",
         "             Log Level: INFO",
+        '  Listener 1: tcp (addr: "10.0.0.1:8200", tls: "disabled")',
         "panic: something new",
         "",
         "goroutine 1 [running]:",
@@ -103,6 +106,7 @@ def test_only_the_server_writes_its_own_lines(line, is_own, tmp_path):
         ([at(0, "consul: can't reach 10.0.0.1:8300", "storage.consul")], "vault", ""),
         (["==> OpenBao server configuration:", at(0, "something new", "core")], "openbao", ""),
         (["==> Starting Consul agent...", at(0, "something new", "agent")], "consul", ""),
+        (["panic: something new", "go.etcd.io/bbolt.(*DB).freepages.func2()"], "", ""),
         ([ETCD], "etcd", ""),
         ([f"Mar 01 10:00:00 n1 k3s[7]: {ETCD}"], "etcd", "k3s"),
         (['level=info msg="Starting rke2 v1.28.3+rke2r1"', 'level=error msg="github.com/k3s-io/k3s"'], "etcd", "rke2"),
@@ -145,3 +149,13 @@ def test_a_late_error_survives_many_distinct_lines(tmp_path, monkeypatch):
     logs = read(tmp_path, *varied, "panic: something new")
     assert sum(group.count for group in logs.digest.groups) == 201
     assert examples(logs)[-1].text == "panic: something new"
+
+
+def test_the_command_accepts_directories_and_truncated_files(tmp_path, capsys):
+    (tmp_path / "n1.log.gz").write_bytes(gzip.compress(f"{at(0, 'something new')}\n".encode())[:-8])
+    for path in (tmp_path, tmp_path / "n1.log.gz"):
+        assert main(["explain", str(path)]) == 0
+        assert "it's truncated" in capsys.readouterr().out
+    (tmp_path / "empty").touch()
+    assert main(["explain", str(tmp_path / "empty")]) == 2
+    assert "no log lines found" in capsys.readouterr().err

@@ -29,6 +29,10 @@ IDENTIFYING = [
     "Found [acme=https://10.77.0.1:2380], expect: acmeweb=https://acmehost:2380",
     'failed {"name":"acme","data-dir":"/acme","urls":["http://acmehost:2380"]}',
     'failed to get key:\\"/registry/pods/acme/acmepod\\"',
+    "Refuting an alive message: meta:([255 140 166 77 101 120 112 101 99 116])",
+    "Node name acme is reserved by node 77aa88bb99cc00dd with name acmeweb",
+    'failed: member="{acme 10.77.0.1 8301}"',
+    "relayed: Mar 01 10:00:00 acme nomad[1]: failed",
     "panic in /home/acme/src/raft/raft.go:12",
 ]
 
@@ -47,7 +51,7 @@ def test_identifying_text_is_replaced(text):
 @pytest.mark.parametrize("flags", [[], ["-json"]])
 def test_nothing_identifying_is_printed(flags, tmp_path, capsys):
     lines = [at(n, f"new{'x' * n} error: {text}") for n, text in enumerate(IDENTIFYING)]
-    for half in (lines[:11], lines[11:]):
+    for half in (lines[:13], lines[13:]):
         assert main(["explain", "-anonymize", *flags, *written(tmp_path, {"acme": half})]) == 0
         assert not re.search("acme|77", capsys.readouterr().out, re.IGNORECASE)
 
@@ -59,6 +63,7 @@ def test_nothing_identifying_is_printed(flags, tmp_path, capsys):
         "Mar  1 10:00:00 dial tcp 127.0.0.1:8300: i/o timeout, listen [::]:8201, input/output error",
         "x509: certificate has expired or is not yet valid: current time 2024-03-01T10:00:00Z",
         '{"level":"warn","caller":"etcdserver/util.go:123","msg":"slow","error":"context deadline exceeded"}',
+        "leader_addr=http://127.0.0.1:8200/v1/sys/health",
         "open /var/lib/etcd/member/snap/db: no space left on device",
         "rpc error: code = Unavailable desc = Status.Ping can't connect; see go.etcd.io",
     ],

@@ -2,7 +2,7 @@
 
 - `sources.py` walks directories and archives, and decompresses and decodes each file.
 - `blocks.py` splits a file into blocks of records. `json_documents.py` and `csv_exports.py` convert exports to JSON
-  lines, and `wrapped_lines.py` rejoins lines that a terminal or an email client wrapped.
+  lines, and `pasted_text.py` repairs the line breaks of pasted logs.
 - `selection.py` picks the records that are worth parsing, because most lines in a large log are routine.
 - `parse_line.py` parses a record. It uses `wrappers.py` for prefixes such as journald's, `json_records.py` for JSON,
   `formats.py` for the loggers' text formats, and `timestamps.py`.

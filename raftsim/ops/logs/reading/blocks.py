@@ -10,12 +10,12 @@ from typing import IO, Final, NamedTuple, cast
 
 from raftsim.ops.logs.reading import csv_exports, json_documents
 from raftsim.ops.logs.reading.csv_exports import Layout
-from raftsim.ops.logs.reading.wrapped_lines import rejoin
+from raftsim.ops.logs.reading.pasted_text import repair_line_breaks
 
 BLOCK_BYTES: Final = 1 << 18
 MAX_LINE_BYTES: Final = 1 << 14  # Longer lines are truncated.
 _RECORDS_PER_BLOCK: Final = 1000
-_PASTE_BYTES: Final = 1 << 16  # Only files up to this size are checked for wrapped lines.
+_PASTE_BYTES: Final = 1 << 16  # Only files up to this size are checked for misplaced line breaks.
 _OPENING_FENCE: Final = re.compile(rb"\s*```\w*\r?(?=\n)")
 
 
@@ -47,7 +47,7 @@ def read_blocks(stream: IO[bytes]) -> Iterator[Block]:
         yield from _row_blocks(chunks, layout)
     elif 0 < len(head) < _PASTE_BYTES:
         pasted = re.split(r"\r?\n" if "\n" in sample else "\r", sample.removesuffix("\n").removesuffix("\r"))
-        numbers, records = zip(*rejoin(pasted), strict=True)
+        numbers, records = zip(*repair_line_breaks(pasted), strict=True)
         yield Block("\n".join(records).encode(), numbers, len(pasted))
         next(islice(chunks, 1, None), None)  # This raises the error if the file is only short because a read failed.
     else:

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from raftsim.ops.logs.log_line import Level
-from raftsim.ops.logs.reading.formats import STACK_FRAME, STARTUP_ERROR
+from raftsim.ops.logs.reading.formats import STACK_FRAME, STARTUP_ERROR, looks_like_error, unescape
 from raftsim.ops.logs.reading.parse_line import parse_line
 from raftsim.ops.logs.reading.parsed_line import Format, ParsedLine
 
@@ -37,7 +37,7 @@ def join_continuations(line: ParsedLine, following: Iterable[str]) -> tuple[Pars
 
 
 def _continues(line: ParsedLine, parts: list[str], text: str) -> bool:
-    is_problem = line.level >= Level.WARN or bool(STARTUP_ERROR.match(line.body))
+    is_problem = line.level >= Level.WARN or (line.level is Level.UNKNOWN and looks_like_error(line.body))
     if _CONTINUATION.match(text):
         # An error that's joined to a routine line would be lost.
         return is_problem or (line.level is not Level.UNKNOWN and (bool(parts) or text.endswith("=")))
@@ -49,9 +49,9 @@ def _continues(line: ParsedLine, parts: list[str], text: str) -> bool:
 
 def _joined(line: ParsedLine, parts: list[str]) -> ParsedLine:
     rest = " ".join(_BAR.sub("", part, count=1) if part.startswith("|") else part for part in parts)
-    # hclog leaves out the colon before the fields if the first field has several lines.
+    # hclog omits the colon before the fields if the first field has several lines.
     separator = ": " if parts[0].endswith("=") and not line.fields and not line.body.endswith(":") else " "
     joined = parse_line(f"{line.body}{separator}{rest}")
-    joined.text = f"{line.text} {rest}"
+    joined.text = f"{line.text} {unescape(rest)}"
     joined.host, joined.program, joined.timestamp = line.host, line.program, line.timestamp
     return joined

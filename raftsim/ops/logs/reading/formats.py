@@ -21,7 +21,7 @@ _SOURCE: Final = r"[\w@./-]{1,200}\.go:\d{1,6}"
 # The part of a line that has its level. The name of the group that matches is the name of the format.
 HEADER: Final = re.compile(
     rf"""
-      \[(?P<hclog>(?i:{LEVEL_WORD}))\ ?\]:?
+      \[(?P<hclog>(?i:{LEVEL_WORD}))[ \\]?\]:?
     | (?<![^ ])(?P<capnslog>[CEWNIDT])\ \|\ (?=\S)
     | \b(?P<klog>[IWEF])\d{{4}}\ \d\d:\d\d:\d\d\.\d{{1,9}}\ {{1,9}}\d{{1,9}}\ (?={_SOURCE}\])
     | \b(?P<logrus>TRAC|DEBU|INFO|WARN|ERRO|FATA|PANI)\[[\w:+.-]{{1,40}}\]
@@ -45,7 +45,7 @@ _ERROR_FIELD: Final = re.compile(r" err(?:or)?=")
 _ESCAPE: Final = re.compile(r'\\++(?:(["/])|[nrt]|u([0-9a-cA-C][0-9a-fA-F]{3}))?')
 
 STARTUP_ERROR: Final = re.compile(
-    r"(?:==> )?(?:Error|Failed|Unable)\b[ :]|panic: |fatal error: |runtime: out of memory|unexpected fault address"
+    r"(?:==> (?i:error|failed|unable)|Error|Failed|Unable)[ :]|panic: |fatal error: |runtime: out of memory|unexpected fault address"
     r"|SIG(?:SEGV|BUS|ABRT|ILL): |flag provided but not defined|error (?:loading configuration|parsing Seal)"
 )
 # Lines that only a server's startup or crash prints, unlike "Error: ..." from a CLI or a shell.

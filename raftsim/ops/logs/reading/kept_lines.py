@@ -13,7 +13,7 @@ from typing import Final
 from raftsim.ops.logs.log_line import LogLine
 from raftsim.ops.logs.reading.product_detection import Attribution
 
-MAX_KEPT_LINES: Final = 30_000  # A long line counts as several.
+MAX_KEPT_LINES: Final = 30_000  # A long line takes the space of several.
 _CHARS_PER_LINE: Final = 500
 _LONG_RUN: Final = 20
 _SHORT_RUN: Final = 2

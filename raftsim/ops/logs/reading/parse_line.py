@@ -21,9 +21,13 @@ _PASTED_CHARACTERS: Final = {0xA0: " ", 0x201C: '"', 0x201D: '"', 0xFEFF: "", 0x
 _HTML_ENTITIES: Final = {"&quot;": '"', "&#34;": '"', "&#39;": "'", "&lt;": "<", "&gt;": ">", "&amp;": "&"}
 _HTML_ENTITY: Final = re.compile("|".join(_HTML_ENTITIES))
 _JSON_ENVELOPE: Final = re.compile(r'\s*\{ ?"')
+_MARKDOWN_ESCAPE: Final = re.compile(r"(?<!\\)\\(?=[][_*<>])")
 _FORMATS: Final = {"klog": Format.KLOG, "generic": Format.GENERIC}
 _JSON_TAIL: Final = re.compile(r'"(?:@?level|msg|@message)" ?: ?"')
-_NESTED_LINE: Final = re.compile(rf'\s*"?(?:\{{\\*"|(?:raft|time=")?{TIMESTAMP.pattern}|\[[A-Z]{{3,5}}\] )')
+_NESTED_LINE: Final = re.compile(
+    rf'\s*"?(?:\{{\\*"|(?:raft|time=")?{TIMESTAMP.pattern}|\[[A-Z]{{3,5}} ?\] |[A-Z]{{4}}\[)'
+)
+_LATER_PROBLEM: Final = re.compile(rf"{TIMESTAMP.pattern} \[(?:WARN|ERR)")
 _QUOTED_MESSAGE: Final = re.compile(r'"((?:[^"\\]|\\.)*+)"(?= \w|$)')
 _HOST_NAME: Final = re.compile(r"[\w.:/\[\]-]{1,253}")
 
@@ -47,6 +51,8 @@ def _clean(text: str) -> str:
         text = text.translate(_PASTED_CHARACTERS)
     if "&" in text and not _JSON_ENVELOPE.match(text):
         text = _HTML_ENTITY.sub(lambda entity: _HTML_ENTITIES[entity[0]], text)
+    if "\\[" in text:
+        text = _MARKDOWN_ESCAPE.sub("", text)
     if "\n" in text:
         text = " ".join(map(str.strip, text.splitlines()))
     text = text.strip()
@@ -85,6 +91,8 @@ def _parse_text(body: str, header: re.Match[str], line: ParsedLine) -> str | Non
             return _parse_record(record, line)
     if _NESTED_LINE.match(rest) and formats.has_level(rest):
         return rest
+    if line.level < Level.WARN and (later_problem := _LATER_PROBLEM.search(rest)):
+        return rest[later_problem.start() :]  # A collector merged several lines into one record.
     if name == "generic":
         line.timestamp = line.timestamp or find_timestamp(rest[:40])
         rest = strip_prefixes(rest, ParsedLine(rest)) if TIMESTAMP.match(rest) else rest
@@ -124,7 +132,8 @@ def _parse_record(record: Record, line: ParsedLine) -> str | None:
     parsed_keys = (message_key, level_key, time_key, logger_key, "stacktrace")
     nesting = message_key[: message_key.rfind(".") + 1]
     line.fields = {key.removeprefix(nesting): value for key, value in record.fields.items() if key not in parsed_keys}
-    if error := record.value(("error", "err")):
+    error_parts = [f"{key}={value}" for key, value in line.fields.items() if key.startswith("error.")]
+    if error := " ".join(error_parts) or record.value(("error", "err")):
         line.fields.setdefault("error", error)
     return None
 

@@ -42,7 +42,7 @@ PRODUCT_CHOICES: Final = (*REAL_PRODUCTS, *sorted(_DISTRIBUTIONS))
 
 
 class Writer(Enum):
-    """Who wrote a line, judging by that line alone."""
+    """Who wrote a line, based on that line alone."""
 
     SERVER = auto()
     SERVER_IF_ORIGIN_IS = auto()  # The line has a server's format, which other programs also use.
@@ -157,7 +157,7 @@ def _writer(line: ParsedLine) -> Writer:
         return Writer.SERVER_IF_ORIGIN_IS
     # Command-line tools start their errors with "Error: ".
     is_startup_error = STARTUP_ERROR.match(line.body) and not line.body.startswith(("Error: ", "Error from"))
-    if is_startup_error or _matching(_SIGNATURES, line.body):
+    if is_startup_error or _SHARED_LOGGERS.fullmatch(line.body.partition(": ")[0]) or _matching(_SIGNATURES, line.body):
         return Writer.SERVER_IF_ORIGIN_IS
     return Writer.NEIGHBOR if line.program and line.program not in _DISTRIBUTIONS else Writer.UNKNOWN
 

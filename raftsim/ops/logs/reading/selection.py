@@ -18,7 +18,7 @@ from raftsim.ops.logs.reading.formats import ERROR_WORDS
 _HEX: Final = b"0123456789abcdef"
 _CACHED_SHAPE_BYTES: Final = 1 << 23
 _SEARCHED_BYTES: Final = 4096
-# Random names make every line's shape unique. After this many shapes, paths and long values are left out of them.
+# Random names make every line's shape unique. After this many shapes, paths and long values are omitted from them.
 _PRECISE_SHAPES: Final = 5000
 _PATH: Final = re.compile(rb'/[^ "\n\t,\]]{6,}')
 _LONG_VALUE: Final = re.compile(rb'=[^ "\n\t,]{9,}')

@@ -15,7 +15,7 @@ import zipfile
 import zlib
 from codecs import BOM_UTF8, getincrementaldecoder
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from io import BufferedReader, RawIOBase
@@ -201,8 +201,9 @@ def _check_zip_member(member: zipfile.ZipInfo) -> None:
 
 def _read_head(read: Callable[[int], bytes]) -> bytes:
     head = b""
-    while len(head) < 512 and (data := read(_HEAD_BYTES)):
-        head += data
+    with suppress(EOFError):  # The next read reports the truncation, after the data has been used.
+        while len(head) < tarfile.BLOCKSIZE and (data := read(_HEAD_BYTES)):
+            head += data
     return head
 
 

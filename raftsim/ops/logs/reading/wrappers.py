@@ -25,6 +25,7 @@ _PREFIXES: Final = [
     re.compile(pattern)
     for pattern in (
         r"\[pod/(?P<host>[^/\]]{1,253})/(?P<program>[^\]]{1,100})\] ?",  # kubectl logs --prefix
+        r"\S{1,8} {1,2}\d\d? \d\d:\d\d:\d\d (?=\S+ \S+: )",  # journald's timestamp in another language
         r"std(?:out|err) [FP](?: |$)",  # the container runtime's log files
         rf"(?:(?P<host>{_NAME}) )?(?P<program>{_PROGRAM})\[\d{{1,10}}\]:(?: |$)",  # journald, syslog
         rf"(?:(?P<host>{_NAME}) )?(?P<program>kernel|systemd|kubelet): ",
@@ -36,7 +37,7 @@ _PREFIXES: Final = [
 # Without a process ID, this could also be the start of a sentence.
 _SYSLOG_TAG: Final = re.compile(rf"(?P<host>{_NAME}) (?P<program>{_PROGRAM}): ")
 _KERNEL_UPTIME: Final = re.compile(r"\[ *\d{1,9}\.\d{6}\] ")
-# These count as prefixes only in front of a log line.
+# These are prefixes only in front of a log line.
 _AMBIGUOUS_PREFIXES: Final = [
     re.compile(pattern)
     for pattern in (

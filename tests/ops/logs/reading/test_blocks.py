@@ -88,3 +88,11 @@ WRAPS = {
 def test_wrapped_lines(name, expected, tmp_path):
     wrapped = {host: [part for line in lines for part in WRAPS[name](line)] for host, lines in LOGS.items()}
     assert summary(read_logs(written(tmp_path, wrapped))) == expected
+
+
+def test_lines_that_run_together(expected, tmp_path):
+    assert summary(read_logs(written(tmp_path, {host: [" ".join(lines)] for host, lines in LOGS.items()}))) == expected
+
+
+def test_indented_objects_in_prose(expected, tmp_path):
+    assert events(tmp_path, f"Here's the log:\n{DOCUMENTS['jq']}\nThanks!") == expected

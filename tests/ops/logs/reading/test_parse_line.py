@@ -19,6 +19,8 @@ FORMATS = {
     "hclog, truncated": (HCLOG[:-1], "nomad.raft"),
     "hclog, typographic quotes": (HCLOG.replace('="', "=\u201c").replace('"', "\u201d"), "nomad.raft"),
     "hclog from a web page": (HCLOG.replace('"', "&quot;").replace(" ", "\xa0"), "nomad.raft"),
+    "hclog in Markdown": (HCLOG.replace("[", "\\[").replace("]", "\\]"), "nomad.raft"),
+    "hclog after another line": (f"2024-03-01T10:00:00Z [INFO]  nomad: started {HCLOG}", "nomad.raft"),
     "hclog JSON": (
         '{"@level":"warn","@message":"sync failed","@module":"core","error":"disk gone"}',
         "core",
@@ -43,6 +45,7 @@ WRAPPERS = {
     "journald": lambda line: f"Mar 01 10:00:01 n1 agent[77]: {line}",
     "journald, full": lambda line: f"Fri 2024-03-01 10:00:01 CET n1 agent.service[77]: {line}",
     "journald, monotonic": lambda line: f"[  123.456789] n1 agent[77]: {line}",
+    "journald in French": lambda line: f"févr. 01 10:00:01 n1 agent[77]: {line}",
     "syslog": lambda line: f"Mar  1 10:00:01 n1 agent: {line}",
     "kubectl": lambda line: f"[pod/n1/main] 2024-03-01T10:00:01.123456789Z {line}",
     "Markdown": lambda line: f"> `n1 | {line}`",
