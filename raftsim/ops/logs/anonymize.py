@@ -15,6 +15,7 @@ from raftsim.ops.logs.redaction import Redactor
 
 _SERVER_FIELDS: Final = ("peer", "leader")
 _FIXED_FIELDS: Final = ("reason", "what")  # These hold raftsim's own words.
+_ADDRESS: Final = re.compile(r"(?:[\w.-]+|\[[0-9a-f:]+\]):\d{1,5}")
 _LOGGER_NAME: Final = re.compile(r"[a-z_.-]+")
 # Loggers whose names can include the name of a mount or a plugin.
 _CONFIGURABLE_LOGGERS: Final = ("auth.", "secrets.", "audit.", "seal.", "agent.plugin_loader.")
@@ -45,9 +46,11 @@ class _Aliases:
         servers = [line.server for line in everything]
         servers += [event[key] for event in logs.events for key in _SERVER_FIELDS]
         servers += [voter for event in logs.events for voter in event.voters]
-        self._servers = {name: redactor.alias("server", name) for name in servers if name not in ("", UNNAMED)}
-        for name in (*self._servers, *logs.names):
-            redactor.add_name(name)
+        # A server that's known only by its address keeps that address's alias, so the findings match the quoted lines.
+        named = (name for name in servers if name not in ("", UNNAMED) and not _ADDRESS.fullmatch(name))
+        self._servers = {name: redactor.alias("server", name) for name in named}
+        for name in {*servers, *logs.names}:
+            redactor.add_name(name.rpartition(":")[0] if _ADDRESS.fullmatch(name) else name)
         for line in lines:
             if _LOGGER_NAME.fullmatch(line.logger) and line.own and not line.logger.startswith(_CONFIGURABLE_LOGGERS):
                 redactor.allow(line.logger)

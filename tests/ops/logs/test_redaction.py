@@ -3,8 +3,10 @@ import re
 import pytest
 
 from raftsim.cli.main import main
+from raftsim.ops.logs.anonymize import anonymize
+from raftsim.ops.logs.read_logs import read_logs
 from raftsim.ops.logs.redaction import Redactor
-from tests.ops.logs.logs import at, written
+from tests.ops.logs.logs import at, failed, written
 
 # Everything that identifies someone contains "acme" or "77".
 IDENTIFYING = [
@@ -74,3 +76,11 @@ def test_what_explains_an_error_is_kept(text):
 
 def test_aliases_are_consistent():
     assert redacted("10.0.0.1:80 10.0.0.2 10.0.0.1.") == "ip-1:80 ip-2 ip-1."
+
+
+def test_a_peer_has_the_same_alias_in_the_findings_and_the_lines(tmp_path):
+    logs = read_logs(written(tmp_path, {"a": [at(0, failed(2, "EOF"))]}))
+    anonymize(logs)
+    [event] = logs.events
+    assert event["peer"] == "ip-1:4647"
+    assert event["peer"] in event.text

@@ -45,7 +45,8 @@ _ERROR_FIELD: Final = re.compile(r" err(?:or)?=")
 _ESCAPE: Final = re.compile(r'\\++(?:(["/])|[nrt]|u([0-9a-cA-C][0-9a-fA-F]{3}))?')
 
 STARTUP_ERROR: Final = re.compile(
-    r"(?:==> (?i:error|failed|unable)|Error|Failed|Unable)[ :]|panic: |fatal error: |runtime: out of memory|unexpected fault address"
+    r"(?:==> (?i:error|failed|unable)|Error|Failed|Unable)[ :]|panic: |fatal error: "
+    r"|runtime: out of memory|unexpected fault address"
     r"|SIG(?:SEGV|BUS|ABRT|ILL): |flag provided but not defined|error (?:loading configuration|parsing Seal)"
 )
 # Lines that only a server's startup or crash prints, unlike "Error: ..." from a CLI or a shell.
