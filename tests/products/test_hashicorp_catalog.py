@@ -11,6 +11,7 @@ from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.logs.matches import Match
 from raftsim.ops.logs.read_logs import read_logs
 from raftsim.ops.why.findings import Confidence
+from tests.ops.logs.logs import causes as diagnosed_causes
 from tests.ops.logs.logs import recorded, written
 
 _ROWS = Path(__file__).with_name("hashicorp_catalog_lines.txt").read_text().splitlines()
@@ -62,6 +63,16 @@ def test_a_failed_start_does_not_prove_corruption(tmp_path: Path, error: str) ->
     )
     assert match.message
     assert match.message.confidence is not Confidence.PROVEN
+
+
+def test_a_failed_start_is_not_mistaken_for_a_shutdown(tmp_path: Path) -> None:
+    error = "server setup failed: Failed to start RPC layer: listen tcp 127.0.0.1:4647: bind: address already in use"
+    lines = [
+        f"==> Error starting agent: {error}",
+        "2025-03-01T10:00:00.502Z [INFO]  nomad: shutting down server",
+        f'2025-03-01T10:00:00.509Z [ERROR] agent: error starting agent: error="{error}"',
+    ]
+    assert diagnosed_causes(tmp_path, {"n1": lines})[0] == "port-in-use"
 
 
 def test_a_seal_error_ends_when_the_server_unseals(tmp_path: Path) -> None:

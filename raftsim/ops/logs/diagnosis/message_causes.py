@@ -128,7 +128,8 @@ def _grade(match: Match, product: str, history: History) -> tuple[KnownCause, Co
 
 
 def _has_specific_cause(match: Match) -> bool:
-    return match.message is not None and match.message.cause not in ("", *_GENERAL_CAUSES)
+    message = match.message
+    return message is not None and message.confidence is not Confidence.SYMPTOM and message.cause not in _GENERAL_CAUSES
 
 
 def _unless_passing(cause: KnownCause, confidence: Confidence, match: Match) -> tuple[KnownCause, Confidence]:
