@@ -7,11 +7,13 @@ A `[[message]]` has these keys. The first message that applies to a line wins.
   group `peer` identifies the server that the line is about.
 - `role` is "cause", "symptom" (a real problem whose cause is elsewhere or in the inner error), or "noise".
 - `cause` and `confidence` are for the role "cause". Use "proven" only if no other situation writes this line.
+  With the confidence "symptom", the inner error can replace the cause. The cause "fatal" means that the server exits,
+  even if another message wins.
 - `activity` completes "SERVER can't ..." for a symptom. `class` optionally classifies the symptom.
 - `note` explains why noise is harmless.
 - `errors` limits the message to lines whose inner error has one of these classes.
 - `subject` is whose problem it is: "self" (the default), "peer", or "cluster".
-- `ended_by` matches a later line from the same server that shows that the problem is over.
+- `ended_by` matches a later line from the same server that shows that the problem has ended.
 
 A `[cause.ID]` has these keys. A product can redefine a cause from causes.toml.
 
@@ -34,10 +36,13 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from typing import Final
 
 from raftsim.ops.logs.inner_errors import ErrorClass
 from raftsim.ops.why.findings import Cause, Confidence, Step
 from raftsim.products.procedures import Operation
+
+FATAL_CAUSE: Final = "fatal"
 
 
 class Role(StrEnum):
@@ -84,7 +89,7 @@ class StepTemplate:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KnownCause:
-    """A cause's texts. A string in `steps` is the name of a shared repair."""
+    """A cause's description and repair. A string in `steps` is the name of a shared repair."""
 
     id: str
     category: Cause

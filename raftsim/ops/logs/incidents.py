@@ -170,7 +170,7 @@ class _Cluster:
         self._last_recovery: dict[str, float] = {}  # when it was last reached or last knew of a leader
 
     def is_shutdown_effect(self, event: Event) -> bool:
-        """Check whether an event comes from a stopping server, which closes its connections and needs no leader."""
+        """Check whether an event comes from a stopping server, which closes its connections and may campaign."""
         is_stopping = _elapsed(self._down_since, event.server, event) < ELECTION_S
         return is_stopping and event.kind in ("unreachable", "quorum-lost", "deposed", *CAMPAIGN_EVENTS)
 

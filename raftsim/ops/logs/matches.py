@@ -8,13 +8,13 @@ from dataclasses import dataclass, field
 from functools import cache, lru_cache
 from typing import Final
 
-from raftsim.ops.logs.catalog import Message, Role
+from raftsim.ops.logs.catalog import FATAL_CAUSE, Message, Role
 from raftsim.ops.logs.inner_errors import OS_ERRORS, ErrorClass, classify_error
 from raftsim.ops.logs.load_catalog import catalog_for, required_literals
 from raftsim.ops.logs.log_line import Level, LogLine
 from raftsim.products.registry import program_names
 
-MAX_MATCHES: Final = 5_000  # Once there are this many, only lines that establish a new cause start another one.
+MAX_MATCHES: Final = 5_000  # Once there are this many, only lines with a new cause are added.
 
 _SEARCHED_CHARS: Final = 4096
 _VALUE_CHARS: Final = 200
@@ -36,6 +36,7 @@ class Match:
     values: dict[str, str]
     first: LogLine
     last: LogLine
+    is_fatal: bool = False
     count: int = 1
     ending: LogLine | None = None
 
@@ -64,14 +65,17 @@ class Matches:
             return None
 
         error_class = _classify(_LONG_NUMBER.sub("0000", line.error or line.message))
+        is_fatal = line.level is Level.FATAL or any(
+            message.cause == FATAL_CAUSE and message.pattern.search(text) for message in messages
+        )
         for message in messages:
             found = message.pattern.search(text)
             if found and _applies(message, found, line, error_class):
                 values = {name: value[:_VALUE_CHARS] for name, value in found.groupdict().items() if value}
-                self._add_match(Match(message, error_class, values, line, line))
+                self._add_match(Match(message, error_class, values, line, line, is_fatal))
                 return message.role
-        if line.own and is_error and (error_class or line.level is Level.FATAL):
-            self._add_match(Match(None, error_class, {}, line, line))
+        if line.own and is_error and (error_class or is_fatal):
+            self._add_match(Match(None, error_class, {}, line, line, is_fatal))
         return None
 
     def __iter__(self) -> Iterator[Match]:
@@ -93,6 +97,7 @@ class Matches:
         cause = new.message.cause if new.message else ""
         if match := self._groups.get(key):
             match.count += line.count
+            match.is_fatal |= new.is_fatal
             match.first = min(match.first, line, key=_position)
             match.last = max(match.last, line, key=_position)
         elif len(self._groups) < MAX_MATCHES or (cause and cause not in self._causes):
@@ -108,7 +113,7 @@ class Matches:
 
 @cache
 def catalog_literals() -> frozenset[str]:
-    """Return lowercase texts that select the INFO lines that `Matches.add` needs to see."""
+    """Return the lowercase keywords that select the INFO lines that `Matches.add` needs to see."""
     messages = catalog_for("").messages
     problems = (message.literal for message in messages if message.role is not Role.NOISE)
     return frozenset((*problems, *(literal for literal, _ in _ending_literals(""))))

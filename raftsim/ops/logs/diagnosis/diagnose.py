@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from raftsim.ops.logs.catalog import Role
-from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
 from raftsim.ops.logs.diagnosis.history import History
 from raftsim.ops.logs.diagnosis.incident_causes import incident_conclusions
 from raftsim.ops.logs.diagnosis.message_causes import message_conclusions
@@ -15,7 +15,7 @@ from raftsim.ops.logs.diagnosis.missing_servers import missing_server_conclusion
 from raftsim.ops.logs.diagnosis.ranking import ranked
 from raftsim.ops.logs.diagnosis.restarts import restart_conclusions, shutdown_conclusions
 from raftsim.ops.logs.events import REPEAT_S, Event, Logs, clusters
-from raftsim.ops.logs.log_line import Level, LogLine
+from raftsim.ops.logs.log_line import Level
 from raftsim.ops.logs.matches import Match
 from raftsim.ops.why.findings import Cause
 
@@ -41,7 +41,7 @@ def diagnose(logs: Logs) -> list[Conclusion]:
         matches[match.last.product or default_product].append(match)
 
     lines = [*logs.matches.lines(), *logs.digest.lines()]
-    conclusions = []
+    conclusions: list[Conclusion] = []
     for product in dict.fromkeys((*events, *matches)):
         product_lines = [line for line in lines if line.product in ("", product)]
         history = History(events[product], product_lines, logs.names)
@@ -81,7 +81,7 @@ def _add_notes(conclusion: Conclusion, matches: Sequence[Match]) -> None:
     if conclusion.incident is None or conclusion.is_harmless:
         return
     event_locations = {(event.file, event.number) for event in conclusion.incident.events}
-    notes: dict[str, LogLine] = {}
+    notes: dict[str, Quote] = {}
     for match in matches:
         message, line = match.message, match.first
         is_harmless_warning = message and message.role is Role.NOISE and line.level >= Level.WARN

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
@@ -24,17 +25,26 @@ class History:
     """The events of one product's servers, and the time span that each server's log covers."""
 
     def __init__(self, events: Sequence[Event], lines: Iterable[LogLine], names: Mapping[str, str]) -> None:
-        self.find = Incident(events=list(events)).find
-        self._events = defaultdict[str, list[Event]](list)
+        self._all = Incident(events=list(events))
+        self._by_server, self._by_peer = defaultdict[str, Incident](Incident), defaultdict[str, Incident](Incident)
+        self._by_server_and_kind = defaultdict[tuple[str, str], list[int]](list)  # positions in the list of events
+        for position, event in enumerate(events):
+            self._by_server[event.server].events.append(event)
+            self._by_peer[event["peer"]].events.append(event)
+            self._by_server_and_kind[event.server, event.kind].append(position)
+        self._by_location = {(event.file, event.number): event for event in events}
+        self._last_reached = {event["peer"]: event.time for event in events if event.kind == "reached"}
+        self._names = {event["address"]: event["peer"] for event in events if event["address"]} | dict(names)
+
         self._last_seen: dict[str, float] = {}
-        for event in events:
-            self._events[event.server].append(event)
         own_lines: list[Quote] = [*events, *(line for line in lines if line.own)]
         for line in own_lines:
             self._last_seen[line.server] = max(line.time, self._last_seen.get(line.server, 0.0))
-        self._by_location = {(event.file, event.number): event for event in events}
-        self._names = {event["address"]: event["peer"] for event in events if event["address"]}
-        self._names |= names
+
+    def find(self, *kinds: str, by: str = "", peer: str = "", after: float = -inf) -> list[Event]:
+        """Return events like `Incident.find`."""
+        candidates = self._by_server[by] if by else self._by_peer[peer] if peer else self._all
+        return candidates.find(*kinds, peer=peer, after=after)
 
     @property
     def servers(self) -> list[str]:
@@ -46,7 +56,7 @@ class History:
 
     def is_identified(self, server: str) -> bool:
         """Check whether a server's address or ID is known."""
-        return any(name == server != identifier for identifier, name in self._names.items())
+        return any(event["me"] for event in self._by_server[server].events) or bool(self._by_peer[server].events)
 
     def is_event(self, line: LogLine) -> bool:
         return (line.file, line.number) in self._by_location
@@ -75,8 +85,19 @@ class History:
 
     def last(self, server: str, *kinds: str, before: float = inf) -> Event | None:
         """Return a server's latest event of one of these kinds."""
-        events = reversed(self._events.get(server, ()))
-        return next((event for event in events if event.kind in kinds and event.time <= before), None)
+        events, latest = self._all.events, -1
+        for kind in kinds:
+            positions = self._by_server_and_kind.get((server, kind), [])
+            if count := bisect(positions, before, key=lambda position: events[position].time):
+                latest = max(latest, positions[count - 1])
+        return events[latest] if latest >= 0 else None
+
+    def has_elected_leader(self, after: float) -> bool:
+        return self._last_election_time >= after
+
+    @cached_property
+    def _last_election_time(self) -> float:
+        return max((event.time for event in self.find("leader")), default=-inf)
 
     def final_stop(self, server: str) -> Event | None:
         """Return the event that shut a server down, unless the server ran again afterward."""
@@ -104,7 +125,7 @@ class History:
     def has_recovered(self, server: str, after: float) -> bool:
         """Check whether a server was in contact with a leader after this time."""
         contact = self.last(server, *_CONTACT_EVENTS, "announced")
-        return bool(contact and contact.time > after) or bool(self.find("reached", peer=server, after=after + 0.001))
+        return bool(contact and contact.time > after) or self._last_reached.get(server, -inf) > after
 
     def next_start(self, line: Quote) -> Event | None:
         """Return the latest start of the server that wrote a line, if that came after the line."""
@@ -117,7 +138,7 @@ class History:
 
     def before_restart(self, server: str) -> list[Event]:
         """Return a server's events from before its latest start."""
-        start, events = self.last(server, "start"), self._events.get(server, [])
+        start, events = self.last(server, "start"), self._by_server[server].events
         earlier = events[: events.index(start)] if start else []
         return [event for event in earlier if start and (event.file, event.number) != (start.file, start.number)]
 

@@ -1,4 +1,4 @@
-"""Explain each incident with the first rule that finds evidence. timeline_causes.toml has the texts."""
+"""Explain each incident with the first rule that finds evidence. timeline_causes.toml has the wording."""
 
 from __future__ import annotations
 

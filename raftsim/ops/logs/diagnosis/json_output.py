@@ -62,7 +62,7 @@ def _incident_json(conclusion: Conclusion) -> dict[str, Any]:
         "Times": [clock(time, date=True) for time in times],
         "Says": summary(conclusion),
         "Outcome": incident_outcome(conclusion),
-        "Unfinished": conclusion.is_ongoing,
+        "Unfinished": conclusion.is_ongoing and (conclusion.incident is None or conclusion.incident.is_open),
         "Next": next_steps,
         "Remarks": [*history_remarks(conclusion), *next_remarks, *related_remarks(conclusion)],
         "Proof": [{"File": quote.file, "Line": quote.number, "Text": quote.text} for quote in conclusion.evidence],

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from raftsim.ops.logs.catalog import KnownCause, Role, Subject
+from raftsim.ops.logs.catalog import FATAL_CAUSE, KnownCause, Role, Subject
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.diagnosis.history import QUIET_S, History
 from raftsim.ops.logs.inner_errors import ErrorClass
@@ -67,8 +67,7 @@ _CONNECTION_ERRORS: Final = frozenset(
     }
 )
 
-_FATAL: Final = "fatal"
-_GENERAL_CAUSES: Final = (_FATAL, "log-not-written")  # The inner error can narrow these down.
+_GENERAL_CAUSES: Final = (FATAL_CAUSE, "log-not-written")  # The inner error can narrow these down.
 _CAUSE_QUIET_S: Final = 900  # Some causes are only logged every few minutes.
 _DIALED_ADDRESS: Final = re.compile(r"(?:dial tcp |->)([\w.\[\]-]{1,253}:\d{1,5})")
 
@@ -80,13 +79,15 @@ def message_conclusions(matches: Iterable[Match], product: str, history: History
         if (graded := _grade(match, product, history)) is None:
             continue
         conclusion = _conclusion(match, *graded, product, history)
-        is_event = history.is_event(match.first) or history.is_event(match.last)
-        # The timeline rules say more about the symptoms that they know.
-        if not (
-            _is_routine(conclusion, match, history) or (conclusion.is_symptom and is_event and not conclusion.is_fatal)
-        ):
+        if not (_is_routine(conclusion, match, history) or _is_on_timeline(conclusion, match, history)):
             conclusions.append(conclusion)
     return _without_counterclaims(conclusions)
+
+
+def _is_on_timeline(conclusion: Conclusion, match: Match, history: History) -> bool:
+    """Check for a symptom that the timeline rules can say more about."""
+    is_event = history.is_event(match.first) or history.is_event(match.last)
+    return is_event and conclusion.is_symptom and not conclusion.is_fatal
 
 
 def _without_counterclaims(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
@@ -118,10 +119,10 @@ def _grade(match: Match, product: str, history: History) -> tuple[KnownCause, Co
         inferred_cause = "certificate"  # The line is about a Raft peer rather than a client.
     if inferred_cause and not _has_specific_cause(match):
         return _unless_passing(causes[inferred_cause], Confidence.LIKELY, match)
-    if message and message.cause not in ("", _FATAL):
+    if message and message.cause not in ("", FATAL_CAUSE):
         return _unless_passing(causes[message.cause], message.confidence, match)
-    if _is_fatal(match):
-        return causes[_FATAL], Confidence.SYMPTOM
+    if match.is_fatal:
+        return causes[FATAL_CAUSE], Confidence.SYMPTOM
     if message:
         return replace(causes["symptom"], category=message.category or Cause.OTHER), Confidence.SYMPTOM
     return None
@@ -135,7 +136,7 @@ def _has_specific_cause(match: Match) -> bool:
 def _unless_passing(cause: KnownCause, confidence: Confidence, match: Match) -> tuple[KnownCause, Confidence]:
     """Treat briefly denied requests as a symptom, because tokens also fail while a server restarts or has no leader."""
     is_brief = match.last.time - match.first.time < QUIET_S
-    is_passing = cause.category is Cause.ACL and confidence is Confidence.LIKELY and is_brief and not _is_fatal(match)
+    is_passing = cause.category is Cause.ACL and confidence is Confidence.LIKELY and is_brief and not match.is_fatal
     return cause, Confidence.SYMPTOM if is_passing else confidence
 
 
@@ -147,14 +148,9 @@ def _infer_cause(match: Match) -> str:
     causes = dict(_SERIOUS_ERRORS)
     if match.message or line.level is not Level.WARN:
         causes |= _OTHER_ERRORS
-    if _is_fatal(match):
+    if match.is_fatal:
         causes |= _FATAL_ERRORS
     return causes.get(error_class, "")
-
-
-def _is_fatal(match: Match) -> bool:
-    is_listed_as_fatal = match.message is not None and match.message.cause == _FATAL
-    return is_listed_as_fatal or (match.last.level is Level.FATAL and match.last.own)
 
 
 def _is_failed_connection(match: Match) -> bool:
@@ -170,8 +166,6 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
         values["activity"] = message.activity
     if match.error_class:
         values["error_class"] = match.error_class.label
-    is_listed_cause = message is not None and message.cause == cause.id
-    is_serious = is_listed_cause or _is_fatal(match) or (message is not None and match.error_class in _SERIOUS_ERRORS)
     servers = _affected_servers(match, confidence, peer)
     return Conclusion(
         cause=cause,
@@ -184,10 +178,21 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
         is_ongoing=_is_ongoing(match, confidence, peer, history),
         product=line.product or product,
         distribution=line.distribution,
-        is_fatal=_is_fatal(match),
+        is_fatal=match.is_fatal,
         has_repair_target=bool(servers) or cause.category is Cause.QUOTA,
-        is_incidental=not is_serious and (match.error_class not in _SERIOUS_ERRORS or cause.category is Cause.TLS),
+        is_incidental=_is_incidental(match, cause, history),
     )
+
+
+def _is_incidental(match: Match, cause: KnownCause, history: History) -> bool:
+    if match.is_fatal or _is_listed_cause(match) or history.is_event(match.first):
+        return False
+    # An unknown line about a certificate may be about any client.
+    return match.error_class not in _SERIOUS_ERRORS or (match.message is None and cause.category is Cause.TLS)
+
+
+def _is_listed_cause(match: Match) -> bool:
+    return match.message is not None and match.message.role is Role.CAUSE
 
 
 def _peer(match: Match, history: History) -> str:
@@ -205,7 +210,7 @@ def _peer(match: Match, history: History) -> str:
 
 def _affected_servers(match: Match, confidence: Confidence, peer: str) -> tuple[str, ...]:
     subject = match.message.subject if match.message else Subject.SELF
-    if _is_fatal(match) and subject is not Subject.PEER:
+    if match.is_fatal and subject is not Subject.PEER:
         return (match.last.server,)
     if confidence is Confidence.SYMPTOM:
         return ()  # A healthy server logs the same symptoms when its peers fail.
@@ -221,16 +226,23 @@ def _is_ongoing(match: Match, confidence: Confidence, peer: str, history: Histor
     restart = history.next_start(match.last)
     if match.has_ended or (restart and history.has_recovered(server, restart.time)):
         return False
-    if _is_fatal(match):
+    if match.is_fatal:
         return not (time and history.has_recovered(server, time + QUIET_S))
+
     quiet_s = history.last_seen(server) - time
-    if confidence is Confidence.SYMPTOM or (_is_failed_connection(match) and peer):
-        has_recovered = history.has_recovered(peer or server, time)
-        if confidence is Confidence.SYMPTOM:
-            has_recovered |= bool(history.find("leader", after=time))
+    if confidence is Confidence.SYMPTOM or _is_peer_lookup(match, history):
+        has_recovered = history.has_recovered(peer or server, time) or history.has_elected_leader(time)
         return quiet_s <= QUIET_S and not has_recovered
+    if peer and _is_failed_connection(match):
+        return quiet_s <= QUIET_S and not history.has_recovered(peer, time)
     # A message with a known ending describes a state, which lasts even if it's logged only once.
-    return quiet_s <= _CAUSE_QUIET_S or bool(match.message and match.message.ended_by)
+    is_state = _has_specific_cause(match) and match.message is not None and match.message.ended_by is not None
+    return quiet_s <= _CAUSE_QUIET_S or is_state
+
+
+def _is_peer_lookup(match: Match, history: History) -> bool:
+    """Check for a failed lookup of a Raft peer. In Kubernetes, a name doesn't resolve while its pod restarts."""
+    return match.error_class is ErrorClass.DNS and history.is_event(match.first) and not _has_specific_cause(match)
 
 
 def _is_routine(conclusion: Conclusion, match: Match, history: History) -> bool:
@@ -244,7 +256,7 @@ def _is_routine(conclusion: Conclusion, match: Match, history: History) -> bool:
         during_shutdown = history.is_shutting_down(server, conclusion.start)
         if during_shutdown or history.is_starting_up(server, conclusion.start, conclusion.end):
             return True
-    if conclusion.is_symptom:
+    if conclusion.is_symptom or _is_peer_lookup(match, history):
         return not conclusion.is_ongoing or match.error_class is ErrorClass.CANCELED
     # Every server is uninitialized and sealed when it first starts.
     category, is_brief = conclusion.cause.category, conclusion.end - conclusion.start <= QUIET_S

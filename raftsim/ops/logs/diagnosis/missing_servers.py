@@ -122,6 +122,8 @@ def _since_last_contact(failures: list[Event], history: History) -> list[Event]:
     own_contacts = history.find("reached", peer=first.server, after=first.time)[-1:]
     if not history.is_leaderless(first.server) and "Vote" in failures[-1].words:
         own_contacts += history.find("follower", "follows", by=first.server, after=first.time)[-1:]
+    if not (first.facts.logs_stale_probe_failures or history.is_leaderless(first["peer"])):
+        peer_contacts += history.find("follows", by=first["peer"], after=first.time)[-1:]
     # Attempts that started before the recovery still time out after it.
     stale_until = max((event.time + _DIAL_TIMEOUT_S for event in (*peer_contacts, *own_contacts)), default=-inf)
     is_stale = all(event["reason"] != "refused" and event.time < stale_until for event in later)
@@ -185,10 +187,8 @@ def _is_running(missing: _Missing, history: History) -> bool:
     server = missing.server
     if history.final_stop(server):
         return False
-    if history.find("start", by=server, after=missing.since - _CLOCK_ERROR_S) and history.before_restart(server):
-        return (
-            history.has_recovered(server, missing.since) or history.last_seen(server) > missing.since + _CLOCK_ERROR_S
-        )
+    if history.has_recovered(server, missing.since) and history.before_restart(server):
+        return True
     is_campaigning = history.is_leaderless(server) and history.last_seen(server) > missing.since - _DETECTION_S / 2
     return history.last_seen(server) > missing.since + _CLOCK_ERROR_S or (
         is_campaigning and "refused" not in missing.reasons

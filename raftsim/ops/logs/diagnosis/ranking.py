@@ -44,7 +44,7 @@ def ranked(conclusions: Iterable[Conclusion]) -> list[Conclusion]:
         cause = next((candidate for candidate in candidates if _accounts_for(candidate, conclusion)), None)
         if cause is None:
             result.append(conclusion)
-        elif not conclusion.is_harmless:
+        elif not (conclusion.is_harmless or _repeats_evidence(conclusion, cause)):
             cause.related.append(conclusion)
     return sorted(result, key=importance)
 
@@ -58,6 +58,7 @@ def importance(conclusion: Conclusion) -> tuple[object, ...]:
         not conclusion.is_fatal,
         list(Confidence).index(conclusion.confidence),
         conclusion.is_symptom and conclusion.incident is None,
+        conclusion.cause.category is Cause.OTHER,
         list(Cause).index(conclusion.cause.category) if not conclusion.is_symptom else 0,
         conclusion.start,
     )
@@ -107,7 +108,7 @@ def _absorb(kept: Conclusion, duplicate: Conclusion) -> None:
 
 
 def _without_duplicates(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
-    """Drop each conclusion that another one states in more detail."""
+    """Drop each conclusion that another conclusion states in more detail."""
     by_problem = defaultdict[tuple[object, ...], list[Conclusion]](list)
     for conclusion in conclusions:
         if conclusion.incident and conclusion.servers and not conclusion.is_harmless:
@@ -148,12 +149,16 @@ def _accounts_for(cause: Conclusion, symptom: Conclusion) -> bool:
         is_explanation = cause.is_fatal or not (cause.is_symptom or cause.is_incidental)
         return is_explanation and cause.incident is None and _shares_server(cause, symptom)
     if cause.is_symptom and not cause.is_fatal:
-        return cause.incident is not None and symptom.incident is None
+        return symptom.incident is None
     if _depth(cause) is _Depth.INCIDENTAL or (cause.is_incidental and symptom.incident):
         return False
     if cause.is_fatal and symptom.cause.category is Cause.UNREACHABLE:
         return True  # Its peers may only know the server by an address that it never logged.
     return not (cause.servers and symptom.servers) or _shares_server(cause, symptom)
+
+
+def _repeats_evidence(symptom: Conclusion, cause: Conclusion) -> bool:
+    return symptom.cause.category is Cause.UNREACHABLE and any(quote in cause.evidence for quote in symptom.evidence)
 
 
 def _shares_server(cause: Conclusion, symptom: Conclusion) -> bool:

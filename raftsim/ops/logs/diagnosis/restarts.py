@@ -29,9 +29,9 @@ def restart_conclusions(history: History, product: str) -> Iterator[Conclusion]:
 
 
 def shutdown_conclusions(history: History, product: str) -> Iterator[Conclusion]:
-    """Yield a conclusion for each server that ends with a shutdown, unless the whole cluster was stopped."""
+    """Yield a conclusion for each server that ends with a shutdown, unless most of the cluster was stopped."""
     stops = [stop for server in history.servers if (stop := history.final_stop(server))]
-    if len(stops) < len(history.servers):
+    if 2 * len(stops) <= len(history.servers):
         for stop in stops:
             yield _conclusion("shut-down", [stop], product, is_ongoing=True, confidence=Confidence.PROVEN)
 

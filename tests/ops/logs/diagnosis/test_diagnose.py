@@ -151,7 +151,7 @@ def test_a_shutdown_right_after_the_repair_is_another_incident(name, tmp_path):
     last = [f"{end} [INFO] shutting down server", f"{end} [INFO] cluster leadership lost"]
     leader = next(e.server for e in read_logs(written(tmp_path, logs)).events[::-1] if e.kind in ("leader", "reached"))
     first, *others = explained(tmp_path, logs | {leader: logs[leader] + last})
-    assert (first.cause.id, first.is_ongoing) == (TRUTH[name][0], False)
+    assert (first.cause.id, first.incident.is_open) == (TRUTH[name][0], False)
     assert [one.verdict for one in others] == [Verdict.HARMLESS]
 
 

@@ -1,0 +1,97 @@
+"""Advice is never destructive without proof, and never uses another product's commands."""
+
+import re
+from dataclasses import replace
+
+import pytest
+
+from raftsim.ops.logs.diagnosis.advice import printable_repairs, steps_for
+from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.load_catalog import catalog_for
+from raftsim.ops.why.findings import Confidence
+from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS
+from tests.ops.logs.logs import advice, explained, recorded
+
+SETUPS = [(product, "") for product in ("", *REAL_PRODUCTS)] + [("etcd", name) for name in ("k3s", "rke2", "kubeadm")]
+DESTRUCTIVE_COMMAND = re.compile(
+    r"remove-peer|member remove|force-leave|force-new-cluster|cluster-reset|snapshot restore|delete node|\brm |compact"
+)
+PROGRAM = re.compile(r"(?<![\w/.=-])(nomad|consul|vault|bao|etcdctl|etcdutl|k3s|rke2|kubeadm) ")
+
+
+def proven(product, cause, distribution="", **values):
+    return Conclusion(
+        cause=cause,
+        confidence=Confidence.PROVEN,
+        servers=("n1",),
+        values={"server": "n1", **values},
+        evidence=[],
+        start=0,
+        end=0,
+        is_ongoing=True,
+        product=product,
+        distribution=distribution,
+    )
+
+
+@pytest.mark.parametrize(("product", "distribution"), SETUPS)
+@pytest.mark.parametrize(
+    "doubt",
+    [
+        {"confidence": Confidence.LIKELY},
+        {"confidence": Confidence.SYMPTOM},
+        {"is_ongoing": False},
+        {"has_repair_target": False},
+    ],
+    ids=str,
+)
+def test_no_cause_gets_a_destructive_step_without_proof(product, distribution, doubt):
+    for cause in catalog_for(product).causes.values():
+        for step in steps_for(replace(proven(product, cause, distribution), **doubt)):
+            assert not step.destructive, cause.id
+            assert not DESTRUCTIVE_COMMAND.search(step.command), cause.id
+
+
+@pytest.mark.parametrize(("product", "distribution"), SETUPS)
+def test_commands_are_only_for_the_servers_product(product, distribution):
+    allowed = {"etcdctl", "etcdutl", distribution} if product == "etcd" else {product and PRODUCTS[product].program}
+    for cause, steps in printable_repairs(product, distribution).items():
+        for step in steps:
+            quoted_commands = re.findall("`([^`]*)`", step.description) if product else []
+            assert set(PROGRAM.findall(" ".join([step.command, *quoted_commands]))) <= allowed, cause
+            assert not re.search(r"(?<![%$])\{\w+\}", step.instruction + step.command), cause
+
+
+@pytest.mark.parametrize("distribution", ["k3s", "rke2", "kubeadm"])
+def test_a_distributions_members_are_not_added_with_plain_etcd_commands(distribution):
+    for cause, steps in printable_repairs("etcd", distribution).items():
+        assert not any("member add" in step.command for step in steps), cause
+
+
+@pytest.mark.parametrize("product", REAL_PRODUCTS)
+def test_corrupt_data_is_discarded_only_after_checking_the_release(product):
+    steps = printable_repairs(product)["damaged-data"]
+    safe_steps = steps[: [step.destructive for step in steps].index(True)]
+    assert any(re.search("release|version", step.description) for step in safe_steps)
+
+
+def test_recovering_etcd_needs_no_running_member():
+    recovery = printable_repairs("etcd")["no-quorum"][-1]
+    assert re.search("force-new-cluster|snap/db", recovery.as_line())
+
+
+def test_servers_that_only_need_a_restart_are_no_reason_to_rebuild_the_cluster(tmp_path):
+    logs = {server: lines[: len(lines) // 2] for server, lines in recorded("etcd-two-killed").items()}
+    assert not any(step.destructive for conclusion in explained(tmp_path, logs) for step in steps_for(conclusion))
+
+
+def test_a_proven_cause_gets_the_products_verified_procedure(tmp_path):
+    assert "nomad operator raft remove-peer" in advice(explained(tmp_path, recorded("nomad-damaged"))[0])
+    assert "vault operator raft join" in advice(explained(tmp_path, recorded("vault-peer-removed"))[0])
+
+
+def test_values_from_the_logs_are_quoted_in_commands():
+    cause = catalog_for("nomad").causes["clock-skew"]
+    (template,) = cause.steps
+    cause = replace(cause, steps=(replace(template, step=replace(template.step, command="ping {peer}")),))
+    assert steps_for(proven("nomad", cause, peer="a b;c"))[0].command == "ping 'a b;c'"

@@ -1,0 +1,60 @@
+"""The server that has the problem is blamed, rather than the ones that report it."""
+
+import pytest
+
+from tests.ops.logs.diagnosis.test_diagnose import stands
+from tests.ops.logs.logs import address, at, config, explained, failed, role
+
+REFUSED, TIMEOUT = "connect: connection refused", "i/o timeout"
+
+
+def starts(k):
+    return [at(0, config(1, 2, 3)), at(0, role(k, "follower"))]
+
+
+def leader_log(error, *more):
+    elected = [*stands(1, 1)[:2], at(2, role(1, "leader"))]
+    failures = [at(second, f'failed to heartbeat to: peer={address(2)} error="{error}"') for second in (200, 210, 220)]
+    return [*starts(1), *elected, *failures, *more]
+
+
+def isolated(k, *peers):
+    return [line for s in (195, 205, 215) for line in (*stands(k, s), *(at(s + 3, failed(p, TIMEOUT)) for p in peers))]
+
+
+def claims(folder, logs):
+    conclusions = explained(folder, logs)
+    return [(one.cause.category, one.servers) for one in conclusions if one.is_ongoing and not one.is_symptom]
+
+
+@pytest.mark.parametrize(
+    ("error", "own_lines", "category"),
+    [
+        (REFUSED, [], "down"),
+        (REFUSED, [at(199, "shutting down server")], "down"),
+        (TIMEOUT, [], "paused"),
+        (TIMEOUT, isolated(2, 1, 3), "network"),
+        (REFUSED, [at(205, config(1, 2, 3)), at(205, role(2, "follower")), *stands(2, 210)], "address"),
+    ],
+)
+def test_a_servers_own_log_shows_why_it_is_unreachable(error, own_lines, category, tmp_path):
+    logs = {"a": leader_log(error), "b": starts(2) + own_lines, "c": starts(3)}
+    assert claims(tmp_path, logs) == [(category, ("b",))]
+
+
+def test_an_isolated_server_cannot_show_that_a_quiet_peer_is_paused(tmp_path):
+    assert not claims(tmp_path, {"b": starts(2) + isolated(2, 1, 3), "c": starts(3)})
+
+
+def test_a_server_that_was_reached_again_is_not_missing(tmp_path):
+    reached = at(225, f'pipelining replication: peer="{{Voter {address(2)} {address(2)}}}"')
+    assert not claims(tmp_path, {"a": leader_log(REFUSED, reached), "b": starts(2)})
+
+
+@pytest.mark.parametrize(
+    ("restart", "cause"), [("initial configuration: index=0 servers=[]", "emptied"), (config(2), "restarted-alone")]
+)
+def test_a_member_that_restarts_without_its_configuration_has_lost_it(restart, cause, tmp_path):
+    lines = [*starts(2), at(100, restart), at(100, role(2, "follower"))]
+    assert explained(tmp_path, {"b": lines})[0].cause.id == cause
+    assert not explained(tmp_path, {"b": lines[2:]})
