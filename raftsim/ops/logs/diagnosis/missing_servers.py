@@ -26,6 +26,8 @@ _CLOCK_ERROR_S: Final = 1.0
 _DETECTION_S: Final = 20  # the longest that peers take to report a server that's gone
 _STALE_S: Final = 8  # Probes can report a failure this long after the peer is back.
 _DIAL_TIMEOUT_S: Final = 11
+_SAMPLED_FAILURES: Final = 10  # After this many, the timeline omits most repeats.
+_STRUGGLE_EVENTS: Final = (*CAMPAIGN_EVENTS, "unreachable", "not-member")
 _LINK_REASONS: Final = ("route", "timeout", "buffer")
 
 
@@ -150,7 +152,8 @@ def _ended_with_restart(link: _BrokenLink, history: History) -> bool:
     # The timeline omits most repeats, so a failure that seems to have stopped has ended only if the reporter wouldn't
     # have logged the recovery. A leader that's still replicating would have.
     is_replicating = "Vote" not in last.words and not history.find("follower", by=link.reporter, after=last.time)
-    return last.facts.logs_stale_probe_failures or not is_replicating
+    covers_restart = history.last_seen(link.reporter) > restart.time + _STALE_S
+    return last.facts.logs_stale_probe_failures or not (is_replicating and covers_restart)
 
 
 def _by_peer(links: Sequence[_BrokenLink]) -> list[_Missing]:
@@ -168,15 +171,34 @@ def _most_isolated(links: Sequence[_BrokenLink], history: History, explained: Co
     running = [
         missing
         for missing in _by_peer(links)
-        if missing.server not in explained and _is_running(missing, history)
-        # A server that has a leader isn't isolated just because leaderless servers can't reach it.
-        if history.is_leaderless(missing.server) or not _has_only_leaderless_reporters(missing, history)
+        if missing.server not in explained and _is_running(missing, history) and _is_at_fault(missing, links, history)
     ]
     if not running:
         return []
     worst = max(running, key=isolation)
     reporters = {link.reporter for link in worst.links}
     return [worst, *(other for other in running if other.server in reporters and isolation(other) == isolation(worst))]
+
+
+def _is_at_fault(missing: _Missing, links: Sequence[_BrokenLink], history: History) -> bool:
+    """Check that the reports about a running server aren't better explained by their reporters' own isolation."""
+    if not history.is_leaderless(missing.server) and _has_only_leaderless_reporters(missing, history):
+        return False
+    reporter = missing.links[0].reporter
+    lost_by_reporter = {link.peer for link in links if link.reporter == reporter and link.reason != "refused"}
+    lost_by_server = {link.peer for link in links if link.reporter == missing.server} - {reporter}
+    return len(missing.links) > 1 or len(lost_by_reporter) < 2 or bool(lost_by_server)
+
+
+def _ran_while_unreachable(missing: _Missing, history: History) -> bool:
+    """Check that a server was active during the failures, rather than after a pause that caused them."""
+    failures = missing.failures
+    end = failures[-1].time
+    if len(failures) >= _SAMPLED_FAILURES:
+        end = max(history.last_seen(link.reporter) for link in missing.links)
+    signs = history.find(*_STRUGGLE_EVENTS, by=missing.server, after=missing.since - _DIAL_TIMEOUT_S)
+    first_activity = signs[0].time if signs else history.last_seen(missing.server)
+    return first_activity < end - 2 * _CLOCK_ERROR_S
 
 
 def _has_only_leaderless_reporters(missing: _Missing, history: History) -> bool:
@@ -197,12 +219,12 @@ def _is_running(missing: _Missing, history: History) -> bool:
 
 def _running_server(missing: _Missing, servers: list[str], history: History, product: str) -> Conclusion:
     server = missing.server
-    own_signs = history.find(*CAMPAIGN_EVENTS, "unreachable", "not-member", by=server, after=missing.since)[-1:]
+    own_signs = history.find(*_STRUGGLE_EVENTS, by=server, after=missing.since)[-1:]
     restarts = history.find("start", by=server, after=missing.since - _DETECTION_S)
     has_restarted = restarts and history.before_restart(server)
     if has_restarted and missing.reasons & {*_LINK_REASONS, "refused"}:
         return _conclusion("moved", Confidence.LIKELY, missing, product, restarts[-1:])
-    if missing.reasons & set(_LINK_REASONS):
+    if missing.reasons & set(_LINK_REASONS) and _ran_while_unreachable(missing, history):
         conclusion = _conclusion("link-broken", Confidence.LIKELY, missing, product, own_signs)
         conclusion.servers = tuple(sorted(servers))
         return conclusion
@@ -214,8 +236,8 @@ def _silent_server(missing: _Missing, links: Sequence[_BrokenLink], history: His
     if stop := history.final_stop(server):
         return _conclusion("shut-down", Confidence.PROVEN, missing, product, [stop])
     reporter = missing.links[0].reporter
-    misses_several_peers = sum(link.reporter == reporter for link in links) > 1
-    is_reporter_suspect = len(missing.links) == 1 and misses_several_peers and history.is_leaderless(reporter)
+    lost_peers = [link for link in links if link.reporter == reporter and link.reason != "refused"]
+    is_reporter_suspect = len(missing.links) == 1 and len(lost_peers) > 1
     if not _is_running(missing, history):
         if "refused" in missing.reasons:
             return _conclusion("down", Confidence.LIKELY, missing, product)

@@ -109,6 +109,15 @@ def test_a_recording_gets_one_answer_which_is_what_was_done(name, tmp_path):
         assert recorded(name)[event.server][event.number - 1] == event.text
 
 
+def true_states(name):
+    """Return what's true of a server if the logs end while the fault lasts."""
+    if name.endswith("cut-off"):
+        return ["link-broken"]
+    if name.endswith("frozen"):
+        return ["unresponsive"]
+    return [] if name.endswith(("start", "transfer")) else ["down", "shut-down", "stopped"]
+
+
 def parts(events):
     """The events of each choice of servers: all of them, and those before and after each event."""
     names = sorted({event.server for event in events})
@@ -126,10 +135,9 @@ def test_a_part_of_the_logs_gets_a_true_cause_or_none(name, tmp_path):
     for kept in parts(events):
         part = {server: [line for n, line in enumerate(logs[server], 1) if (server, n) in kept] for server in logs}
         for answer in explained(tmp_path, {server: lines for server, lines in part.items() if lines}):
-            if answer.verdict == Verdict.UNEXPLAINED:
-                assert "don't show" in summary(answer) or answer.cause.id == "fatal"
-            else:
-                assert answer.cause.id in (cause, *ALSO_TRUE.get(name, ()), "peer-away", "catching-up"), part
+            if not answer.is_symptom:
+                true_causes = (cause, *ALSO_TRUE.get(name, ()), *true_states(name), "catching-up")
+                assert answer.cause.id in true_causes, part
             if answer.cause.id == cause and cause.startswith("leader-") and answer.incident.old in logs:
                 assert answer.incident.old == whole.incident.old, part
             assert "unknown" not in summary(answer) + advice(answer), part
