@@ -49,11 +49,12 @@ def explain(
 ) -> None:
     """Analyze server logs or a trace.
 
-    Each LOG is a Nomad, Consul, Vault, or etcd server log in text or JSON format. Logs from journald, Docker, and
-    Kubernetes also work, as do directories, archives, and CSV or JSON exports.
-    Use "-" to read standard input. For each incident, raftsim prints the cause, the outcome, what
-    to do next, and the log lines that support the diagnosis. If the logs don't establish a cause, it says so. Nothing
-    is sent over the network.
+    Each LOG is a Nomad, Consul, Vault, OpenBao, or etcd server log in text or JSON format. Logs from journald, Docker,
+    and Kubernetes also work, as do directories, archives, and CSV or JSON exports. Use "-" to read standard input.
+
+    raftsim labels each conclusion as a proven cause, a likely cause, or only a symptom, and follows it with what to do
+    and the log lines that support it. Only a proven cause gets advice that removes a server or discards data. A digest
+    of the remaining warnings and errors comes last. Nothing is sent over the network.
 
     For a TRACE, raftsim lists the key events: leader changes, commits, configuration changes, faults, unsuccessful
     requests, and the verdict. Each line starts with the event's time and number. If you pass an EVENT number, raftsim

@@ -73,7 +73,7 @@ def test_standard_input():
     log = (RECORDED / "etcd-two-killed.log").read_text()
     done = subprocess.run([*COMMAND, "explain", "-"], input=log, capture_output=True, text=True, check=True)
     assert "n2 cannot reach n1 and n3" in done.stdout
-    assert "`etcdutl snapshot restore FILE " in done.stdout
+    assert "To restore quorum, start n1 and n3" in done.stdout
 
 
 def test_quiet_log_is_accepted_but_other_files_are_not(tmp_path, capsys):

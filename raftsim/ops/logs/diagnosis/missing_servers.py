@@ -238,10 +238,12 @@ def _silent_server(missing: _Missing, links: Sequence[_BrokenLink], history: His
     reporter = missing.links[0].reporter
     lost_peers = [link for link in links if link.reporter == reporter and link.reason != "refused"]
     is_reporter_suspect = len(missing.links) == 1 and len(lost_peers) > 1
+    own_failures = history.find("unreachable", by=server, after=missing.since - _DIAL_TIMEOUT_S)
+    had_timeouts = any(failure["reason"] == "timeout" for failure in own_failures)
     if not _is_running(missing, history):
         if "refused" in missing.reasons:
             return _conclusion("down", Confidence.LIKELY, missing, product)
-        if history.has_log(server) and missing.reasons == {"timeout"} and not is_reporter_suspect:
+        if history.has_log(server) and missing.reasons == {"timeout"} and not (is_reporter_suspect or had_timeouts):
             return _conclusion("unresponsive", Confidence.LIKELY, missing, product)
     conclusion = _conclusion("peer-away", Confidence.SYMPTOM, missing, product)
     if _has_only_leaderless_reporters(missing, history):
