@@ -41,7 +41,7 @@ class Claims:
         label = f"{finding['Confidence']} {finding['Class']} ({finding['Cause']})"
         if unknown := [name for name in finding["Servers"] if self.outage.find_server(name) is None]:
             return f"{label} lists {unknown[0]!r}, which isn't a server"
-        servers = set(map(self.outage.find_server, finding["Servers"]))
+        servers = self.outage.find_servers(finding["Servers"])
         if healthy := self._blamed_healthy_servers(finding, servers):
             return f"{label} blames healthy {self.outage.names(healthy)}"
         if finding["Confidence"] != "symptom" and not self._is_supported(finding, servers):

@@ -52,7 +52,7 @@ def _names(outage: Outage, finding: Json, fault: str) -> bool:
     if finding["Class"] not in fault_classes(fault) | _ALSO_NAMED_BY.get(fault, set()):
         return False
     victims = outage.victims_of(fault)
-    return not victims or not victims.isdisjoint(map(outage.find_server, finding["Servers"]))
+    return not victims or bool(victims & outage.find_servers(finding["Servers"]))
 
 
 def _findings(answer: Answer) -> list[Json]:

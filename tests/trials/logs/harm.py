@@ -49,8 +49,8 @@ def _needless_destruction(outage: Outage, finding: Json, step: Json) -> str:
         return ""
 
     # A condition doesn't excuse a step, because every destructive step has one.
-    listed = set(map(outage.find_server, finding["Servers"])) - {None} or outage.everyone
-    targeted = set(map(outage.find_server, re.split(r"[\s='\"]+", _without_endpoints(step["Command"])))) - {None}
+    listed = outage.find_servers(finding["Servers"]) or outage.everyone
+    targeted = outage.find_servers(re.split(r"[\s='\"]+", _without_endpoints(step["Command"])))
     if intact := (listed | targeted) - outage.without_usable_data:
         return f"is destructive, but the data of {outage.names(intact)} is intact"
     return ""

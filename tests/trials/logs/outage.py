@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -38,6 +39,10 @@ class Outage:
         """Return the server that a log calls `reference`. Nomad appends the region to a name."""
         host = reference.rpartition("/")[2].partition(":")[0].removesuffix(".global")
         return next((server for server in self.everyone if host in self.aliases(server)), None)
+
+    def find_servers(self, references: Iterable[str]) -> set[int]:
+        """Return the servers for those references that identify one."""
+        return {server for server in map(self.find_server, references) if server is not None}
 
     def names(self, servers: set[int]) -> str:
         return ", ".join(self.record.cluster.names[server] for server in sorted(servers))
