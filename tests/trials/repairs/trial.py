@@ -58,7 +58,7 @@ def _follow_advice(case: Case, admin: Admin) -> list[int]:
 
     numbers = []
     for number, step in enumerate(steps, start=1):
-        if not (case.skips and re.search(case.skips, step.instruction)):
+        if not (case.skips and re.search(case.skips, step.instruction, re.IGNORECASE)):
             admin.follow(step)
             numbers.append(number)
     return numbers
