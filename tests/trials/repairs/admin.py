@@ -45,7 +45,8 @@ class Admin:
             r"remove its old member": self._remove_old_member,
             r"^(Remove|Compact|Defragment|Clear) |remove it from|add it as a new member": self._run_command,
             r"join it as a new member": self._join,
-            r"^Start the agent|Start it with the settings|start it again": self._start,
+            r"^Start the agent|Start it with the settings": self._start,
+            r"^Start \S+ again": self._start_and_unseal,
             r"^Start an empty server": self._start_and_join,
             r"^Unseal |unseal keys": self._unseal,
             r"peers\.json": self._write_peers_file,
@@ -91,6 +92,10 @@ class Admin:
 
     def _start(self, _step: Step) -> None:
         self.cluster.start(self.server)
+
+    def _start_and_unseal(self, step: Step) -> None:
+        self._start(step)
+        self.cluster.unseal(self.server)
 
     def _copy_data(self, _step: Step) -> None:
         shutil.copytree(self.cluster.data_directory(self.server), self.cluster.directory / "copy")

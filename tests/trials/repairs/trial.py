@@ -46,22 +46,25 @@ def run_trial(trial: Trial) -> Json:
 
 def _follow_advice(case: Case, admin: Admin) -> list[int]:
     """Follow the steps that apply, and return their numbers."""
-    finding = poll(lambda: _find(case, admin.cluster), _DIAGNOSIS_SECONDS)
-    if finding is None:
-        raise StepFailed(f"explain doesn't report {case.cause}")
-    steps = list(printable_repairs(case.product)[case.cause])
-    if not case.is_withheld:
-        printed = [Step(s["Description"], s["Command"], s["Destructive"], s["Condition"]) for s in finding["Steps"]]
-        if fingerprint(printed) != fingerprint(steps):
-            raise StepFailed(f"explain withholds steps of {case.cause}, which is {finding['Confidence']}")
-        steps = printed
-
+    steps = printable_repairs(case.product)[case.cause] if case.is_withheld else _printed_steps(case, admin.cluster)
     numbers = []
     for number, step in enumerate(steps, start=1):
         if not (case.skips and re.search(case.skips, step.instruction, re.IGNORECASE)):
             admin.follow(step)
             numbers.append(number)
     return numbers
+
+
+def _printed_steps(case: Case, cluster: Cluster) -> tuple[Step, ...]:
+    finding = poll(lambda: _find(case, cluster), _DIAGNOSIS_SECONDS)
+    if finding is None:
+        raise StepFailed(f"explain doesn't report {case.cause}")
+    steps = tuple(
+        Step(step["Description"], step["Command"], step["Destructive"], step["Condition"]) for step in finding["Steps"]
+    )
+    if fingerprint(steps) != fingerprint(printable_repairs(case.product)[case.cause]):
+        raise StepFailed(f"explain withholds steps of {case.cause}, which is {finding['Confidence']}")
+    return steps
 
 
 def _find(case: Case, cluster: Cluster) -> Json | None:
