@@ -14,6 +14,7 @@ from typing import Final
 
 from raftsim.ops.logs.classify_lines import MESSAGES
 from raftsim.ops.logs.clocks import complete_years, find_clock_shifts, put_in_order
+from raftsim.ops.logs.cluster_setup import without_setup
 from raftsim.ops.logs.events import UNNAMED, Event, Logs, clusters
 from raftsim.ops.logs.log_line import Level, LogLine
 from raftsim.ops.logs.matches import catalog_literals
@@ -158,6 +159,7 @@ def _resolve_servers(logs: Logs, lines: list[LogLine], collector: _Collector) ->
         _drop_outdated_announcements(events)
         identify_servers(events)
         assign_servers(lines_by_log[log], events)
+        events[:] = without_setup(events)
     logs.events = [event for events in events_by_log.values() for event in events]
     logs.names = name_peers(logs.events, collector.timeline.addresses)
 

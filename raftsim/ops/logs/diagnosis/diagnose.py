@@ -22,6 +22,7 @@ from raftsim.ops.why.findings import Cause
 _NOTES_PER_CONCLUSION: Final = 2
 _ANNOTATED_CONCLUSIONS: Final = 30
 _SERVER_EVENTS: Final = ("candidate", "leader", "start", "unreachable")
+_WAITING_CAUSES: Final = (Cause.SEALED, Cause.UNINITIALIZED)
 # A server with one of these problems is unreachable even though the network works.
 _DISABLING_CAUSES: Final = (
     Cause.SEALED, Cause.SEAL, Cause.UNINITIALIZED, Cause.NOT_A_MEMBER, Cause.FOREIGN, Cause.ADDRESS,
@@ -66,9 +67,19 @@ def _product_conclusions(
     # A shutdown that no other server noticed is only worth reporting if nothing else went wrong.
     if all(conclusion.is_harmless for conclusion in (*from_messages, *from_events)):
         from_events += shutdown_conclusions(history, product)
+    _end_crashes_of_sealed_servers(from_events, from_messages)
     for conclusion in from_events:
         conclusion.distribution = events[0].distribution
         yield conclusion
+
+
+def _end_crashes_of_sealed_servers(from_events: Sequence[Conclusion], from_messages: Sequence[Conclusion]) -> None:
+    """A sealed server doesn't start Raft, so the timeline misses that it's running again."""
+    waiting = [cause for cause in from_messages if cause.is_ongoing and cause.cause.category in _WAITING_CAUSES]
+    sealed = {server for cause in waiting for server in cause.servers}
+    for conclusion in from_events:
+        if conclusion.cause.id == "leader-ended" and sealed.issuperset(conclusion.servers):
+            conclusion.is_ongoing = False
 
 
 def _disables(conclusion: Conclusion) -> bool:

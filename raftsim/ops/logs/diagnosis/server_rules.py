@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from math import inf
 from typing import Final
 
@@ -11,6 +11,8 @@ from raftsim.ops.logs.events import Event
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, HAS_LEADER_EVENTS, STEP_DOWN_EVENTS, Incident
 from raftsim.ops.why.names import listed
 
+_BRIEF_S: Final = 3
+_EMPTY_LOG: Final = ("0", "1")  # the last index of a log that has at most a configuration
 _LOCAL_HOSTS: Final = ("127.", "[::1]", "localhost", "0.0.0.0", "[::]")
 _EVENTS_WITH_ADDRESSES: Final = (
     *CAMPAIGN_EVENTS, *STEP_DOWN_EVENTS, *HAS_LEADER_EVENTS,
@@ -58,7 +60,7 @@ def emptied(incident: Incident) -> Iterator[Evidence]:
 def started_empty(incident: Incident) -> Iterator[Evidence]:
     """A server started with an empty data directory, as every new server does."""
     for event in first_per(incident.find("behind")):
-        if event["ours"] in ("0", "1") and int(event["theirs"] or 0) > 5:
+        if event["ours"] in _EMPTY_LOG and int(event["theirs"] or 0) > 5:
             starts = incident.find("start", by=event.server, before=event.time)[-1:]
             yield Evidence([event, *starts], [event.server])
 
@@ -72,7 +74,9 @@ def no_vote(incident: Incident) -> Iterator[Evidence]:
         rejections += [event for event in vote_requests if event["peer"] not in config.voters]
     signs = [(event, event.server) for event in first_per(incident.find("not-member", "unknown-to-peer"))]
     for event, server in [*signs, *((rejection, rejection["peer"]) for rejection in rejections)]:
-        if not incident.find("leader", "follows", by=server, after=event.time):
+        # A server that has just joined has no vote until the leader sends it the log.
+        is_new = any(behind["ours"] in _EMPTY_LOG for behind in incident.find("behind", by=server, after=event.time))
+        if not is_new and not incident.find("leader", "follows", by=server, after=event.time):
             configs = [config] if config and server not in config.voters else []
             yield Evidence([event, *configs, *incident.find("removal")[:1]], [server], {"server": server})
 
@@ -121,8 +125,15 @@ def peer_away(incident: Incident) -> Iterator[Evidence]:
         if duration_s(first) >= 120:
             values["minutes"] = f"{duration_s(first) / 60:,.0f}"
         # A server that misses several peers may be isolated itself.
-        missing = peers_of(failures) if len(first_failures) == 1 else []
+        missing = peers_of(failures) if len(first_failures) == 1 and not _is_brief(failures, recoveries) else []
         yield Evidence([*first_failures, failures[-1], *recoveries], missing, values)
+
+
+def _is_brief(failures: Sequence[Event], recoveries: Sequence[Event]) -> bool:
+    """Check for a short interruption, which load on either side can cause."""
+    if recoveries:
+        return recoveries[0].time - failures[0].time < _BRIEF_S
+    return all(event.kind == "late" and duration_s(event) < _BRIEF_S for event in failures)
 
 
 def slow(incident: Incident) -> Iterator[Evidence]:

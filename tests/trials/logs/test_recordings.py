@@ -1,0 +1,19 @@
+"""Run `raftsim explain` on the logs of real outages, and grade it against what really happened."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.trials.logs.answers import explain_all_ways
+from tests.trials.logs.recordings import RECORDINGS, SUFFIX, load
+from tests.trials.logs.summary import Result
+
+
+@pytest.mark.parametrize("path", sorted(RECORDINGS.glob(f"*{SUFFIX}")), ids=lambda path: path.name.removesuffix(SUFFIX))
+def test_recorded_trial_has_no_violation(path: Path) -> None:
+    outage = load(path)
+    result = Result.of(outage, explain_all_ways(outage))
+    assert result.violations() == []
+    assert result.names_cause == bool(result.faults)
