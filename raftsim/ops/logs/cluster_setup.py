@@ -28,7 +28,8 @@ def _runs(events: Sequence[Event]) -> Iterator[list[Event]]:
 
 def _only_initializes(run: Sequence[Event]) -> bool:
     """Check for the temporary Raft instance that initializes the storage, as in Vault. It has no network address."""
-    return any(event.kind == "leader" and event["me"] and ":" not in event["me"] for event in run)
+    elections = (event for event in run if event.kind == "leader" and event.facts.logs_listen_address)
+    return any(event["me"] and ":" not in event["me"] for event in elections)
 
 
 def _without_wait_for_bootstrap(run: Sequence[Event]) -> list[Event]:

@@ -30,6 +30,8 @@ def run_trial(trial: Trial) -> Json:
     assert state.leader is not None
     leader = cluster.servers[state.leader]
     wait_for(lambda: cluster.write(leader, _KEY), "a write")
+    # Recovering from quorum loss can drop the very latest write, so make sure that this isn't it.
+    wait_for(lambda: len(measure(cluster).replicating) == case.servers, "a later write")
     victims = cluster.peers(leader) if case.loses_victims else cluster.peers(leader)[:1] or [leader]
     for victim in victims:
         case.inject(cluster, victim, leader)
