@@ -46,7 +46,7 @@ class Admin:
             r"^(Remove|Compact|Defragment|Clear) |remove it from|add it as a new member": self._run_command,
             r"join it as a new member": self._join,
             r"^Start the agent|Start it with the settings": self._start,
-            r"^Start \S+ again": self._start_and_unseal,
+            r"^Start \S+ (again|with its existing data)": self._start_and_unseal,
             r"^Start an empty server": self._start_and_join,
             r"^Unseal |unseal keys": self._unseal,
             r"peers\.json": self._write_peers_file,

@@ -57,6 +57,11 @@ def _lose_majority(cluster: Cluster, victim: Server, leader: Server) -> None:
         cluster.start(leader)
 
 
+def _wipe_and_rejoin(cluster: Cluster, victim: Server, leader: Server) -> None:
+    victim.joining = True
+    FAULTS["wiped"].inject(cluster, victim, leader)
+
+
 def _fault(name: str) -> Injection:
     return FAULTS[name].inject
 
@@ -78,6 +83,7 @@ CASES = [
         skips="other servers|new member",
     ),
     Case("etcd", "already-member", "a follower restarted without its data", _fault("wiped"), skips="just added"),
+    Case("etcd", "lost-log", "a follower rejoined without its data", _wipe_and_rejoin),
     Case("etcd", "other-cluster", "a follower was bootstrapped as a separate cluster", _fault("own-cluster")),
     Case("etcd", "removed", "a running follower was removed", _fault("removed")),
     Case("vault", "removed", "a running follower was removed", _fault("removed")),
@@ -94,6 +100,7 @@ CASES = [
         for product in _ALL_PRODUCTS
     ),
     Case("etcd", "quota", "the database is full", _fault("quota"), skips="still near its quota"),
+    *(Case(product, "down", "a follower was killed", _fault("killed")) for product in _ALL_PRODUCTS),
     Case("vault", "started-sealed", "a follower restarted", _fault("sealed")),
     *(
         Case(product, "no-permission", "root owns a follower's database", _fault("unreadable"))
