@@ -58,7 +58,8 @@ def _still_valid(results: Mapping[str, Json]) -> dict[Case, Json]:
 
 def _tested_row(case: Case, result: Json) -> str:
     total = len(printable_repairs(case.product)[case.cause])
-    steps = "All" if len(result["steps"]) == total else f"{', '.join(map(str, result['steps']))} of {total}"
+    skipped = [str(number) for number in range(1, total + 1) if number not in result["steps"]]
+    steps = f"All except {', '.join(skipped)}" if skipped else "All"
     state = case.state[0].upper() + case.state[1:]
     return f"| {PRODUCTS[case.product].title} {result['version']} | `{case.cause}` | {state} | {steps} |"
 
