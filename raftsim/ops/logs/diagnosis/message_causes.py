@@ -10,6 +10,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from math import inf
 from typing import Final
 
 from raftsim.ops.logs.catalog import FATAL_CAUSE, KnownCause, Role, Subject
@@ -72,16 +73,33 @@ _CAUSE_QUIET_S: Final = 900  # Some causes are only logged every few minutes.
 _DIALED_ADDRESS: Final = re.compile(r"(?:dial tcp |->)([\w.\[\]-]{1,253}:\d{1,5})")
 
 
-def message_conclusions(matches: Iterable[Match], product: str, history: History) -> list[Conclusion]:
+def message_conclusions(matches: Sequence[Match], product: str, history: History) -> list[Conclusion]:
     """Return a conclusion for each match that shows a problem, except during a normal startup or shutdown."""
     conclusions = []
+    exits = _exit_times(matches)
     for match in matches:
         if (graded := _grade(match, product, history)) is None:
             continue
         conclusion = _conclusion(match, *graded, product, history)
+        if _is_unusable_data(conclusion):
+            if not match.last.own and match.last.level is not Level.UNKNOWN:
+                continue  # Many programs use the same database library, and logs quote their crashes.
+            if not (match.last.own and exits.get(match.last.server, -inf) >= match.last.time - QUIET_S):
+                conclusion.confidence = Confidence.LIKELY
         if not (_is_routine(conclusion, match, history) or _is_on_timeline(conclusion, match, history)):
             conclusions.append(conclusion)
     return _without_counterclaims(conclusions)
+
+
+def _exit_times(matches: Iterable[Match]) -> dict[str, float]:
+    """Return when each server last exited with an error."""
+    fatal_lines = (match.last for match in matches if match.is_fatal and match.last.own)
+    return {line.server: line.time for line in sorted(fatal_lines, key=lambda line: line.time)}
+
+
+def _is_unusable_data(conclusion: Conclusion) -> bool:
+    """Check for a claim that a server has to be replaced. That's only proven if the server itself exits."""
+    return conclusion.confidence is Confidence.PROVEN and "replace-server" in conclusion.cause.steps
 
 
 def _is_on_timeline(conclusion: Conclusion, match: Match, history: History) -> bool:

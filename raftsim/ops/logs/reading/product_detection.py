@@ -131,7 +131,7 @@ class Detection:
         origin = line.origin
         if origin.signs or origin.has_server_lines or origin.program in _DISTRIBUTIONS:
             return True
-        if origin.program:
+        if origin.program or _NEIGHBORS.fullmatch(PurePath(origin.file).name.partition(".")[0]):
             return False
         return not origin.is_discovered or bool(_product_named(_label(origin)) or _distributions_in(_label(origin)))
 

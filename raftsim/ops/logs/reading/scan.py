@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.ops.logs.reading.blocks import Block, read_blocks
-from raftsim.ops.logs.reading.continuations import MOST_CONTINUATIONS, join_continuations
+from raftsim.ops.logs.reading.continuations import MOST_CONTINUATIONS, join_continuations, stack_packages
 from raftsim.ops.logs.reading.formats import SERVER_OUTPUT, has_level
 from raftsim.ops.logs.reading.parse_line import parse_line
 from raftsim.ops.logs.reading.parsed_line import ParsedLine
@@ -119,6 +119,8 @@ def _parse_chosen(
         if next_unread < len(records) and not has_level(block.text(records[next_unread])):
             following = records[next_unread : next_unread + MOST_CONTINUATIONS]
             parsed, used = join_continuations(parsed, map(block.text, following))
+            if parsed.body.startswith("panic: ") and (packages := stack_packages(map(block.text, following))):
+                parsed.fields["stacktrace"] = packages
             for continuation in range(next_unread, next_unread + used):
                 keywords += chosen[continuation][0] if continuation in chosen else ()
             next_unread += used

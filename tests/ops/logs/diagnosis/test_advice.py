@@ -10,7 +10,7 @@ from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.why.findings import Confidence
 from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS
-from tests.ops.logs.logs import advice, explained, recorded
+from tests.ops.logs.logs import advice, at, causes, explained, recorded, role
 
 SETUPS = [(product, "") for product in ("", *REAL_PRODUCTS)] + [("etcd", name) for name in ("k3s", "rke2", "kubeadm")]
 DESTRUCTIVE_COMMAND = re.compile(
@@ -95,3 +95,49 @@ def test_values_from_the_logs_are_quoted_in_commands():
     (template,) = cause.steps
     cause = replace(cause, steps=(replace(template, step=replace(template.step, command="ping {peer}")),))
     assert steps_for(proven("nomad", cause, peer="a b;c"))[0].command == "ping 'a b;c'"
+
+
+FOLLOWER = at(0, role(1, "follower"))
+BAD_SNAPSHOT = at(1, 'failed to open snapshot: id=2-100-1 error="CRC mismatch"')
+BAD_PAGE = "panic: invalid freelist page: 0, page type is unknown<00>"
+ETCD_STARTED = '{"level":"info","ts":"2024-03-01T10:00:00Z","caller":"etcdserver/server.go:1","msg":"starting a server"}'
+K3S_PREFIX = "Mar 01 10:00:05 n1 k3s[100]: "
+QUOTED_PANICS = {
+    "by a task": {"n1": [FOLLOWER, at(60, f'Task event: msg="{BAD_PAGE}"', "client.alloc_runner")]},
+    "by the kubelet": {
+        "n1": [K3S_PREFIX + ETCD_STARTED, f'{K3S_PREFIX}E0301 10:00:05.000000 100 run.go:9] "Failed" err="{BAD_PAGE}"']
+    },
+    "in containerd's log": {"n1": [ETCD_STARTED], "containerd": [BAD_PAGE]},
+}
+
+
+def has_destructive_step(conclusions):
+    return any(step.destructive for conclusion in conclusions for step in steps_for(conclusion))
+
+
+@pytest.mark.parametrize("name", QUOTED_PANICS)
+def test_another_programs_corrupt_database_is_not_the_servers(name, tmp_path):
+    assert "damaged-data" not in causes(tmp_path, QUOTED_PANICS[name])
+
+
+@pytest.mark.parametrize("line", [BAD_SNAPSHOT, at(1, f'request failed: path="/v1/var/{BAD_PAGE}"', "http")])
+def test_a_server_that_keeps_running_is_not_replaced(line, tmp_path):
+    assert not has_destructive_step(explained(tmp_path, {"n1": [FOLLOWER, line]}))
+
+
+def test_a_server_that_exits_because_of_a_corrupt_snapshot_is_replaced(tmp_path):
+    fatal = at(2, 'failed to start Raft: error="failed to load any existing snapshots"', "nomad")
+    assert has_destructive_step(explained(tmp_path, {"n1": [BAD_SNAPSHOT, fatal]}))
+
+
+def test_a_corrupt_client_database_is_no_reason_to_replace_the_server(tmp_path):
+    stack = [
+        "",
+        "goroutine 1 [running]:",
+        "go.etcd.io/bbolt.(*freelist).read(0x0, 0x7f)",
+        "\tgo.etcd.io/bbolt@v1.3.6/freelist.go:267 +0x234",
+        "github.com/hashicorp/nomad/client/state.NewBoltStateDB({0x3, 0xc}, {0xc, 0x11})",
+    ]
+    conclusions = explained(tmp_path, {"n1": [FOLLOWER, BAD_PAGE, *stack]})
+    assert conclusions[0].cause.id == "client-state-corrupt"
+    assert not has_destructive_step(conclusions)
