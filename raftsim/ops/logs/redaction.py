@@ -32,27 +32,30 @@ _NAME_IN_CONTEXT: Final = re.compile(
           |[Rr]emoving\ server|[Aa]dding\ (?:LAN\ |WAN\ )?server|elected:|reconnect\ to|address\ for|ping\ to|ping:
           |\{{(?:Voter|Nonvoter)|user[/:]|role/|[Nn]ame:|with\ name|://)\ ?['"]?({_WORD})
       | (?<!\w)['"`](?<!":["])(?<!":\ ["])({_WORD})['"`](?!\ ?:)
-      | (?<![\w.-])({_WORD})(?:(?<!addr)(?<!address)(?<!url)=https?://|:\d{{4,5}}\b|\ \(Addr:|\ is\ reserved)
+      | (?<![\w.-])({_WORD})(?:(?<!addr)(?<!address)(?<!url)=https?://|:(?:\d{{4,5}}|443|80)\b|\ \(Addr:|\ is\ reserved)
       | (?<![\w.-])(?<!:\d\d[.,])({_WORD})\ (?:[\w./-]{{1,100}}\[\d+\]:|kernel:)
       | ^({_WORD})\ +\| | \{{({_WORD})\ \d""",
     re.VERBOSE,
 )
+_LIST_FIELD: Final = re.compile(r"=\[([\w. -]{1,1000}+)\]")
 _CERTIFICATE_NAMES: Final = re.compile(r"valid for ((?:[\w.*:-]++, )++)not ")
 _TOKEN: Final = re.compile(
     rf"""
       (?P<time>(?-x:{TIMESTAMP.pattern}))
     | (?P<pem>-----BEGIN\ [A-Z ]{{1,40}}-----[\w+/=\s]*+)
-    | (?P<secret_key>(?:[\w-]{{0,30}}?{_SECRET_KEY}"?(?:=|:(?=")|:\ (?="|[a-zA-Z.-]{{0,40}}\d))\ ?"?|\b(?=Bearer\ ))
+    | (?P<secret_key>(?:[\w-]{{0,30}}?{_SECRET_KEY}"?(?:=|:(?=")|:\ (?="|[a-zA-Z.-]{{0,40}}\d))\ ?"?|\b(?=Bearer\ )
+        |(?<!\S)--?[\w-]{{0,30}}?(?:token|password|secret)\ )
         (?:Bearer\ |Basic\ )?)
-      (?P<secret>[^\s",]++)
+      (?P<secret>(?<==")[^"]{{1,200}}+(?=")|[^\s",]++)
     | (?<=://)(?P<login>[^\s/@"]{{1,300}}+)(?=@)
     | (?P<token>\b(?:hv[sbr]|[sbr])\.[\w-]{{20,}}+|\beyJ[\w.-]{{20,}}+|\bK10\w{{20,}}+::\S++
-        |(?<![\w+/])(?=[a-z0-9+/]{{0,40}}[A-Z])[A-Za-z0-9+/]{{20,}}+={{1,2}}(?![\w"]\w))
+        |(?<![\w+/])(?=[a-z0-9+/]{{0,40}}[A-Z])[A-Za-z0-9+/]{{20,}}+={{1,2}}(?![\w"]\w)
+        |(?<![\w+/])(?=[A-Za-z0-9/]{{0,43}}\+)[A-Za-z0-9+/]{{44}}(?![\w+/]))
     | (?P<encoded>(?<=\[)(?:\d{{1,3}}\ ){{8,}}+\d*)
     | (?P<source>(?<![\w@./+-])[\w@./+-]{{1,300}}\.go\b)
     | (?P<email>(?<![\w.+-])[\w.+-]{{1,64}}+@[A-Za-z][\w-]{{0,60}}+\.[\w.-]++)
     | (?P<ipv6>(?<![\w:])(?:[0-9A-Fa-f]{{0,4}}:){{2,7}}[0-9A-Fa-f.]{{0,15}}+(?:%\w+)?(?!\w))
-    | (?P<path>(?:(?<![\w/])|(?<=:\d\d\d\d))/[^\s/"':,;)\]][^\s"':,;)\]]*+
+    | (?P<path>(?<!/)(?<!github\.com)(?<!etcd\.io)(?<!k8s\.io)/[^\s/"':,;)\]][^\s"':,;)\]]*+
         |\b[A-Z]:\\[^"':,;)\]]*+|(?<![\w/-])[\w-]++(?:/[\w.-]++)++)
     | (?P<word>{_WORD})
     """,
@@ -116,6 +119,8 @@ class Redactor:
                 self.add_name(value)
         for match in _NAME_IN_CONTEXT.finditer(text):
             self.add_name(match[match.lastindex or 0])
+        for name in " ".join(_LIST_FIELD.findall(text)).split():
+            self.add_name(name)
         for names in _CERTIFICATE_NAMES.findall(text):
             for name in names.split(", ")[:-1]:
                 self.add_name(name)

@@ -36,6 +36,12 @@ IDENTIFYING = [
     'failed: member="{acme 10.77.0.1 8301}"',
     "relayed: Mar 01 10:00:00 acme nomad[1]: failed",
     "panic in /home/acme/src/raft/raft.go:12",
+    "dial tcp acme:443: connect: connection refused",
+    'Get "https://kms.example.com/keys/acmekey": EOF',
+    'login failed: password="correct acme staple"',
+    "failed to run: server --token acme --agent-token acmeagent",
+    "bad key acmeKey+abcdefghijklmnopqrstuvwxyz/ABCDEFGHI",
+    "failed to reach nodes=[first acme acmeweb]",
 ]
 
 

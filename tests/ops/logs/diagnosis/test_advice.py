@@ -100,7 +100,9 @@ def test_values_from_the_logs_are_quoted_in_commands():
 FOLLOWER = at(0, role(1, "follower"))
 BAD_SNAPSHOT = at(1, 'failed to open snapshot: id=2-100-1 error="CRC mismatch"')
 BAD_PAGE = "panic: invalid freelist page: 0, page type is unknown<00>"
-ETCD_STARTED = '{"level":"info","ts":"2024-03-01T10:00:00Z","caller":"etcdserver/server.go:1","msg":"starting a server"}'
+ETCD_STARTED = (
+    '{"level":"info","ts":"2024-03-01T10:00:00Z","caller":"etcdserver/server.go:1","msg":"starting a server"}'
+)
 K3S_PREFIX = "Mar 01 10:00:05 n1 k3s[100]: "
 QUOTED_PANICS = {
     "by a task": {"n1": [FOLLOWER, at(60, f'Task event: msg="{BAD_PAGE}"', "client.alloc_runner")]},
