@@ -10,6 +10,7 @@ from typing import Final
 
 from raftsim.ops.logs.digest import Digest
 from raftsim.ops.logs.matches import Matches
+from raftsim.ops.logs.reading.blocks import MAX_LINE_BYTES
 from raftsim.ops.logs.reading.sources import Problem
 from raftsim.ops.logs.reading.timestamps import NO_YEAR
 from raftsim.products.facts import Product
@@ -76,6 +77,9 @@ class Logs:
     kept_from: float = 0.0
     """Events before this time were dropped. It's 0 if all events were kept."""
     omitted_lines: int = 0
+    truncated_lines: int = 0
+    skipped_files: int = 0
+    """The number of text files in directories and archives that don't look like logs."""
     lines: int = 0
     is_log: bool = False
     """Whether any line has a timestamp, a level, or an error."""
@@ -92,6 +96,11 @@ class Logs:
             notes.append(f"The timeline starts at {start}, because the logs have too many events.")
         if self.omitted_lines:
             notes.append(f"Skipped {count(self.omitted_lines, 'line')}, because there are too many distinct messages.")
+        if self.truncated_lines:
+            notes.append(f"Truncated {count(self.truncated_lines, 'line')} to {MAX_LINE_BYTES // 1024} KiB.")
+        if self.skipped_files:
+            files = count(self.skipped_files, "text file")
+            notes.append(f"Skipped {files} with no log lines near the start. To read such a file, pass its name.")
         notes += [f"Couldn't read all of {name}: {reason}." for name, reason in self.problems[:_LISTED_PROBLEMS]]
         if unlisted := self.problems[_LISTED_PROBLEMS:]:
             notes.append(f"Couldn't read all of {count(len(unlisted), 'more file')}.")

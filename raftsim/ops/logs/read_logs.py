@@ -24,7 +24,7 @@ from raftsim.ops.logs.reading.kept_lines import KeptLines
 from raftsim.ops.logs.reading.product_detection import Attribution, Detection, Origin, Writer
 from raftsim.ops.logs.reading.scan import ScannedLine, Scanner
 from raftsim.ops.logs.reading.selection import Selector
-from raftsim.ops.logs.reading.sources import Source, Unreadable, read_sources
+from raftsim.ops.logs.reading.sources import BINARY, Problem, Source, Unreadable, read_sources
 from raftsim.ops.logs.reading.timestamps import Timestamp
 from raftsim.ops.logs.server_identity import assign_servers, identify_servers, name_peers
 from raftsim.ops.logs.timeline import Timeline, longest_gap_s
@@ -45,11 +45,15 @@ def read_logs(paths: Sequence[str], progress: Progress = lambda _path, _bytes: N
     for path in paths:
         lines_before = collector.scanner.lines
         problems = read_sources(path, partial(collector.read, progress=partial(progress, path)))
-        if problems and collector.scanner.lines == lines_before:
-            raise Unreadable(f"{problems[0].name}: can't read the file: {problems[0].reason}")
+        if collector.scanner.lines == lines_before:
+            # A wildcard such as /var/log/* also matches binary files.
+            _raise_first([problem for problem in problems if problem.reason != BINARY])
         logs.problems += problems
+    if not collector.scanner.lines:
+        _raise_first(logs.problems)
     collector.timeline.drop_oldest()
     logs.lines, logs.omitted_lines = collector.scanner.lines, collector.kept.omitted
+    logs.truncated_lines, logs.skipped_files = collector.scanner.truncated_lines, collector.scanner.skipped_files
     logs.kept_from = collector.timeline.kept_from
 
     lines = [line for line, _ in collector.kept]
@@ -63,6 +67,11 @@ def read_logs(paths: Sequence[str], progress: Progress = lambda _path, _bytes: N
             logs.digest.add(line, role)
     logs.is_log = collector.has_log_lines or bool(logs.events or logs.digest.groups)
     return logs
+
+
+def _raise_first(problems: Sequence[Problem]) -> None:
+    if problems:
+        raise Unreadable(f"{problems[0].name}: can't read the file: {problems[0].reason}")
 
 
 class _Collector:

@@ -159,3 +159,32 @@ def test_the_command_accepts_directories_and_truncated_files(tmp_path, capsys):
     (tmp_path / "empty").touch()
     assert main(["explain", str(tmp_path / "empty")]) == 2
     assert "no log lines found" in capsys.readouterr().err
+
+
+def test_warnings_leave_space_for_errors(tmp_path, monkeypatch):
+    monkeypatch.setattr(kept_lines, "MAX_KEPT_LINES", 60)
+    warnings = [at(n, f"{'x' * n} is odd") for n in range(1, 200)]
+    errors = [line.replace("WARN", "ERROR") for line in warnings]
+    logs = read(tmp_path, *warnings, *errors, "panic: something new")
+    assert {line.level for line in examples(logs)} == {Level.WARN, Level.ERROR, Level.FATAL}
+
+
+def test_truncated_lines_are_reported(tmp_path):
+    logs = read(tmp_path, f"{ROUTINE} {'x' * 100_000} failed")
+    assert logs.notes == ["Truncated 1 line to 16 KiB."]
+
+
+def test_skipped_files_in_a_directory_are_reported(tmp_path):
+    written(tmp_path, {"a": [ROUTINE]})
+    (tmp_path / "b.txt").write_text("some notes\n" * 200 + at(0, "something new"))
+    (tmp_path / "c.log").write_bytes(b"\1\2" * 1000 + f"\n{at(0, 'something new')}".encode())
+    notes = " ".join(read_logs([str(tmp_path)]).notes)
+    assert "Skipped 1 text file" in notes
+    assert "c.log: it's binary" in notes
+
+
+def test_a_binary_file_among_logs_is_only_reported(tmp_path, capsys):
+    (tmp_path / "wtmp").write_bytes(b"\1\2" * 1000)
+    assert main(["explain", str(tmp_path / "wtmp")]) == 2
+    assert main(["explain", str(tmp_path / "wtmp"), *written(tmp_path, {"a": [ROUTINE]})]) == 0
+    assert "wtmp: it's binary" in capsys.readouterr().out

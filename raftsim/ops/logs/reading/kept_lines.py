@@ -10,10 +10,13 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from raftsim.ops.logs.log_line import LogLine
+from raftsim.ops.logs.log_line import Level, LogLine
 from raftsim.ops.logs.reading.product_detection import Attribution
 
 MAX_KEPT_LINES: Final = 30_000  # A long line takes the space of several.
+# How full the store can be and still accept a new kind of line, so that warnings can't crowd out errors.
+_USABLE_SHARE: Final = {Level.FATAL: 1, Level.ERROR: 0.95}
+_OTHER_SHARE: Final = 0.85
 _CHARS_PER_LINE: Final = 500
 _LONG_RUN: Final = 20
 _SHORT_RUN: Final = 2
@@ -38,7 +41,7 @@ class KeptLines:
         key = (attribution, line.level, *_exact_key(line))
         if key not in self._runs and fullness > 2 / 3:
             key = (attribution, line.level, *_rough_key(line))
-        if key not in self._runs and fullness >= 1:
+        if key not in self._runs and fullness >= _USABLE_SHARE.get(line.level, _OTHER_SHARE):
             self.omitted += line.count
             return
         run = self._runs.setdefault(key, [])

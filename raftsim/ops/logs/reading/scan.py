@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.ops.logs.reading.blocks import Block, read_blocks
+from raftsim.ops.logs.reading.blocks import MAX_LINE_BYTES, Block, read_blocks
 from raftsim.ops.logs.reading.continuations import MOST_CONTINUATIONS, join_continuations, stack_packages
 from raftsim.ops.logs.reading.formats import SERVER_OUTPUT, has_level
 from raftsim.ops.logs.reading.parse_line import parse_line
@@ -47,6 +47,8 @@ class Scanner:
 
     def __init__(self, selector: Selector, longest_gap_s: Callable[[Keywords], float]) -> None:
         self.lines = 0
+        self.truncated_lines = 0
+        self.skipped_files = 0
         self._selector = selector
         self._longest_gap_s = longest_gap_s
 
@@ -56,7 +58,10 @@ class Scanner:
         for block in read_blocks(source.stream):
             records = block.data.split(b"\n")
             if not size and source.is_discovered and not _is_log(source.name, block, records):
+                self.skipped_files += 1
                 return
+            if max(map(len, records)) >= MAX_LINE_BYTES:
+                self.truncated_lines += sum(len(record) >= MAX_LINE_BYTES for record in records)
             for line in _parse_chosen(block, records, self._choose(block, records, size)):
                 if match := _FILE_HEADING.match(line.parsed.text):
                     heading = match[1]

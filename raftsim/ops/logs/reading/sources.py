@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
 
 STDIN: Final = "-"
+BINARY: Final = "it's binary, not a raftsim trace or a log"
 MAX_FILES: Final = 10_000  # in one directory tree or archive
 MAX_NESTING: Final = 6  # Both compression and archiving count, so a .tar.gz file has two levels.
 MAX_EXPANSION: Final = 200  # the ratio of decompressed to compressed bytes
@@ -135,8 +136,8 @@ class _Walk:
         elif not _is_binary(head):
             stream.read(len(BOM_UTF8) if head.startswith(BOM_UTF8) else 0)
             self._read(Source(name, stream, is_discovered))
-        elif not is_discovered:
-            raise ValueError("it's binary, not a raftsim trace or a log")
+        elif not is_discovered or name.endswith(".log"):
+            raise ValueError(BINARY)
 
     def _zip(self, name: str, stream: IO[bytes], depth: int) -> None:
         # A zip file's index is at its end, and `stream` can't seek.

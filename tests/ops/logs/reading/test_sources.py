@@ -70,7 +70,8 @@ def test_only_the_logs_in_nested_archives_are_read(pack, tmp_path):
     files = {"n1/logs/nomad.log.1.xz": lzma.compress(LOG), **CLUTTER}
     logs = read(tmp_path, pack({**files, "n2.tgz": tarred({"nomad.log": LOG}), "n3.zip": zipped({"out": LOG})}))
     assert sorted(event.server for event in logs.events) == ["n1", "n2", "n3"]
-    assert ([group.count for group in logs.digest.groups], logs.notes) == ([3], [])
+    assert [group.count for group in logs.digest.groups] == [3]
+    assert (logs.problems, logs.skipped_files) == ([], 3)
 
 
 @pytest.mark.linux
