@@ -188,3 +188,8 @@ def test_a_binary_file_among_logs_is_only_reported(tmp_path, capsys):
     assert main(["explain", str(tmp_path / "wtmp")]) == 2
     assert main(["explain", str(tmp_path / "wtmp"), *written(tmp_path, {"a": [ROUTINE]})]) == 0
     assert "wtmp: it's binary" in capsys.readouterr().out
+
+
+def test_the_program_that_wrote_the_journal_decides_the_distribution(tmp_path):
+    mention = ETCD.replace("something new", "slow read of /registry/configmaps/fleet/rke2-charts")
+    assert read(tmp_path, f"Mar 01 10:00:00 n1 k3s[100]: {mention}").distribution == "k3s"

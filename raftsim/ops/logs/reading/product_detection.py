@@ -98,9 +98,10 @@ class Detection:
     def __init__(self, origins: Iterable[Origin], choice: str = "") -> None:
         origins = list(origins)
         self._choice = _DISTRIBUTIONS[choice][0] if choice in _DISTRIBUTIONS else choice
-        distributions = {choice} & _DISTRIBUTIONS.keys() or {
-            name for origin in origins for name in (*origin.distributions, *_distributions_in(_label(origin)))
-        }
+        # A cluster that manages other clusters mentions their distributions, so a program's name counts for more.
+        programs = {origin.program for origin in origins}
+        mentioned = {name for origin in origins for name in (*origin.distributions, *_distributions_in(_label(origin)))}
+        distributions = {choice} & _DISTRIBUTIONS.keys() or programs & _DISTRIBUTIONS.keys() or mentioned
         self._distribution = next((name for name in _DISTRIBUTIONS if name in distributions), "")
 
         signed = {product for origin in origins for product in origin.signs}
