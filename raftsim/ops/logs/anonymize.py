@@ -23,7 +23,7 @@ _CONFIGURABLE_LOGGERS: Final = ("auth.", "secrets.", "audit.", "seal.", "agent.p
 
 def anonymize(logs: Logs) -> None:
     """Replace server names, filenames, addresses, IDs, paths, and secrets with aliases, in place."""
-    lines = list(dict.fromkeys((*logs.matches.lines(), *logs.digest.lines())))
+    lines = list(dict.fromkeys((*logs.matches.lines(), *logs.digest.lines(), *logs.context.lines())))
     aliases = _Aliases(logs, lines)
     for event in logs.events:
         aliases.apply_to_event(event)

@@ -31,7 +31,7 @@ def _group_list(groups: Sequence[Group], *, mixed: bool = False) -> Html:
     items = []
     for group in groups:
         example = group.example
-        origin = ", logged by another program" if mixed and not example.own else ""
+        origin = ", logged by another program" if mixed and example.is_foreign else ""
         location = tag("small", f"{example.file}:{example.number}{origin}")
         items.append(tag("li", caption(group), tag("pre", line_excerpt(example)), location))
     return tag("ol", *items, class_="digest")

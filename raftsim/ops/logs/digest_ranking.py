@@ -40,8 +40,8 @@ class Selection:
 def select(digest: Digest, quoted: Collection[Location] = ()) -> Selection:
     """Choose the groups to show. Groups that the reader has already seen, as one of the `quoted` lines, are skipped."""
     groups = ranked([group for group in digest.groups if not _is_quoted(group, quoted)])
-    own = [group for group in groups if not group.is_noise and group.example.own]
-    others = [group for group in groups if not group.is_noise and not group.example.own]
+    own = [group for group in groups if not group.is_noise and not group.example.is_foreign]
+    others = [group for group in groups if not group.is_noise and group.example.is_foreign]
     harmless = [group for group in groups if group.is_noise]
 
     own = own[: MAX_SHOWN_GROUPS - min(len(others), _RESERVED_FOR_OTHERS)]
@@ -53,8 +53,8 @@ def select(digest: Digest, quoted: Collection[Location] = ()) -> Selection:
 
 def ranked(groups: Sequence[Group]) -> list[Group]:
     """Sort groups by importance, with the servers' own lines first."""
-    own = [group for group in groups if group.example.own]
-    others = [group for group in groups if not group.example.own]
+    own = [group for group in groups if not group.example.is_foreign]
+    others = [group for group in groups if group.example.is_foreign]
     return [*_by_score(own), *_by_score(others)]
 
 

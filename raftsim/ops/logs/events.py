@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Final
 
+from raftsim.ops.logs.context_lines import ContextLines
 from raftsim.ops.logs.digest import Digest
 from raftsim.ops.logs.matches import Matches
 from raftsim.ops.logs.reading.blocks import MAX_LINE_BYTES
@@ -68,6 +69,7 @@ class Logs:
     events: list[Event] = field(default_factory=list)
     matches: Matches = field(default_factory=Matches)
     digest: Digest = field(default_factory=Digest)
+    context: ContextLines = field(default_factory=ContextLines)
     names: dict[str, str] = field(default_factory=dict)
     """The server's name for each address and ID that could be attributed."""
     products: list[str] = field(default_factory=list)

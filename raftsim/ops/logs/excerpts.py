@@ -7,7 +7,7 @@ from typing import Final
 from raftsim.ops.logs.inner_errors import find_error
 from raftsim.ops.logs.log_line import LogLine
 
-_WHOLE_CHARS: Final = 600  # A text up to this length isn't shortened.
+_WHOLE_CHARS: Final = 1000  # A text up to this length isn't shortened.
 _HEAD_CHARS: Final = 260
 _TAIL_CHARS: Final = 200
 _CONTEXT_CHARS: Final = 100  # on each side of a recognized error

@@ -44,5 +44,12 @@ class LogLine:
     """The inner error: the value of an error field, or else what follows the first ": " in the message."""
     own: bool = True
     """Whether the product itself wrote the line, rather than a neighbor such as the kubelet, kernel, or systemd."""
+    is_fragment: bool = False
+    """Whether nothing shows who wrote the line, as when its start was cut off."""
     count: int = 1
     """How many lines this one stands for. Long runs of similar lines are collapsed."""
+
+    @property
+    def is_foreign(self) -> bool:
+        """Whether another program is known to have written the line."""
+        return not (self.own or self.is_fragment)

@@ -18,6 +18,9 @@ MAX_MATCHES: Final = 5_000  # Once there are this many, only lines with a new ca
 
 _SEARCHED_CHARS: Final = 4096
 _VALUE_CHARS: Final = 200
+# How much of a known message identifies it in a line whose start was cut off.
+_DISTINCTIVE_CHARS: Final = {Role.SYMPTOM: 15, Role.NOISE: 25, Role.CAUSE: 25}
+_OPENING_CHARS: Final = min(_DISTINCTIVE_CHARS.values())
 # Most lines differ only in numbers and IDs. Without these characters, they share a cached list of candidates.
 _WITHOUT_HEX: Final = str.maketrans("", "", "0123456789abcdef")
 _LONG_NUMBER: Final = re.compile(r"\d{4,}")
@@ -56,6 +59,8 @@ class Matches:
     def add(self, line: LogLine) -> Role | None:
         """Record a line, and return its role in the catalogs, or None if they don't list it."""
         text = _searched_text(line)
+        if line.is_fragment:
+            text = _missing_words(text, line.product) + text
         messages, endings = _candidates(line.product, text.lower().translate(_WITHOUT_HEX))
         for pattern in endings:
             if pattern.search(text):
@@ -131,11 +136,32 @@ def _searched_text(line: LogLine) -> str:
     return text[:_SEARCHED_CHARS]
 
 
+def _missing_words(text: str, product: str) -> str:
+    """Return the words that were cut off the start of a known message, or "" unless exactly one message fits."""
+    lower = text.lower()
+    splits = _splits_by_opening(product).get(lower[:_OPENING_CHARS], ())
+    starts = {start for start, rest in splits if lower.startswith(rest)}
+    return starts.pop() if len(starts) == 1 else ""
+
+
+@cache
+def _splits_by_opening(product: str) -> dict[str, list[tuple[str, str]]]:
+    """Split each message's literal text before each word, and index the pairs by how the second part starts."""
+    splits: dict[str, list[tuple[str, str]]] = {}
+    for message in catalog_for(product).messages:
+        for word in re.finditer(r"(?<!\S)\S", message.literal):
+            start, rest = message.literal[: word.start()], message.literal[word.start() :]
+            if not start or len(rest) >= _DISTINCTIVE_CHARS[message.role]:
+                splits.setdefault(rest[:_OPENING_CHARS], []).append((start, rest))
+    return splits
+
+
 def _applies(message: Message, found: re.Match[str], line: LogLine, error_class: ErrorClass | None) -> bool:
     if message.errors and error_class not in message.errors:
         return False
     is_crash_cause = line.level is Level.FATAL and message.role is Role.CAUSE
-    if line.own or not (error_class in OS_ERRORS or is_crash_cause):
+    is_recognized = line.is_fragment and len(message.literal) >= _DISTINCTIVE_CHARS[Role.SYMPTOM]
+    if line.own or is_recognized or not (error_class in OS_ERRORS or is_crash_cause):
         return True
     # A neighbor's crash or operating system error matters only if it's about the server, as when the kernel kills it.
     return any(f"({program})" in found[0] for program in program_names())

@@ -6,22 +6,30 @@ only then are the kept lines matched against the catalogs.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import pairwise
 from typing import Final
 
-from raftsim.ops.logs.classify_lines import MESSAGES
+from raftsim.ops.logs.classify_lines import MESSAGES, classify
 from raftsim.ops.logs.clocks import complete_years, find_clock_shifts, put_in_order
 from raftsim.ops.logs.cluster_setup import without_setup
+from raftsim.ops.logs.context_lines import (
+    ENDING_LINES,
+    HINT_KEYWORDS,
+    SHORT_INPUT_LINES,
+    ContextLines,
+    hints_at_trouble,
+)
 from raftsim.ops.logs.events import UNNAMED, Event, Logs, clusters
 from raftsim.ops.logs.log_line import Level, LogLine
 from raftsim.ops.logs.matches import catalog_literals
 from raftsim.ops.logs.reading.file_names import server_names
-from raftsim.ops.logs.reading.formats import looks_like_error
+from raftsim.ops.logs.reading.formats import STACK_FRAME, looks_like_error
 from raftsim.ops.logs.reading.kept_lines import KeptLines
-from raftsim.ops.logs.reading.product_detection import Attribution, Detection, Origin, Writer
+from raftsim.ops.logs.reading.parsed_line import ParsedLine
+from raftsim.ops.logs.reading.product_detection import Detection, Origin, Writer
 from raftsim.ops.logs.reading.scan import ScannedLine, Scanner
 from raftsim.ops.logs.reading.selection import Selector
 from raftsim.ops.logs.reading.sources import BINARY, Problem, Source, Unreadable, read_sources
@@ -54,15 +62,19 @@ def read_logs(paths: Sequence[str], progress: Progress = lambda _path, _bytes: N
     collector.timeline.drop_oldest()
     logs.lines, logs.omitted_lines = collector.scanner.lines, collector.kept.omitted
     logs.truncated_lines, logs.skipped_files = collector.scanner.truncated_lines, collector.scanner.skipped_files
+    logs.context = collector.context
+    logs.context.is_short = logs.lines <= SHORT_INPUT_LINES
     logs.kept_from = collector.timeline.kept_from
 
     lines = [line for line, _ in collector.kept]
     _resolve_products(logs, collector, product)
     complete_years([*logs.events, *lines])
-    _resolve_servers(logs, lines, collector)
+    _resolve_servers(logs, [*lines, *logs.context.lines()], collector)
     _resolve_clocks(logs, lines)
     for line in lines:
         role = logs.matches.add(line)
+        if role:
+            logs.context.drop_hint(line)
         if role or line.level is not Level.UNKNOWN or looks_like_error(line.text):
             logs.digest.add(line, role)
     logs.is_log = collector.has_log_lines or bool(logs.events or logs.digest.groups)
@@ -79,24 +91,40 @@ class _Collector:
 
     def __init__(self) -> None:
         self._literals = catalog_literals()
-        self.scanner = Scanner(Selector([*self._literals, *(message.words for message in MESSAGES)]), longest_gap_s)
+        keywords = [*self._literals, *HINT_KEYWORDS, *(message.words for message in MESSAGES)]
+        self.scanner = Scanner(Selector(keywords), longest_gap_s)
         self.timeline = Timeline()
         self.kept = KeptLines()
+        self.context = ContextLines()
         self.origins: dict[tuple[str, str, str], Origin] = {}
         self.has_log_lines = False
         self._zone: float | None = None  # All times are converted to the first UTC offset that appears in the logs.
 
     def read(self, source: Source, progress: Callable[[int], None]) -> None:
         time = 0.0
+        ending = deque[ScannedLine](maxlen=ENDING_LINES)
         for line in self.scanner.scan(source, progress):
             parsed = line.parsed
+            if not STACK_FRAME.match(parsed.body) and parsed.body:
+                ending.append(line)
+            if not line.count:
+                continue
             self.has_log_lines = self.has_log_lines or bool(parsed.timestamp or parsed.level)
             time = self._local_time(parsed.timestamp) if parsed.timestamp else time
             attribution = self._origin(source, parsed.host, parsed.program).observe(parsed)
             if attribution.writer is not Writer.NEIGHBOR:
                 self.timeline.add(line, time, attribution)
             if self._is_worth_keeping(line):
-                self.kept.add(_log_line(line, time, attribution), attribution)
+                self.kept.add(_log_line(line, time, source.name), attribution)
+            self._add_context(line, time, source.name)
+        self.context.add_ending([_log_line(line, time, source.name) for line in ending])
+
+    def _add_context(self, line: ScannedLine, time: float, file: str) -> None:
+        parsed = line.parsed
+        if self.scanner.lines + line.number <= SHORT_INPUT_LINES and _is_notable(line):
+            self.context.opening.append(_log_line(line, time, file))
+        if parsed.level < Level.WARN and line.keywords and _is_hint(parsed):
+            self.context.add_hint(_log_line(line, time, file))
 
     def _origin(self, source: Source, host: str, program: str) -> Origin:
         key = (source.name, host, program)
@@ -122,10 +150,25 @@ class _Collector:
         return parsed.level is Level.UNKNOWN and looks_like_error(parsed.body)
 
 
-def _log_line(line: ScannedLine, time: float, attribution: Attribution) -> LogLine:
+def _is_notable(line: ScannedLine) -> bool:
+    """Check whether a line in a short input suggests trouble or belongs to the Raft timeline."""
+    parsed = line.parsed
+    if parsed.level >= Level.WARN or any(classify(parsed.body, line.keywords)):
+        return True
+    return looks_like_error(parsed.body) or hints_at_trouble(parsed.body)
+
+
+def _is_hint(parsed: ParsedLine) -> bool:
+    """Check whether a line below the warning level is worth showing even from a long log."""
+    message = parsed.message.lower()
+    has_keyword = looks_like_error(message) or any(keyword in message for keyword in HINT_KEYWORDS)
+    return bool(parsed.error_field) or (has_keyword and hints_at_trouble(message))
+
+
+def _log_line(line: ScannedLine, time: float, file: str) -> LogLine:
     parsed = line.parsed
     return LogLine(
-        file=attribution.origin.file,
+        file=file,
         number=line.number,
         text=parsed.text,
         time=time,
@@ -150,6 +193,8 @@ def _resolve_products(logs: Logs, collector: _Collector, choice: str) -> None:
     for line, attribution in collector.kept:
         line.product, line.own = detection.product(attribution), detection.is_own(attribution)
         line.distribution = detection.distribution(line.product)
+        is_bare = attribution.writer is Writer.UNKNOWN and line.level is Level.UNKNOWN
+        line.is_fragment = is_bare and not attribution.origin.is_discovered
 
 
 def _resolve_servers(logs: Logs, lines: list[LogLine], collector: _Collector) -> None:

@@ -7,8 +7,8 @@ from typing import Final
 
 from raftsim.ops.logs.diagnosis.advice import steps_for
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote, Verdict
-from raftsim.ops.logs.diagnosis.text_output import MAX_SHOWN, label, no_cause_lines, notes, period
-from raftsim.ops.logs.diagnosis.wording import history_remarks, location, related_remarks, summary
+from raftsim.ops.logs.diagnosis.text_output import MAX_SHOWN, context_sections, label, no_cause_lines, notes, period
+from raftsim.ops.logs.diagnosis.wording import history_remarks, location, quoted, related_remarks, summary
 from raftsim.ops.logs.digest_html import digest_section
 from raftsim.ops.logs.digest_output import has_problems
 from raftsim.ops.logs.events import Event, Logs, clock
@@ -29,9 +29,12 @@ def page(logs: Logs, conclusions: Sequence[Conclusion]) -> str:
     remarks = [*no_cause_lines(logs, conclusions), *notes(logs, conclusions)]
     header = tag("header", tag("h1", title), *(tag("p", remark) for remark in remarks), overview(_occurrences(shown)))
     sections = [_section(number, conclusion) for number, conclusion in enumerate(shown, 1)]
-    return html_document(
-        title, _verdict(logs, conclusions), header, tag("main", *sections, digest_section(logs.digest))
-    )
+    context = [
+        tag("section", tag("h2", heading), tag("pre", "\n".join(map(quoted, lines))))
+        for heading, lines in context_sections(logs, conclusions)
+    ]
+    main = tag("main", *sections, digest_section(logs.digest), *context)
+    return html_document(title, _verdict(logs, conclusions), header, main)
 
 
 def _verdict(logs: Logs, conclusions: Sequence[Conclusion]) -> str:

@@ -81,7 +81,7 @@ def test_quiet_log_is_accepted_but_other_files_are_not(tmp_path, capsys):
         tmp_path, {"quiet": [at(0, "snapshot complete").replace("WARN", "INFO")], "other": ["Dear reader"]}
     )
     assert main(["explain", quiet]) == 0
-    assert capsys.readouterr().out == "No problems found in 1 line.\n"
+    assert capsys.readouterr().out.startswith("No problems found in 1 line.\n")
     assert main(["explain", other]) == 2
     assert "not a raftsim trace or a log" in capsys.readouterr().err
     for files in ([quiet, "missing.log"], ["missing.log", quiet], ["missing.log", "missing-too.log"]):

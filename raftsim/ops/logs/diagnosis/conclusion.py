@@ -39,6 +39,8 @@ class Conclusion:
     is_ongoing: bool
     product: str
     distribution: str = ""
+    has_recovered: bool = False
+    """Whether a line shows that the problem ended. It may also just stop being logged."""
     is_harmless: bool = False
     is_fatal: bool = False
     """Whether a server exited with this error."""

@@ -13,7 +13,7 @@ from raftsim.ops.logs.diagnosis.incident_causes import incident_conclusions
 from raftsim.ops.logs.diagnosis.message_causes import message_conclusions
 from raftsim.ops.logs.diagnosis.missing_servers import missing_server_conclusions
 from raftsim.ops.logs.diagnosis.ranking import ranked
-from raftsim.ops.logs.diagnosis.restarts import restart_conclusions, shutdown_conclusions
+from raftsim.ops.logs.diagnosis.restarts import restart_conclusions, shutdown_conclusions, with_signal_stops
 from raftsim.ops.logs.events import REPEAT_S, Event, Logs, clusters
 from raftsim.ops.logs.log_line import Level
 from raftsim.ops.logs.matches import Match
@@ -68,7 +68,7 @@ def _product_conclusions(
     if all(conclusion.is_harmless for conclusion in (*from_messages, *from_events)):
         from_events += shutdown_conclusions(history, product)
     _end_crashes_of_sealed_servers(from_events, from_messages)
-    for conclusion in from_events:
+    for conclusion in with_signal_stops(from_events, history, product):
         conclusion.distribution = events[0].distribution
         yield conclusion
 

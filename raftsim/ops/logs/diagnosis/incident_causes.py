@@ -50,6 +50,7 @@ RULES: Final = (
     Rule("slow-disk", leader_rules.slow_disk, _PROVEN),
     Rule("leader-stopped", leader_rules.leader_stopped, _PROVEN, is_harmless=True),
     Rule("transfer", leader_rules.transfer, _PROVEN, is_harmless=True),
+    Rule("majority-down", quorum_rules.majority_down, _LIKELY),
     Rule("leader-ended", leader_rules.leader_ended, _LIKELY),
     Rule("leader-frozen", leader_rules.leader_frozen, _LIKELY),
     Rule("leader-cut-off", leader_rules.leader_cut_off, _LIKELY, is_state=True),
@@ -116,6 +117,8 @@ def _conclusion(
         end=incident.events[-1].time,
         is_ongoing=(is_unresolved and "restarted" not in values)
         or (rule.is_state and any(map(history.is_leaderless, servers))),
+        has_recovered=bool(incident.elections or values.keys() & {"recovered", "restarted"})
+        or any(history.has_recovered(server, incident.events[-1].time) for server in servers or [first.server]),
         product=product,
         is_harmless=is_harmless,
         has_repair_target=evidence.has_repair_target,

@@ -11,6 +11,7 @@ from raftsim.ops.logs.diagnosis.ranking import importance
 from raftsim.ops.logs.diagnosis.wording import history_remarks, incident_outcome, quoted, related_remarks, summary
 from raftsim.ops.logs.digest_output import digest_json
 from raftsim.ops.logs.events import Logs, clock
+from raftsim.ops.logs.excerpts import line_excerpt
 from raftsim.ops.why.findings import Finding, finding_json
 
 
@@ -21,7 +22,16 @@ def document(logs: Logs, conclusions: Sequence[Conclusion]) -> dict[str, Any]:
         "Products": logs.products,
         "Findings": [_finding_json(problem) for problem in problems(conclusions)],
         "Incidents": [_incident_json(conclusion) for conclusion in conclusions],
-        "Digest": digest_json(logs.digest),
+        "Digest": digest_json(logs.digest) | _context_json(logs),
+    }
+
+
+def _context_json(logs: Logs) -> dict[str, Any]:
+    shown = [group.example.text for group in logs.digest.groups]
+    sections = {"OtherLines": logs.context.hints_besides(shown), "LastLines": logs.context.endings_besides(())}
+    return {
+        key: [{"File": line.file, "Line": line.number, "Text": line_excerpt(line)} for line in lines]
+        for key, lines in sections.items()
     }
 
 

@@ -15,47 +15,13 @@ from typing import Final
 
 from raftsim.ops.logs.catalog import FATAL_CAUSE, KnownCause, Role, Subject
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
+from raftsim.ops.logs.diagnosis.error_causes import RELAYED_CAUSE, SERIOUS_ERRORS, infer_cause, innermost_error
 from raftsim.ops.logs.diagnosis.history import QUIET_S, History
 from raftsim.ops.logs.inner_errors import ErrorClass
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.logs.log_line import Level
 from raftsim.ops.logs.matches import Match
 from raftsim.ops.why.findings import Cause, Confidence
-
-# Errors that a healthy server doesn't get, and the likely cause for each.
-_SERIOUS_ERRORS: Final = {
-    ErrorClass.CERTIFICATE: "refused-certificate",
-    ErrorClass.CERTIFICATE_EXPIRED: "certificate-expired",
-    ErrorClass.CLUSTER_MISMATCH: "other-cluster",
-    ErrorClass.DISK_FULL: "disk-full",
-    ErrorClass.DISK_IO: "disk-error",
-    ErrorClass.MEMORY: "out-of-memory",
-    ErrorClass.OPEN_FILES: "open-files",
-    ErrorClass.QUOTA: "quota",
-    ErrorClass.READ_ONLY: "disk-error",
-}
-# Errors that can also come from a single bad request or an optional feature.
-_OTHER_ERRORS: Final = {
-    ErrorClass.ACL: "access-denied",
-    ErrorClass.ADDRESS_IN_USE: "port-in-use",
-    ErrorClass.ADDRESS_UNAVAILABLE: "address-unavailable",
-    ErrorClass.CONFIGURATION: "bad-configuration",
-    ErrorClass.CORRUPT: "damaged-data",
-    ErrorClass.CREDENTIALS: "cloud-credentials",
-    ErrorClass.DNS: "name-not-resolved",
-    ErrorClass.ENCRYPTION_KEY: "wrong-key",
-    ErrorClass.FORMAT_VERSION: "other-version",
-    ErrorClass.KMS_KEY: "kms-key",
-    ErrorClass.LICENSE: "invalid-license",
-    ErrorClass.LOCKED: "locked",
-    ErrorClass.MISSING_FILE: "missing-file",
-    ErrorClass.PERMISSION: "no-permission",
-    ErrorClass.RATE_LIMIT: "limit-reached",
-    ErrorClass.TLS_MISMATCH: "tls-mismatch",
-    ErrorClass.TOO_LARGE: "too-large",
-}
-# Errors that only identify a cause if the server exits with them.
-_FATAL_ERRORS: Final = {ErrorClass.DECODE: "undecodable-data", ErrorClass.UNEXPECTED_EOF: "undecodable-data"}
 
 # Either side of a connection can be responsible for these.
 _CONNECTION_ERRORS: Final = frozenset(
@@ -132,14 +98,14 @@ def _grade(match: Match, product: str, history: History) -> tuple[KnownCause, Co
     causes, message = catalog_for(product).causes, match.message
     if message and message.role is Role.NOISE:
         return None
-    inferred_cause = _infer_cause(match)
+    inferred_cause = infer_cause(match)
     if inferred_cause == "refused-certificate" and history.is_event(match.first):
         inferred_cause = "certificate"  # The line is about a Raft peer rather than a client.
     if inferred_cause and not _has_specific_cause(match):
         return _unless_passing(causes[inferred_cause], Confidence.LIKELY, match)
     if message and message.cause not in ("", FATAL_CAUSE):
         return _unless_passing(causes[message.cause], message.confidence, match)
-    if match.is_fatal:
+    if match.is_fatal and (match.first.own or not (message and message.activity)):
         return causes[FATAL_CAUSE], Confidence.SYMPTOM
     if message:
         return replace(causes["symptom"], category=message.category or Cause.OTHER), Confidence.SYMPTOM
@@ -158,19 +124,6 @@ def _unless_passing(cause: KnownCause, confidence: Confidence, match: Match) -> 
     return cause, Confidence.SYMPTOM if is_passing else confidence
 
 
-def _infer_cause(match: Match) -> str:
-    """Return the cause that the inner error points to, or ""."""
-    error_class, line = match.error_class, match.first
-    if error_class is None or not (line.own or match.message):
-        return ""
-    causes = dict(_SERIOUS_ERRORS)
-    if match.message or line.level is not Level.WARN:
-        causes |= _OTHER_ERRORS
-    if match.is_fatal:
-        causes |= _FATAL_ERRORS
-    return causes.get(error_class, "")
-
-
 def _is_failed_connection(match: Match) -> bool:
     """Check whether the cause was inferred from a connection error, which doesn't show who is responsible."""
     return match.error_class in _CONNECTION_ERRORS and not _has_specific_cause(match)
@@ -179,12 +132,19 @@ def _is_failed_connection(match: Match) -> bool:
 def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product: str, history: History) -> Conclusion:
     message, line = match.message, match.last
     peer = _peer(match, history)
-    values = {**match.values, "server": line.server, "peer": peer or match.values.get("peer", "")}
+    values = {
+        "reason": innermost_error(line),
+        **match.values,
+        "server": line.server,
+        "peer": peer or match.values.get("peer", ""),
+    }
     if message and message.activity:
         values["activity"] = message.activity
     if match.error_class:
         values["error_class"] = match.error_class.label
-    servers = _affected_servers(match, confidence, peer)
+    elif line.level >= Level.ERROR and line.error:
+        values["error_class"] = innermost_error(line)
+    servers = () if cause.id == RELAYED_CAUSE else _affected_servers(match, confidence, peer)
     return Conclusion(
         cause=cause,
         confidence=confidence,
@@ -194,6 +154,7 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
         start=match.first.time,
         end=line.time,
         is_ongoing=_is_ongoing(match, confidence, peer, history),
+        has_recovered=match.has_ended or history.has_recovered(peer or line.server, line.time),
         product=line.product or product,
         distribution=line.distribution,
         is_fatal=match.is_fatal,
@@ -206,7 +167,7 @@ def _is_incidental(match: Match, cause: KnownCause, history: History) -> bool:
     if match.is_fatal or _is_listed_cause(match) or history.is_event(match.first):
         return False
     # An unknown line about a certificate may be about any client.
-    return match.error_class not in _SERIOUS_ERRORS or (match.message is None and cause.category is Cause.TLS)
+    return match.error_class not in SERIOUS_ERRORS or (match.message is None and cause.category is Cause.TLS)
 
 
 def _is_listed_cause(match: Match) -> bool:

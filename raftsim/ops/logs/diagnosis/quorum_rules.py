@@ -77,6 +77,17 @@ def no_quorum(incident: Incident) -> Iterator[Evidence]:
             yield Evidence(events, sorted(missing), values, has_repair_target=are_hosts_gone and len(minorities) > 1)
 
 
+def majority_down(incident: Incident) -> Iterator[Evidence]:
+    """A server still has no leader, and a majority of the voters refuse its connections."""
+    for minority in _minorities(incident):
+        latest = first_per(reversed(incident.find("unreachable", by=minority.server)), "peer")
+        refusals = [failure for failure in reversed(latest) if failure["reason"] == "refused"]
+        are_refused = peers_of(refusals) == peers_of(minority.failures)
+        if minority.voters and are_refused and incident.is_open:
+            values = minority.values() | describe_failures(refusals)
+            yield Evidence([*refusals[:2], minority.support], peers_of(refusals), values, has_repair_target=False)
+
+
 def alone(incident: Incident) -> Iterator[Evidence]:
     """A server can't reach a majority, either because it's isolated or because its peers are down."""
     for minority in _minorities(incident):

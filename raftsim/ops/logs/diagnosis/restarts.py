@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.diagnosis.history import History
-from raftsim.ops.logs.events import Event
+from raftsim.ops.logs.events import REPEAT_S, Event
 from raftsim.ops.logs.load_catalog import catalog_for
-from raftsim.ops.why.findings import Confidence
+from raftsim.ops.why.findings import Cause, Confidence
+
+_SIGNAL: Final = re.compile("signal|shutdown triggered")
 
 
 def restart_conclusions(history: History, product: str) -> Iterator[Conclusion]:
@@ -36,6 +40,28 @@ def shutdown_conclusions(history: History, product: str) -> Iterator[Conclusion]
             yield _conclusion("shut-down", [stop], product, is_ongoing=True, confidence=Confidence.PROVEN)
 
 
+def with_signal_stops(conclusions: Sequence[Conclusion], history: History, product: str) -> list[Conclusion]:
+    """Replace each harmless shutdown that a signal caused and that the server's log ends with."""
+    explained = {server for conclusion in conclusions if not conclusion.is_harmless for server in conclusion.servers}
+    result = []
+    for conclusion in conclusions:
+        first = conclusion.evidence[0]
+        is_shutdown = conclusion.is_harmless and conclusion.cause.category is Cause.DOWN
+        signal = _final_signal(first.server, history) if is_shutdown and first.server not in explained else None
+        if signal and abs(signal.time - first.time) <= REPEAT_S:
+            stop = _conclusion("stopped-by-signal", [signal], product, is_ongoing=True, confidence=Confidence.SYMPTOM)
+            result.append(stop)
+        else:
+            result.append(conclusion)
+    return result
+
+
+def _final_signal(server: str, history: History) -> Event | None:
+    stop = history.final_stop(server)
+    stops = history.find("stop", by=server, after=stop.time - REPEAT_S) if stop else []
+    return next((event for event in stops if _SIGNAL.search(event.text)), None)
+
+
 def _last_sign_of_peers(events: Sequence[Event]) -> Event | None:
     """Return the latest event that shows other members, unless a later one shows that they were removed."""
     for event in reversed(events):
@@ -59,5 +85,6 @@ def _conclusion(
         start=last.time,
         end=last.time,
         is_ongoing=is_ongoing,
+        has_recovered=not is_ongoing,
         product=product,
     )

@@ -9,13 +9,16 @@ from raftsim.ops.logs.diagnosis.advice import steps_for
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.diagnosis.wording import history_remarks, quoted, related_remarks, summary
 from raftsim.ops.logs.digest_output import digest_text, has_problems
+from raftsim.ops.logs.digest_ranking import select
 from raftsim.ops.logs.events import Logs, clock
+from raftsim.ops.logs.log_line import LogLine
 from raftsim.ops.why.findings import Confidence
 from raftsim.report.formatting import count
 from raftsim.trace.sentences import printable
 
 MAX_SHOWN: Final = 30  # conclusions in text and HTML output
 _SHOWN_REMARKS: Final = 5
+_HINTS_HEADING: Final = "Other lines that may matter"
 _LABELS: Final = {
     Confidence.PROVEN: "Proven cause",
     Confidence.LIKELY: "Likely cause",
@@ -29,8 +32,29 @@ def text(logs: Logs, conclusions: Sequence[Conclusion]) -> str:
     paragraphs = [no_cause_lines(logs, conclusions), *(list(conclusion_lines(conclusion)) for conclusion in shown)]
     texts = ["\n".join(map(_printable, lines)) for lines in paragraphs]
     locations = {(quote.file, quote.number) for conclusion in shown for quote in conclusion.evidence}
-    texts += [digest_text(logs.digest, locations), "\n".join(map(_printable, notes(logs, conclusions)))]
+    texts.append(digest_text(logs.digest, locations))
+    for heading, lines in context_sections(logs, conclusions):
+        texts.append("\n".join([f"{heading}:", *(_printable(f"    {quoted(line)}") for line in lines)]))
+    texts.append("\n".join(map(_printable, notes(logs, conclusions))))
     return "\n\n".join(filter(None, texts))
+
+
+def context_sections(logs: Logs, conclusions: Sequence[Conclusion]) -> list[tuple[str, list[LogLine]]]:
+    """Return the heading and lines of each section that follows the digest. They don't repeat earlier lines."""
+    evidence = [quote for conclusion in conclusions[:MAX_SHOWN] for quote in conclusion.evidence]
+    selection = select(logs.digest, {(quote.file, quote.number) for quote in evidence})
+    shown = [*evidence, *(group.example for group in (*selection.own, *selection.others, *selection.harmless))]
+    problems = [conclusion for conclusion in conclusions if not conclusion.is_harmless]
+
+    hints = []
+    if logs.context.is_short or problems or has_problems(logs.digest):
+        hints = logs.context.hints_besides(quote.text for quote in shown)
+    endings = []
+    if all(problem.is_symptom for problem in problems):
+        locations = {(quote.file, quote.number) for quote in (*shown, *hints)}
+        endings = logs.context.endings_besides(locations)
+    sections = [(_HINTS_HEADING, hints), ("Last lines", endings)]
+    return [(heading, lines) for heading, lines in sections if lines]
 
 
 def label(conclusion: Conclusion) -> str:
@@ -44,8 +68,11 @@ def period(conclusion: Conclusion) -> str:
         times = clock(conclusion.start, date=True)
         if int(conclusion.end) > int(conclusion.start):
             times += f" to {clock(conclusion.end, start=conclusion.start)}"
-    state = "not resolved in these logs" if conclusion.is_ongoing else "ended"
-    return times if conclusion.is_harmless else ", ".join(filter(None, (times, state)))
+    if conclusion.is_harmless or not times:
+        return times
+    if conclusion.is_ongoing:
+        return f"{times}, not resolved in these logs"
+    return f"{times}, ended" if conclusion.has_recovered else times
 
 
 def conclusion_lines(conclusion: Conclusion) -> Iterator[str]:
@@ -70,6 +97,8 @@ def no_cause_lines(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
     lines = count(logs.lines, "line")
     if has_problems(logs.digest):
         return [f"No cause identified in {lines}. Check the warnings and errors below."]
+    if not conclusions and _HINTS_HEADING in dict(context_sections(logs, conclusions)):
+        return [f"No cause identified in {lines}. Check the lines below."]
     return [] if conclusions else [f"No problems found in {lines}."]
 
 

@@ -6,11 +6,13 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from raftsim.ops.logs.catalog import FATAL_CAUSE
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
 from raftsim.ops.logs.diagnosis.outcome import outcome
 from raftsim.ops.logs.events import UNNAMED, clock
 from raftsim.ops.logs.excerpts import excerpt, line_excerpt
 from raftsim.ops.logs.log_line import LogLine
+from raftsim.ops.why.findings import Cause
 from raftsim.report.formatting import count
 
 _PLACEHOLDER: Final = re.compile(r"\{\{|\}\}|\{(\w+)\}")
@@ -44,7 +46,7 @@ def summary(conclusion: Conclusion) -> str:
     """Return the cause, followed by the details that the logs provide."""
     cause, values = conclusion.cause, conclusion.values
     templates = [cause.summary]
-    if values.get("activity") and "activity" not in placeholders(cause.summary):
+    if values.get("activity") and "activity" not in placeholders(cause.summary) and cause.id != FATAL_CAUSE:
         templates.append("As a result, it can't {activity}.")
     available = {name for name, value in values.items() if value} | {"why", "what"}
     templates += [detail for detail in (*cause.details, _OTHER_REPORTERS) if placeholders(detail) <= available]
@@ -66,8 +68,21 @@ def history_remarks(conclusion: Conclusion) -> list[str]:
 
 def related_remarks(conclusion: Conclusion) -> list[str]:
     """Return a sentence for each related symptom and harmless line."""
-    symptoms = [f"Also: {summary(other)} ({location(other.evidence[0])})" for other in conclusion.related]
+    others = [other for other in conclusion.related if not _repeats(other, conclusion)]
+    symptoms = [f"Also: {summary(other)} ({location(other.evidence[0])})" for other in others]
     return symptoms + [f"Harmless: {note} ({location(quote)})" for note, quote in conclusion.notes]
+
+
+def _repeats(symptom: Conclusion, cause: Conclusion) -> bool:
+    """Check whether a symptom adds nothing to its cause's summary."""
+    if all(location(quote) in map(location, cause.evidence) for quote in symptom.evidence):
+        return True
+    if cause.incident and symptom.incident is None and symptom.cause.category is cause.cause.category is Cause.SLOW:
+        return symptom.values["server"] == cause.values["server"]
+    activity = symptom.values.get("activity")
+    if activity and activity == cause.values.get("activity") and symptom.values["server"] == cause.values["server"]:
+        return True
+    return summary(symptom).removesuffix(".") in summary(cause)
 
 
 def location(quote: Quote) -> str:

@@ -17,6 +17,7 @@ from raftsim.ops.logs.reading.sources import Source
 from raftsim.ops.logs.reading.timestamps import Timestamp
 
 _OPENING_LINES: Final = 100  # These are always parsed, because they tend to identify the product.
+_ENDING_RECORDS: Final = 4  # These are always parsed, because any block may be the last one.
 _NEARBY_LINES: Final = 40  # A line without a timestamp takes one from this many lines away at most.
 # Beyond this point in a file, only a sample of a flood of similar lines is parsed. The rest are counted.
 _EXACT_BYTES: Final = 1 << 19
@@ -30,7 +31,7 @@ _FILE_HEADING: Final = re.compile(r"==> (?:\S*/)?([\w.-]+?)(?:\.log|\.txt)? <==$
 
 @dataclass(slots=True)
 class ScannedLine:
-    """A parsed line, and the keywords in it. It stands for `count` similar lines.
+    """A parsed line, and the keywords in it. It stands for `count` similar lines, or 0 if it only ends a block.
 
     `has_later_time` is false if neither the line nor the lines after it have a timestamp.
     """
@@ -75,7 +76,9 @@ class Scanner:
     def _choose(self, block: Block, records: Sequence[bytes], offset: int) -> dict[int, tuple[Keywords, int]]:
         """Return the keywords and the count for each position to parse."""
         opening = range(0 if offset else min(len(records), _OPENING_LINES))
-        chosen: dict[int, tuple[Keywords, int]] = dict.fromkeys(opening, ((), 1))
+        ending = range(max(len(records) - _ENDING_RECORDS, 0), len(records))
+        chosen: dict[int, tuple[Keywords, int]] = dict.fromkeys(ending, ((), 0))
+        chosen.update(dict.fromkeys(opening, ((), 1)))
         for candidate in self._selector.select(block.data, records):
             step = self._sampling_step(candidate, block, records) if offset > _EXACT_BYTES else 1
             for position, count in _sample(candidate.positions, step):

@@ -87,7 +87,7 @@ def test_the_leader_of_another_cluster_ends_no_incident(tmp_path):
     lost = [at(0, config(1, 2, 3)), *stands(1, 1), *misses(3, 2, 3)]
     other = [at(0, config(7, 8, 9)), *stands(7, 1), at(4, role(7, "leader"))]
     first, second = incidents(tmp_path, {"a": lost, "x": other})
-    assert (first.cause.id, first.is_ongoing, second.cause.id) == ("alone", True, "first-election")
+    assert (first.cause.id, first.is_ongoing, second.cause.id) == ("majority-down", True, "first-election")
 
 
 def test_two_clusters_get_the_answers_that_each_gets_alone(tmp_path):

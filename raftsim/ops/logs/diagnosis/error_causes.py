@@ -1,0 +1,123 @@
+"""Infer a likely cause from a line's inner error.
+
+The same error means different things for different operations. For example, `cannot assign requested address` is a
+wrong address when a server listens, but usually a lack of local ports when it connects.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from raftsim.ops.logs.inner_errors import OS_ERRORS, ErrorClass
+from raftsim.ops.logs.log_line import Level, LogLine
+from raftsim.ops.logs.matches import Match
+
+RELAYED_CAUSE: Final = "remote-error"
+
+# Errors that a healthy server doesn't get, and the likely cause for each.
+SERIOUS_ERRORS: Final = {
+    ErrorClass.CERTIFICATE: "refused-certificate",
+    ErrorClass.CERTIFICATE_EXPIRED: "certificate-expired",
+    ErrorClass.CLUSTER_MISMATCH: "other-cluster",
+    ErrorClass.DISK_FULL: "disk-full",
+    ErrorClass.DISK_IO: "disk-error",
+    ErrorClass.MEMORY: "out-of-memory",
+    ErrorClass.OPEN_FILES: "open-files",
+    ErrorClass.QUOTA: "quota",
+    ErrorClass.READ_ONLY: "disk-error",
+}
+# Errors that can also come from a single bad request or an optional feature.
+_OTHER_ERRORS: Final = {
+    ErrorClass.ACL: "access-denied",
+    ErrorClass.ADDRESS_IN_USE: "port-in-use",
+    ErrorClass.ADDRESS_UNAVAILABLE: "address-unavailable",
+    ErrorClass.CONFIGURATION: "bad-configuration",
+    ErrorClass.CORRUPT: "damaged-data",
+    ErrorClass.CREDENTIALS: "cloud-credentials",
+    ErrorClass.DNS: "name-not-resolved",
+    ErrorClass.ENCRYPTION_KEY: "wrong-key",
+    ErrorClass.FORMAT_VERSION: "other-version",
+    ErrorClass.KMS_KEY: "kms-key",
+    ErrorClass.LICENSE: "invalid-license",
+    ErrorClass.LOCKED: "locked",
+    ErrorClass.MISSING_FILE: "missing-file",
+    ErrorClass.PERMISSION: "no-permission",
+    ErrorClass.RATE_LIMIT: "limit-reached",
+    ErrorClass.TLS_MISMATCH: "tls-mismatch",
+    ErrorClass.TOO_LARGE: "too-large",
+}
+# Errors that only identify a cause if the server exits with them.
+_FATAL_ERRORS: Final = {ErrorClass.DECODE: "undecodable-data", ErrorClass.UNEXPECTED_EOF: "undecodable-data"}
+
+_SEARCHED_CHARS: Final = 2000
+_SHORTEST_REASON: Final = 30
+_LONGEST_REASON: Final = 200
+
+# What follows one of these markers was reported by another process.
+_RELAYED: Final = re.compile(
+    r"rpc error|error making api request|unexpected response code|\bpq: |sqlstate|\berror \d{4}\b[ :]"
+)
+_OUTGOING: Final = r"\bdial (?:tcp|udp)|\b(?:connect|connectex|sendto|sendmsg): "
+_NOT_STORED_DATA: Final = (
+    r"plugin|artifact|download|upload|\bs3\b|\bhttps?\b|\b(?:read|dial) tcp|config|\.hcl|\.ya?ml|character '<'"
+    r"|hash check failed"
+)
+_NO_MENTION_OF_STORAGE: Final = r"\A(?!.*(?:raft|\bwal|bolt|\bdb\b|snap|storage|backend|database|fsm|page|mvcc))"
+
+# For each usual cause, the contexts in which the error means something else. The first match wins, and "" is no cause.
+_OTHER_READINGS: Final = {
+    "address-unavailable": ((_OUTGOING, "no-local-address"),),
+    "port-in-use": ((_OUTGOING, "no-local-address"),),
+    "no-permission": (
+        (r"\blisten (?:tcp|udp)", "port-not-permitted"),
+        (r"\b(?:socket|mmap|mlock|mlockall|setrlimit|setcap|capabilit\w+)\b|\bdial tcp", "not-permitted"),
+        (r"\A[^/\\]*operation not permitted", "not-permitted"),
+    ),
+    "missing-file": ((r"\bdial unix", "missing-socket"),),
+    "out-of-memory": ((r"no buffer space|os thread|pthread_create|\bmlock|\bmmap|fork/exec", "system-limit"),),
+    "open-files": ((r"inotify|files in system", "system-limit"),),
+    "locked": ((r"database is locked", ""),),  # SQLite also reports this for contention within one process.
+    "damaged-data": ((_NOT_STORED_DATA, ""), (_NO_MENTION_OF_STORAGE, "")),
+    "undecodable-data": ((_NOT_STORED_DATA, ""), (_NO_MENTION_OF_STORAGE, "")),
+    "other-version": ((r"plugin|driver|docker|envoy|\btls\b", ""),),
+    "wrong-key": ((r"key size", "bad-configuration"),),
+    "refused-certificate": (
+        (r"pem data|private key|no certificates configured|x509: malformed|system roots", "certificate-not-loaded"),
+    ),
+}
+
+
+def infer_cause(match: Match) -> str:
+    """Return the cause that the inner error points to, or ""."""
+    error_class, line = match.error_class, match.first
+    if error_class is None or not (line.own or match.message):
+        return ""
+    causes = dict(SERIOUS_ERRORS)
+    if match.message or line.level is not Level.WARN:
+        causes |= _OTHER_ERRORS
+    if match.is_fatal:
+        causes |= _FATAL_ERRORS
+    cause = causes.get(error_class, "")
+
+    text = f"{line.logger} {line.message} {line.error}"[-_SEARCHED_CHARS:].lower()
+    if cause and (error_class in OS_ERRORS or error_class is ErrorClass.CORRUPT) and _is_relayed(text):
+        return RELAYED_CAUSE
+    if cause == "bad-configuration" and not (match.is_fatal or "config" in text or "flag" in text):
+        return ""  # The invalid value may come from a request.
+    readings = (other for context, other in _OTHER_READINGS.get(cause, ()) if re.search(context, text))
+    return next(readings, cause)
+
+
+def _is_relayed(text: str) -> bool:
+    """Check whether the error came in a response. RPC clients wrap their own failures to connect in the same words."""
+    return bool(_RELAYED.search(text)) and not re.search(r"\bdial (?:tcp|udp|unix)", text)
+
+
+def innermost_error(line: LogLine) -> str:
+    """Return the end of a chain of wrapped errors, with enough of the chain to be meaningful."""
+    chain = line.message if line.error in line.message else f"{line.message}: {line.error}"
+    *outer, reason = " ".join((chain or line.text)[-_SEARCHED_CHARS:].split()).rstrip(".: ").split(": ")
+    while outer and len(reason) < _SHORTEST_REASON:
+        reason = f"{outer.pop()}: {reason}"
+    return reason if len(reason) <= _LONGEST_REASON else f"{reason[:_LONGEST_REASON]} [...]"
