@@ -21,7 +21,10 @@ STEP_DOWN_EVENTS: Final = ("quorum-lost", "newer-term", "deposed")
 CAMPAIGN_EVENTS: Final = ("timeout", "candidate", "not-won", "pre-vote")
 _ABOUT_PEER: Final = {"has-leader", "old-log", "stranger", "late", "unreachable", "removal", "newer-term"}
 _SYMPTOMS: Final = {"no-leader", "no-commit", "slow-request", "late-heartbeat", "behind", "installed", "old-leader"}
-_INFORMATIONAL: Final = {"follower", "reached", "config", "change", "compacted", "vote", "higher-term", "rpc-refused"}
+_INFORMATIONAL: Final = {
+    "follower", "reached", "config", "change", "compacted", "vote", "higher-term", "rpc-refused", "listens",
+    "operator-removal",
+}  # fmt: skip
 _BENIGN: Final = {"follows", "announced", "asks", *_INFORMATIONAL}
 
 

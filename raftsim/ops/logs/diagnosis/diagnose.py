@@ -8,11 +8,13 @@ from typing import Final
 
 from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
+from raftsim.ops.logs.diagnosis.cross_checks import cross_checked
 from raftsim.ops.logs.diagnosis.history import History
 from raftsim.ops.logs.diagnosis.incident_causes import incident_conclusions
 from raftsim.ops.logs.diagnosis.message_causes import message_conclusions
-from raftsim.ops.logs.diagnosis.missing_servers import missing_server_conclusions
+from raftsim.ops.logs.diagnosis.missing_servers import missing_server_conclusions, one_way_conclusions
 from raftsim.ops.logs.diagnosis.ranking import ranked
+from raftsim.ops.logs.diagnosis.removals import removal_conclusions
 from raftsim.ops.logs.diagnosis.restarts import restart_conclusions, shutdown_conclusions, with_signal_stops
 from raftsim.ops.logs.events import REPEAT_S, Event, Logs, clusters
 from raftsim.ops.logs.log_line import Level
@@ -59,11 +61,14 @@ def _product_conclusions(
     from_messages = list(message_conclusions(matches, product, history))
     yield from from_messages
 
-    from_events = list(restart_conclusions(history, product))
+    restarts = list(restart_conclusions(history, product))
+    from_events = [*restarts, *removal_conclusions(history, product)]
     disabled = {server for cause in (*from_messages, *from_events) if _disables(cause) for server in cause.servers}
     from_events += missing_server_conclusions(history, product, disabled)
+    blamed = {server for cause in from_events if not cause.is_symptom for server in cause.servers}
+    from_events += (cause for cause in one_way_conclusions(history, product) if blamed.isdisjoint(cause.servers))
     for cluster in clusters(events):
-        from_events += incident_conclusions(cluster, product, history)
+        from_events += cross_checked(incident_conclusions(cluster, product, history), restarts, history)
     # A shutdown that no other server noticed is only worth reporting if nothing else went wrong.
     if all(conclusion.is_harmless for conclusion in (*from_messages, *from_events)):
         from_events += shutdown_conclusions(history, product)

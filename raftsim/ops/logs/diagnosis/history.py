@@ -19,6 +19,8 @@ _STARTUP_S: Final = 120  # Servers that start together have found each other aft
 _LEADERLESS_EVENTS: Final = (*CAMPAIGN_EVENTS, "no-peers", "not-member", "quorum-lost")
 # Only a server that is in contact with a leader logs these.
 _CONTACT_EVENTS: Final = ("leader", "acquired", "follows", "behind", "installed")
+_ADDRESS_EVENTS: Final = ("listens", "follower", "follows", "candidate", "leader")
+_WILDCARD_HOSTS: Final = ("0.0.0.0", "[::]", "::")
 
 
 class History:
@@ -37,9 +39,11 @@ class History:
         self._names = {event["address"]: event["peer"] for event in events if event["address"]} | dict(names)
 
         self._last_seen: dict[str, float] = {}
+        self._line_times = defaultdict[str, list[float]](list)
         own_lines: list[Quote] = [*events, *(line for line in lines if line.own)]
         for line in own_lines:
             self._last_seen[line.server] = max(line.time, self._last_seen.get(line.server, 0.0))
+            self._line_times[line.server].append(line.time)
 
     def find(self, *kinds: str, by: str = "", peer: str = "", after: float = -inf) -> list[Event]:
         """Return events like `Incident.find`."""
@@ -68,6 +72,19 @@ class History:
 
     def last_seen(self, server: str) -> float:
         return self._last_seen.get(server, -inf)
+
+    def was_active(self, server: str, start: float, end: float) -> bool:
+        """Check whether a server logged anything during a period."""
+        return any(start < time < end for time in self._line_times[server])
+
+    def addresses(self, server: str) -> tuple[str, str]:
+        """Return the address that a server logged for itself before and after its latest start, or "" if unknown."""
+        start = self.last(server, "start")
+        if start is None:
+            return "", ""
+        return _own_address(self.before_restart(server)), _own_address(
+            self.find(*_ADDRESS_EVENTS, by=server, after=start.time)
+        )
 
     def name(self, identifier: str) -> str:
         """Return the name of the server with this ID, address, or gossip name, or "" if it's not a known server."""
@@ -156,6 +173,11 @@ class History:
             *self.find("reached", peer=server, after=started.time)[:1],
         ]
         return bool(contacts) and end <= min(contact.time for contact in contacts) + 2
+
+
+def _own_address(events: Sequence[Event]) -> str:
+    addresses = (event["listener"] or event["me"] for event in reversed(events))
+    return next((address for address in addresses if ":" in address and _host(address) not in _WILDCARD_HOSTS), "")
 
 
 def _host(address: str) -> str:

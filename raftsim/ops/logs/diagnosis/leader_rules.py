@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 from math import inf
+from typing import Final
 
 from raftsim.ops.logs.diagnosis.evidence import Evidence, describe_failures, duration_s, first_per, longest
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, STEP_DOWN_EVENTS, Incident, leader_of
+
+_SAME_ELECTION_S: Final = 2
+_ACTIVITY_EVENTS: Final = (*CAMPAIGN_EVENTS, "start", "leader", "late", "has-leader", "stranger", "reached", "change")
 
 
 def newer_term(incident: Incident) -> Iterator[Evidence]:
@@ -18,7 +22,9 @@ def newer_term(incident: Incident) -> Iterator[Evidence]:
         earlier = partial(incident.find, before=step_down.time)
         lost_contact = earlier("late", "unreachable", "has-leader", by=leader, peer=peer)
         failed_campaigns = earlier("not-won", by=peer) or earlier("candidate", by=peer)[2:]
-        if not lost_contact and not failed_campaigns:
+        # Candidates that compete in one election also depose each other.
+        was_just_elected = earlier("leader", by=leader, after=step_down.time - _SAME_ELECTION_S)
+        if was_just_elected or not (lost_contact or failed_campaigns):
             continue
 
         # A paused leader logs the same message when it resumes and learns of its successor. Rule that out: no other
@@ -87,7 +93,8 @@ def leader_frozen(incident: Incident) -> Iterator[Evidence]:
         silence_s = step_down.time - loss.time
         failures = incident.find("unreachable", by=leader, after=loss.time - 5, before=step_down.time - 1)
         late_responses = incident.find("late", by=leader, after=step_down.time - 3, before=step_down.time)
-        was_running = failures or any(duration_s(event) < silence_s for event in late_responses)
+        activity = incident.find(*_ACTIVITY_EVENTS, by=leader, after=loss.time, before=step_down.time - 1)
+        was_running = failures or activity or any(duration_s(event) < silence_s for event in late_responses)
         stalls = [event for event in incident.find("late-heartbeat", by=leader) if duration_s(event) >= 1]
         if silence_s > 2 and not was_running and _stepped_down_too_late(incident, step_down, silence_s, bool(stalls)):
             woke = clock(step_down.time, start=loss.time)
@@ -110,12 +117,16 @@ def leader_cut_off(incident: Incident) -> Iterator[Evidence]:
         afterward = partial(incident.find, by=leader, after=step_down.time)
         failures = afterward("unreachable")
         failed_campaigns = afterward("not-won") or afterward("timeout")[1:]
-        # A leader that stepped down because of slow responses can also lose a single election.
-        was_isolated = len(failed_campaigns) > 1 or (failed_campaigns and failures)
+        # An overloaded leader also steps down and loses elections, but its connections don't fail.
+        was_isolated = failed_campaigns and failures
         timeouts = [event for event in incident.find("timeout") if event["leader"] == leader]
         elections = [event for event in incident.elections if event.time > step_down.time - ELECTION_S]
-        if was_isolated and timeouts and elections and leader_of(elections[0]) != leader:
-            yield Evidence([step_down, timeouts[0], (failures or failed_campaigns)[0], elections[0]], [leader])
+        if not (was_isolated and timeouts and elections) or leader_of(elections[0]) == leader:
+            continue
+        # A leader that only lost some of its followers hears from its successor at once.
+        kept_campaigning = incident.find(*CAMPAIGN_EVENTS, by=leader, after=elections[0].time)
+        if kept_campaigning and timeouts[0].time <= elections[0].time + 1:
+            yield Evidence([step_down, timeouts[0], failures[0], elections[0]], [leader])
 
 
 def late_answers(incident: Incident) -> Iterator[Evidence]:

@@ -237,7 +237,8 @@ def _is_routine(conclusion: Conclusion, match: Match, history: History) -> bool:
             return True
     if conclusion.is_symptom or _is_peer_lookup(match, history):
         return not conclusion.is_ongoing or match.error_class is ErrorClass.CANCELED
-    # Every server is uninitialized and sealed when it first starts.
+    # Every server is uninitialized and sealed when it first starts, and may have to wait for a leader.
     category, is_brief = conclusion.cause.category, conclusion.end - conclusion.start <= QUIET_S
-    is_startup_state = category in (Cause.UNINITIALIZED, Cause.SEALED) or (category is Cause.SEAL and is_brief)
+    is_brief_wait = is_brief and category in (Cause.SEAL, Cause.NO_LEADER)
+    is_startup_state = category in (Cause.UNINITIALIZED, Cause.SEALED) or is_brief_wait
     return is_startup_state and not conclusion.is_ongoing

@@ -6,6 +6,7 @@ which server has the problem when it's compared with the other reports and with 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from math import inf
@@ -29,6 +30,8 @@ _DIAL_TIMEOUT_S: Final = 11
 _SAMPLED_FAILURES: Final = 10  # After this many, the timeline omits most repeats.
 _STRUGGLE_EVENTS: Final = (*CAMPAIGN_EVENTS, "unreachable", "not-member")
 _LINK_REASONS: Final = ("route", "timeout", "buffer")
+_DIAL_TIMEOUT: Final = re.compile(r"dial tcp \S{1,600}: (?:i/o timeout|connect: connection timed out)")
+_RETRANSMISSION_S: Final = 5  # A connection attempt succeeds within this time once the network works again.
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +74,11 @@ class _Missing:
     def reasons(self) -> set[str]:
         return {link.reason for link in self.links} - {""}
 
+    @property
+    def drops_connections(self) -> bool:
+        """Whether every reporter failed to connect. The kernel still accepts connections for a paused process."""
+        return all(any(_DIAL_TIMEOUT.search(event.text) for event in link.failures) for link in self.links)
+
 
 def missing_server_conclusions(history: History, product: str, explained: Collection[str]) -> Iterator[Conclusion]:
     """Yield a conclusion for each unreachable server. The `explained` servers have logged their own reason."""
@@ -78,7 +86,7 @@ def missing_server_conclusions(history: History, product: str, explained: Collec
     while suspects := _most_isolated(links, history, explained):
         names = [suspect.server for suspect in suspects]
         yield _running_server(suspects[0], names, history, product)
-        links = [link for link in links if link.peer not in names and _is_credible(link, links, names)]
+        links = [link for link in links if link.peer not in names and _is_credible(link, links, names, history)]
 
     # A server that fails early in its startup never logs its address, so its peers seem to miss another server.
     unmatched = [missing for missing in _by_peer(links) if not history.has_log(missing.server)]
@@ -92,11 +100,46 @@ def missing_server_conclusions(history: History, product: str, explained: Collec
             yield _silent_server(missing, links, history, product)
 
 
-def _is_credible(link: _BrokenLink, links: Sequence[_BrokenLink], isolated: Collection[str]) -> bool:
+def _is_credible(link: _BrokenLink, links: Sequence[_BrokenLink], isolated: Collection[str], history: History) -> bool:
     """Check whether a report could be about its peer, rather than an effect of the reporter's own isolation."""
     if link.reporter not in isolated or link.reason == "refused":
         return True
-    return len(isolated) > 1 and {other.reporter for other in links if other.peer == link.peer} >= set(isolated)
+    # If the suspects only report each other, one of them may be healthy, so believe what they agree on.
+    witnesses = {other.reporter for other in links if other.peer in isolated}
+    missing = _Missing(link.peer, [other for other in links if other.peer == link.peer])
+    is_unanimous = len(isolated) > 1 and {other.reporter for other in missing.links} >= set(isolated)
+    return is_unanimous and witnesses <= set(isolated) and not _is_running(missing, history)
+
+
+def one_way_conclusions(history: History, product: str) -> Iterator[Conclusion]:
+    """Yield a conclusion for each leader whose followers hear from it, but can't connect to it."""
+    for server in history.servers:
+        role = history.last(server, "leader", "follower", "follows", "start", "stop", *CAMPAIGN_EVENTS)
+        if role is None or role.kind != "leader":
+            continue
+        failures = history.find("unreachable", peer=server, after=role.time + _RETRANSMISSION_S)
+        links = [
+            _BrokenLink([event for event in failures if event.server == reporter])
+            for reporter in sorted({event.server for event in failures})
+            if _follows(reporter, role, history)
+        ]
+        if blocked := [link for link in links if link.reason == "timeout" and _is_unanswered(link, history)]:
+            yield _conclusion("one-way-link", Confidence.LIKELY, _Missing(server, blocked), product, [role])
+
+
+def _follows(server: str, election: Event, history: History) -> bool:
+    """Check that a leader has reached a server since its election, and that neither has missed the other."""
+    leader, since = election.server, election.time
+    return bool(history.find("reached", by=leader, peer=server, after=since)) and not (
+        history.find("late", "unreachable", by=leader, peer=server, after=since)
+        or history.find(*CAMPAIGN_EVENTS, "not-member", by=server, after=since + _CLOCK_ERROR_S)
+    )
+
+
+def _is_unanswered(link: _BrokenLink, history: History) -> bool:
+    last = link.failures[-1]
+    is_recent = history.last_seen(link.reporter) - last.time <= QUIET_S
+    return is_recent and not history.find("reached", by=link.reporter, peer=link.peer, after=last.time)
 
 
 def _broken_links(history: History) -> list[_BrokenLink]:
@@ -198,7 +241,8 @@ def _ran_while_unreachable(missing: _Missing, history: History) -> bool:
         end = max(history.last_seen(link.reporter) for link in missing.links)
     signs = history.find(*_STRUGGLE_EVENTS, by=missing.server, after=missing.since - _DIAL_TIMEOUT_S)
     first_activity = signs[0].time if signs else history.last_seen(missing.server)
-    return first_activity < end - 2 * _CLOCK_ERROR_S
+    end -= 2 * _CLOCK_ERROR_S
+    return first_activity < end or history.was_active(missing.server, missing.since + _CLOCK_ERROR_S, end)
 
 
 def _has_only_leaderless_reporters(missing: _Missing, history: History) -> bool:
@@ -209,7 +253,9 @@ def _is_running(missing: _Missing, history: History) -> bool:
     server = missing.server
     if history.final_stop(server):
         return False
-    if history.has_recovered(server, missing.since) and history.before_restart(server):
+    restarts = history.find("start", by=server, after=missing.since - _CLOCK_ERROR_S)
+    since = min([missing.since, *(restart.time for restart in restarts)])
+    if history.has_recovered(server, since) and history.before_restart(server):
         return True
     is_campaigning = history.is_leaderless(server) and history.last_seen(server) > missing.since - _DETECTION_S / 2
     return history.last_seen(server) > missing.since + _CLOCK_ERROR_S or (
@@ -222,7 +268,9 @@ def _running_server(missing: _Missing, servers: list[str], history: History, pro
     own_signs = history.find(*_STRUGGLE_EVENTS, by=server, after=missing.since)[-1:]
     restarts = history.find("start", by=server, after=missing.since - _DETECTION_S)
     has_restarted = restarts and history.before_restart(server)
-    if has_restarted and missing.reasons & {*_LINK_REASONS, "refused"}:
+    before, now = history.addresses(server)
+    has_same_address = now and before == now
+    if has_restarted and not has_same_address and missing.reasons & {*_LINK_REASONS, "refused"}:
         return _conclusion("moved", Confidence.LIKELY, missing, product, restarts[-1:])
     if missing.reasons & set(_LINK_REASONS) and _ran_while_unreachable(missing, history):
         conclusion = _conclusion("link-broken", Confidence.LIKELY, missing, product, own_signs)
@@ -235,20 +283,28 @@ def _silent_server(missing: _Missing, links: Sequence[_BrokenLink], history: His
     server = missing.server
     if stop := history.final_stop(server):
         return _conclusion("shut-down", Confidence.PROVEN, missing, product, [stop])
-    reporter = missing.links[0].reporter
-    lost_peers = [link for link in links if link.reporter == reporter and link.reason != "refused"]
-    is_reporter_suspect = len(missing.links) == 1 and len(lost_peers) > 1
+    is_reporter_suspect = _may_be_reporters_fault(missing, links)
     own_failures = history.find("unreachable", by=server, after=missing.since - _DIAL_TIMEOUT_S)
     had_timeouts = any(failure["reason"] == "timeout" for failure in own_failures)
     if not _is_running(missing, history):
         if "refused" in missing.reasons:
             return _conclusion("down", Confidence.LIKELY, missing, product)
         if history.has_log(server) and missing.reasons == {"timeout"} and not (is_reporter_suspect or had_timeouts):
-            return _conclusion("unresponsive", Confidence.LIKELY, missing, product)
+            cause = "no-answer" if missing.drops_connections else "unresponsive"
+            return _conclusion(cause, Confidence.LIKELY, missing, product)
     conclusion = _conclusion("peer-away", Confidence.SYMPTOM, missing, product)
     if _has_only_leaderless_reporters(missing, history):
         conclusion.servers = ()  # The reporters may be the ones that are isolated.
     return conclusion
+
+
+def _may_be_reporters_fault(missing: _Missing, links: Sequence[_BrokenLink]) -> bool:
+    """Check whether the servers that miss a peer may be isolated themselves, because they miss others too."""
+    reporters = {link.reporter for link in missing.links}
+    other_losses = [link for link in links if link.peer != missing.server and link.reason != "refused"]
+    if len(reporters) == 1:
+        return any(link.reporter in reporters for link in other_losses)
+    return reporters <= {link.reporter for link in other_losses if link.peer in reporters}
 
 
 def _conclusion(

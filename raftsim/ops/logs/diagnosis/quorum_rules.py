@@ -71,10 +71,22 @@ def no_quorum(incident: Incident) -> Iterator[Evidence]:
             values = minority.values() | ({"down": down_signs[0].server} if down_signs else {})
             events = [*minority.failures[:2], minority.support, *down_signs]
             # Servers on both sides of a partition report each other, so those that are still running aren't blamed.
-            missing = set(peers_of(minority.failures)) - {other.server for other in minorities}
+            missing = _missing_peers(minority, minorities, down_signs) - {other.server for other in minorities}
             # Restarting the missing servers restores quorum, unless their hosts are gone.
             are_hosts_gone = all(failure["reason"] in ("route", "name") for failure in minority.failures)
             yield Evidence(events, sorted(missing), values, has_repair_target=are_hosts_gone and len(minorities) > 1)
+
+
+def _missing_peers(minority: _Minority, minorities: list[_Minority], down_signs: list[Event]) -> set[str]:
+    """Return the peers that a server can't reach, except those that it may miss only because it's isolated."""
+    peers = set(peers_of(minority.failures))
+    refusing = peers_of(failure for failure in minority.failures if failure["reason"] == "refused")
+    if refusing:
+        return peers
+    missed_by_all = peers.intersection(*(peers_of(other.failures) for other in minorities))
+    # Servers that reach each other aren't isolated.
+    has_witness = any(other.server not in peers for other in minorities if other is not minority)
+    return (peers & {event.server for event in down_signs}) | (missed_by_all if has_witness else set())
 
 
 def majority_down(incident: Incident) -> Iterator[Evidence]:

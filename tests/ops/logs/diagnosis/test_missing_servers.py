@@ -34,7 +34,8 @@ def claims(folder, logs):
         (REFUSED, [at(199, "shutting down server")], "down"),
         (TIMEOUT, [], "paused"),
         (TIMEOUT, isolated(2, 1, 3), "network"),
-        (REFUSED, [at(205, config(1, 2, 3)), at(205, role(2, "follower")), *stands(2, 210)], "address"),
+        (f"dial tcp {address(2)}: {TIMEOUT}", [], "network"),
+        (REFUSED, [at(205, config(1, 2, 3)), at(205, role(9, "follower"))], "address"),
     ],
 )
 def test_a_servers_own_log_shows_why_it_is_unreachable(error, own_lines, category, tmp_path):
@@ -58,3 +59,8 @@ def test_a_member_that_restarts_without_its_configuration_has_lost_it(restart, c
     lines = [*starts(2), at(100, restart), at(100, role(2, "follower"))]
     assert explained(tmp_path, {"b": lines})[0].cause.id == cause
     assert not explained(tmp_path, {"b": lines[2:]})
+
+
+def test_a_server_that_restarts_with_the_same_address_has_not_moved(tmp_path):
+    restart = [at(205, config(1, 2, 3)), at(205, role(2, "follower")), *stands(2, 210)]
+    assert not claims(tmp_path, {"a": leader_log(REFUSED), "b": starts(2) + restart, "c": starts(3)})
