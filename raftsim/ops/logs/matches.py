@@ -79,7 +79,8 @@ class Matches:
                 values = {name: value[:_VALUE_CHARS] for name, value in found.groupdict().items() if value}
                 self._add_match(Match(message, error_class, values, line, line, is_fatal))
                 return message.role
-        if line.own and is_error and (error_class or is_fatal):
+        is_failure = line.level is Level.ERROR or "error" in line.fields
+        if line.own and is_error and (error_class or is_fatal or is_failure):
             self._add_match(Match(None, error_class, {}, line, line, is_fatal))
         return None
 

@@ -22,7 +22,7 @@ _SECRET_KEY: Final = (
 # Fields whose values are the product's own vocabulary, or free text that's redacted word by word.
 _DESCRIPTIVE_KEY: Final = re.compile(
     r"(?i)(?:^|[@_.-])(?:err|errors?|msg|message|reason|level|caller|logger|module|type|state|status|method|alarm|code"
-    r"|signal|command|op|operation|suffrage|version|result|role|action|protocol|stacktrace|desc|ts|time|timestamp)$"
+    r"|signal|command|op|operation|suffrage|version|result|role|action|protocol|stacktrace|stackframe|desc|ts|time|timestamp)$"
 )
 _FIELD: Final = re.compile(
     rf'(?<![\w@.-])([\w@.-]{{1,60}}+)(?:=|" ?: ?|:(?=[^\W\d]))[\["]{{0,2}}({_WORD})(?![:/(])(?! \w+[ "])'

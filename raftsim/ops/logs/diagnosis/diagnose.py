@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from math import inf
 from typing import Final
 
 from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
 from raftsim.ops.logs.diagnosis.cross_checks import cross_checked
+from raftsim.ops.logs.diagnosis.error_causes import BUG_CAUSE
 from raftsim.ops.logs.diagnosis.history import History
 from raftsim.ops.logs.diagnosis.incident_causes import incident_conclusions
-from raftsim.ops.logs.diagnosis.message_causes import message_conclusions
+from raftsim.ops.logs.diagnosis.message_causes import message_conclusions, unknown_error_conclusions
 from raftsim.ops.logs.diagnosis.missing_servers import missing_server_conclusions, one_way_conclusions
 from raftsim.ops.logs.diagnosis.ranking import ranked
 from raftsim.ops.logs.diagnosis.removals import removal_conclusions
 from raftsim.ops.logs.diagnosis.restarts import restart_conclusions, shutdown_conclusions, with_signal_stops
+from raftsim.ops.logs.diagnosis.self_stops import with_self_stops
 from raftsim.ops.logs.events import REPEAT_S, Event, Logs, clusters
 from raftsim.ops.logs.log_line import Level
 from raftsim.ops.logs.matches import Match
@@ -59,6 +62,7 @@ def _product_conclusions(
     product: str, events: Sequence[Event], matches: Sequence[Match], history: History
 ) -> Iterator[Conclusion]:
     from_messages = list(message_conclusions(matches, product, history))
+    from_messages = _without_secondary_panics(from_messages)
     yield from from_messages
 
     restarts = list(restart_conclusions(history, product))
@@ -73,9 +77,46 @@ def _product_conclusions(
     if all(conclusion.is_harmless for conclusion in (*from_messages, *from_events)):
         from_events += shutdown_conclusions(history, product)
     _end_crashes_of_sealed_servers(from_events, from_messages)
+    from_events = with_self_stops(from_events, matches, history)
+    from_events = _attach_crash_effects(from_events, from_messages, history)
+    if all(conclusion.is_harmless for conclusion in (*from_messages, *from_events)):
+        yield from unknown_error_conclusions(matches, product, history)
     for conclusion in with_signal_stops(from_events, history, product):
         conclusion.distribution = events[0].distribution
         yield conclusion
+
+
+def _without_secondary_panics(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
+    """Drop runtime errors in a server that was already exiting for a known reason, since its cleanup can panic too."""
+    exits = {
+        one.servers: one.end for one in conclusions if one.is_fatal and not one.is_symptom and one.cause.id != BUG_CAUSE
+    }
+    return [
+        one for one in conclusions if one.cause.id != BUG_CAUSE or abs(exits.get(one.servers, inf) - one.end) > REPEAT_S
+    ]
+
+
+def _attach_crash_effects(
+    from_events: Sequence[Conclusion], from_messages: Sequence[Conclusion], history: History
+) -> list[Conclusion]:
+    """Move each later report that the leader crashed to the panic that explains it. Returns the other conclusions."""
+    panics = [conclusion for conclusion in from_messages if conclusion.cause.id == BUG_CAUSE]
+    others = []
+    for conclusion in from_events:
+        if panic := next((panic for panic in panics if _is_effect(conclusion, panic, history)), None):
+            panic.related.append(conclusion)
+        else:
+            others.append(conclusion)
+    return others
+
+
+def _is_effect(crash: Conclusion, panic: Conclusion, history: History) -> bool:
+    if crash.cause.id != "leader-ended" or crash.end < panic.start:
+        return False
+    # Without its address, the server that panicked can be any server that has no log.
+    may_be_same = not any(map(history.is_identified, panic.servers)) and not any(map(history.has_log, crash.servers))
+    is_current = panic.is_ongoing or crash.start <= panic.end + REPEAT_S
+    return is_current and (crash.servers == panic.servers or may_be_same)
 
 
 def _end_crashes_of_sealed_servers(from_events: Sequence[Conclusion], from_messages: Sequence[Conclusion]) -> None:

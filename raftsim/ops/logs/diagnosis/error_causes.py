@@ -14,6 +14,8 @@ from raftsim.ops.logs.log_line import Level, LogLine
 from raftsim.ops.logs.matches import Match
 
 RELAYED_CAUSE: Final = "remote-error"
+BACKEND_CAUSE: Final = "storage-backend-error"
+BUG_CAUSE: Final = "runtime-error"
 
 # Errors that a healthy server doesn't get, and the likely cause for each.
 SERIOUS_ERRORS: Final = {
@@ -53,6 +55,7 @@ _FATAL_ERRORS: Final = {ErrorClass.DECODE: "undecodable-data", ErrorClass.UNEXPE
 _SEARCHED_CHARS: Final = 2000
 _SHORTEST_REASON: Final = 30
 _LONGEST_REASON: Final = 200
+_LONGEST_CHAIN: Final = 400
 
 # What follows one of these markers was reported by another process.
 _RELAYED: Final = re.compile(
@@ -64,6 +67,29 @@ _NOT_STORED_DATA: Final = (
     r"|hash check failed"
 )
 _NO_MENTION_OF_STORAGE: Final = r"\A(?!.*(?:raft|\bwal|bolt|\bdb\b|snap|storage|backend|database|fsm|page|mvcc))"
+
+_GO_RUNTIME_ERROR: Final = re.compile(
+    r"nil pointer dereference|(?:index|bounds|len|cap) out of range|nil map|concurrent map |(?:closed|nil) channel"
+    r"|interface conversion: |stack overflow|divide by zero|negative waitgroup|unlock of unlocked"
+)
+_STORAGE_PACKAGES: Final = re.compile(r"bolt|mdb|leveldb|sqlite|[/-]wal\b|/snap\b|/mvcc\b")
+# Plugins and service registration use the same clients as storage backends, so the operation has to fit too.
+_STORAGE_OPERATION: Final = re.compile(
+    r"restoring leases|acquire lock|upgrade check|leader advertisement|leader lookup|checking health|token check"
+    r"|building kine|creating storage endpoint|error while (?:range|txn)"
+    r"|(?:read|check|persist|load|list|scan|fetch|write|delete|setup)(?: \w+){0,3} "
+    r"(?:leases?|lease entry|seal configuration|keyring|initialization|table|stored keys|storage|entry)\b"
+)
+_BACKEND_ERROR: Final = re.compile(
+    r"unexpected response code: (?:5\d\d|429|403)|/v1/(?:kv|txn|session)\b|:850[01]\b|:(?:5432|3306|2379|26257)\b"
+    r"|\bpq: |sqlstate|\berror \d{4}\b[ :]|driver: bad connection|invalid connection|etcdserver: |\bzk: |gocql"
+    r"|dynamodb|provisionedthroughput|\bs3[.:]|slowdown|nosuchbucket|status ?code: 5\d\d|googleapi: |spanner: "
+    r"|storage\.googleapis|blob\.core\.windows"
+)
+_BACKEND_NAMED: Final = re.compile(
+    r"^storage\.(?!raft|file|cache|inmem|sealunwrapper)\w|initializing (?:ha )?storage of type (?!raft|file)"
+)
+_CERTIFICATE_NAME: Final = re.compile(r"(?:, not|validate certificate for|wanted to match) ([\w.:*-]{0,253}\w)")
 
 # For each usual cause, the contexts in which the error means something else. The first match wins, and "" is no cause.
 _OTHER_READINGS: Final = {
@@ -84,14 +110,35 @@ _OTHER_READINGS: Final = {
     "wrong-key": ((r"key size", "bad-configuration"),),
     "refused-certificate": (
         (r"pem data|private key|no certificates configured|x509: malformed|system roots", "certificate-not-loaded"),
+        (r"is valid for |any ip sans|not valid for any names|legacy common name", "certificate-name"),
+        (r"unknown authority|unknown certificate authority", "certificate-authority"),
+        (r"incompatible key usage", "certificate-usage"),
     ),
 }
 
 
 def infer_cause(match: Match) -> str:
     """Return the cause that the inner error points to, or ""."""
+    line = match.first
+    if not (line.own or match.message):
+        return ""
+    text = f"{line.logger} {line.message} {line.error}"[-_SEARCHED_CHARS:].lower()
+    if match.is_fatal and _GO_RUNTIME_ERROR.search(text):
+        return "storage-crash" if _STORAGE_PACKAGES.search(line.fields.get("stacktrace", "")) else BUG_CAUSE
+    if "panic" in text and line.level is Level.ERROR and _GO_RUNTIME_ERROR.search(text):
+        return "recovered-panic"
+    cause = _cause_of_class(match, text)
+    is_vague = cause in ("", "access-denied", "limit-reached") and match.error_class is not ErrorClass.CANCELED
+    return BACKEND_CAUSE if is_vague and _is_backend_failure(text) else cause
+
+
+def _is_backend_failure(text: str) -> bool:
+    return bool(_BACKEND_NAMED.search(text) or (_STORAGE_OPERATION.search(text) and _BACKEND_ERROR.search(text)))
+
+
+def _cause_of_class(match: Match, text: str) -> str:
     error_class, line = match.error_class, match.first
-    if error_class is None or not (line.own or match.message):
+    if error_class is None:
         return ""
     causes = dict(SERIOUS_ERRORS)
     if match.message or line.level is not Level.WARN:
@@ -100,7 +147,6 @@ def infer_cause(match: Match) -> str:
         causes |= _FATAL_ERRORS
     cause = causes.get(error_class, "")
 
-    text = f"{line.logger} {line.message} {line.error}"[-_SEARCHED_CHARS:].lower()
     if cause and (error_class in OS_ERRORS or error_class is ErrorClass.CORRUPT) and _is_relayed(text):
         return RELAYED_CAUSE
     if cause == "bad-configuration" and not (match.is_fatal or "config" in text or "flag" in text):
@@ -116,8 +162,28 @@ def _is_relayed(text: str) -> bool:
 
 def innermost_error(line: LogLine) -> str:
     """Return the end of a chain of wrapped errors, with enough of the chain to be meaningful."""
-    chain = line.message if line.error in line.message else f"{line.message}: {line.error}"
-    *outer, reason = " ".join((chain or line.text)[-_SEARCHED_CHARS:].split()).rstrip(".: ").split(": ")
+    *outer, reason = _tidy(_whole_error(line)[-_SEARCHED_CHARS:]).split(": ")
     while outer and len(reason) < _SHORTEST_REASON:
         reason = f"{outer.pop()}: {reason}"
     return reason if len(reason) <= _LONGEST_REASON else f"{reason[:_LONGEST_REASON]} [...]"
+
+
+def error_chain(line: LogLine, *, with_message: bool) -> str:
+    """Return a chain of wrapped errors. Its start says which part failed, and its end says why."""
+    chain = _tidy(_whole_error(line) if with_message else line.error)
+    half = _LONGEST_CHAIN // 2
+    return chain if len(chain) <= _LONGEST_CHAIN else f"{chain[:half]} [...] {chain[-half:]}"
+
+
+def missing_name(line: LogLine) -> str:
+    """Return the name or address that a certificate doesn't cover, or ""."""
+    found = _CERTIFICATE_NAME.search(_whole_error(line).partition("x509: ")[2][:_SEARCHED_CHARS])
+    return found[1] if found else ""
+
+
+def _whole_error(line: LogLine) -> str:
+    return (line.message if line.error in line.message else f"{line.message.rstrip(':')}: {line.error}") or line.text
+
+
+def _tidy(error: str) -> str:
+    return " ".join(error.split()).rstrip(".: ")

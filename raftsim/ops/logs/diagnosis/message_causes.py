@@ -15,7 +15,15 @@ from typing import Final
 
 from raftsim.ops.logs.catalog import FATAL_CAUSE, KnownCause, Role, Subject
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
-from raftsim.ops.logs.diagnosis.error_causes import RELAYED_CAUSE, SERIOUS_ERRORS, infer_cause, innermost_error
+from raftsim.ops.logs.diagnosis.error_causes import (
+    BACKEND_CAUSE,
+    RELAYED_CAUSE,
+    SERIOUS_ERRORS,
+    error_chain,
+    infer_cause,
+    innermost_error,
+    missing_name,
+)
 from raftsim.ops.logs.diagnosis.history import QUIET_S, History
 from raftsim.ops.logs.inner_errors import ErrorClass
 from raftsim.ops.logs.load_catalog import catalog_for
@@ -35,6 +43,7 @@ _CONNECTION_ERRORS: Final = frozenset(
 )
 
 _GENERAL_CAUSES: Final = (FATAL_CAUSE, "log-not-written")  # The inner error can narrow these down.
+_UNIDENTIFIED_DATABASE: Final = "unidentified-database"  # Only products with several databases define this cause.
 _CAUSE_QUIET_S: Final = 900  # Some causes are only logged every few minutes.
 _DIALED_ADDRESS: Final = re.compile(r"(?:dial tcp |->)([\w.\[\]-]{1,253}:\d{1,5})")
 
@@ -52,9 +61,32 @@ def message_conclusions(matches: Sequence[Match], product: str, history: History
                 continue  # Many programs use the same database library, and logs quote their crashes.
             if not (match.last.own and exits.get(match.last.server, -inf) >= match.last.time - QUIET_S):
                 conclusion.confidence = Confidence.LIKELY
+        if _may_be_other_database(conclusion, match):
+            conclusion.cause = catalog_for(conclusion.product).causes[_UNIDENTIFIED_DATABASE]
         if not (_is_routine(conclusion, match, history) or _is_on_timeline(conclusion, match, history)):
             conclusions.append(conclusion)
     return _without_counterclaims(conclusions)
+
+
+def unknown_error_conclusions(matches: Sequence[Match], product: str, history: History) -> list[Conclusion]:
+    """Quote the error that no catalog lists, if it makes up at least half of the servers' own errors."""
+    errors = [match for match in matches if match.last.own and match.last.level >= Level.ERROR]
+    unknown = [match for match in errors if match.message is None and not history.is_event(match.last)]
+    dominant = max(unknown, key=lambda match: match.count, default=None)
+    if dominant is None or 2 * dominant.count < sum(match.count for match in errors):
+        return []
+    cause = catalog_for(product).causes["unknown-error"]
+    conclusion = _conclusion(dominant, cause, Confidence.SYMPTOM, product, history)
+    return [] if _is_routine(conclusion, dominant, history) else [conclusion]
+
+
+def _may_be_other_database(conclusion: Conclusion, match: Match) -> bool:
+    """Check for a panic in a database library that doesn't show that the database is the Raft log."""
+    line = match.last
+    if not line.product or _UNIDENTIFIED_DATABASE not in catalog_for(line.product).causes:
+        return False
+    mentions_raft = "raft" in f"{line.text} {line.fields.get('stacktrace', '')}".lower()
+    return "replace-server" in conclusion.cause.steps and "panic: " in line.text and not mentions_raft
 
 
 def _exit_times(matches: Iterable[Match]) -> dict[str, float]:
@@ -134,16 +166,20 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
     peer = _peer(match, history)
     values = {
         "reason": innermost_error(line),
+        "failure": error_chain(line, with_message=True),
+        "error": error_chain(line, with_message=False),
+        "name": missing_name(line),
+        "frame": line.fields.get("stackframe", ""),
         **match.values,
         "server": line.server,
         "peer": peer or match.values.get("peer", ""),
     }
     if message and message.activity:
         values["activity"] = message.activity
-    if match.error_class:
+    if line.level >= Level.ERROR and line.error:
+        values["error_class"] = values["error"]
+    elif match.error_class:
         values["error_class"] = match.error_class.label
-    elif line.level >= Level.ERROR and line.error:
-        values["error_class"] = innermost_error(line)
     servers = () if cause.id == RELAYED_CAUSE else _affected_servers(match, confidence, peer)
     return Conclusion(
         cause=cause,
@@ -164,7 +200,7 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
 
 
 def _is_incidental(match: Match, cause: KnownCause, history: History) -> bool:
-    if match.is_fatal or _is_listed_cause(match) or history.is_event(match.first):
+    if match.is_fatal or _is_listed_cause(match) or history.is_event(match.first) or cause.id == BACKEND_CAUSE:
         return False
     # An unknown line about a certificate may be about any client.
     return match.error_class not in SERIOUS_ERRORS or (match.message is None and cause.category is Cause.TLS)

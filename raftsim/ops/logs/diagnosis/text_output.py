@@ -81,7 +81,8 @@ def conclusion_lines(conclusion: Conclusion) -> Iterator[str]:
         yield f"  When: {when}"
     for remark in (*history_remarks(conclusion), *related_remarks(conclusion)[:_SHOWN_REMARKS]):
         yield f"  {remark}"
-    for number, step in enumerate(steps_for(conclusion), 1):
+    has_ended = conclusion.has_recovered and not conclusion.is_ongoing
+    for number, step in enumerate(() if has_ended else steps_for(conclusion), 1):
         yield f"  {number}. {step.instruction}{':' if step.command else '.'}"
         if step.command:
             yield f"       {step.command}"
@@ -99,6 +100,8 @@ def no_cause_lines(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
         return [f"No cause identified in {lines}. Check the warnings and errors below."]
     if not conclusions and _HINTS_HEADING in dict(context_sections(logs, conclusions)):
         return [f"No cause identified in {lines}. Check the lines below."]
+    if logs.omitted_lines or logs.truncated_lines or logs.skipped_files or logs.problems or logs.kept_from:
+        return [f"No cause identified in {lines}, but some of the input wasn't analyzed. See the notes below."]
     return [] if conclusions else [f"No problems found in {lines}."]
 
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Final
 
 from raftsim.ops.logs.catalog import FATAL_CAUSE
@@ -13,6 +15,7 @@ from raftsim.ops.logs.events import UNNAMED, clock
 from raftsim.ops.logs.excerpts import excerpt, line_excerpt
 from raftsim.ops.logs.log_line import LogLine
 from raftsim.ops.why.findings import Cause
+from raftsim.ops.why.names import listed
 from raftsim.report.formatting import count
 
 _PLACEHOLDER: Final = re.compile(r"\{\{|\}\}|\{(\w+)\}")
@@ -24,7 +27,9 @@ _DEFAULTS: Final = {
     "what": "index",
     "why": "",
 }
+_COMPARED_SYMPTOMS: Final = 50
 _OTHER_REPORTERS: Final = "The same problem is reported by {other_reporters}."
+_FRAME: Final = "It crashed in {frame}."
 
 
 def placeholders(template: str) -> set[str]:
@@ -49,7 +54,7 @@ def summary(conclusion: Conclusion) -> str:
     if values.get("activity") and "activity" not in placeholders(cause.summary) and cause.id != FATAL_CAUSE:
         templates.append("As a result, it can't {activity}.")
     available = {name for name, value in values.items() if value} | {"why", "what"}
-    templates += [detail for detail in (*cause.details, _OTHER_REPORTERS) if placeholders(detail) <= available]
+    templates += [detail for detail in (*cause.details, _FRAME, _OTHER_REPORTERS) if placeholders(detail) <= available]
     return " ".join(sentence(template, values) for template in templates)
 
 
@@ -69,8 +74,29 @@ def history_remarks(conclusion: Conclusion) -> list[str]:
 def related_remarks(conclusion: Conclusion) -> list[str]:
     """Return a sentence for each related symptom and harmless line."""
     others = [other for other in conclusion.related if not _repeats(other, conclusion)]
-    symptoms = [f"Also: {summary(other)} ({location(other.evidence[0])})" for other in others]
+    by_statement = defaultdict[str, list[Conclusion]](list)
+    for other in others:
+        if not any(_covers_peers(wider, other) for wider in others[:_COMPARED_SYMPTOMS]):
+            by_statement[summary(replace(other, values={**other.values, "server": ""}))].append(other)
+    symptoms = [_also(*same) for same in by_statement.values()]
     return symptoms + [f"Harmless: {note} ({location(quote)})" for note, quote in conclusion.notes]
+
+
+def _also(first: Conclusion, *same: Conclusion) -> str:
+    """Describe a symptom once, even if several servers report it."""
+    text = summary(first)
+    if reporters := sorted({other.values["server"] for other in same} - {first.values["server"]}):
+        text += " " + sentence(_OTHER_REPORTERS, {"other_reporters": listed(reporters)})
+    return f"Also: {text} ({location(first.evidence[0])})"
+
+
+def _covers_peers(wider: Conclusion, symptom: Conclusion) -> bool:
+    """Check whether another symptom already says that the same server can't reach these peers."""
+    if symptom.cause.category is not Cause.UNREACHABLE or wider.values["server"] != symptom.values["server"]:
+        return False
+    peers, wider_peers = ({*re.split(",? and |, ", one.values.get("peers", ""))} - {""} for one in (symptom, wider))
+    is_wider = peers < wider_peers or (peers == wider_peers and wider.cause.category is not Cause.UNREACHABLE)
+    return bool(peers) and is_wider
 
 
 def _repeats(symptom: Conclusion, cause: Conclusion) -> bool:

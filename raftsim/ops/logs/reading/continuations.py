@@ -15,7 +15,6 @@ MOST_CONTINUATIONS: Final = 30
 
 # hclog's multi-line values, go-multierror's bullets, and the parts of an error from Vault's API client.
 _CONTINUATION: Final = re.compile(r'\|(?: |$)|(?:\\t)?\* |[\w.-]+=|"$|(?:URL|Code|Namespace): ')
-_FRAME_PACKAGE: Final = re.compile(r"([\w.-]{1,100}+(?:/[\w-]{1,100}+){1,10})\.[\w(].*\)$")
 _BAR: Final = re.compile(r"\| ?")
 
 
@@ -35,12 +34,6 @@ def join_continuations(line: ParsedLine, following: Iterable[str]) -> tuple[Pars
         parts.append(candidate.body)
         used = position
     return (_joined(line, parts) if parts else line), used
-
-
-def stack_packages(following: Iterable[str]) -> str:
-    """Return the Go packages in the stack trace that follows a panic, which show whose data a library was reading."""
-    frames = (_FRAME_PACKAGE.match(parse_line(record).body) for record in following)
-    return " ".join(dict.fromkeys(frame[1] for frame in frames if frame))
 
 
 def _continues(line: ParsedLine, parts: list[str], text: str) -> bool:

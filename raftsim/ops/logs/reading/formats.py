@@ -52,7 +52,8 @@ STARTUP_ERROR: Final = re.compile(
 )
 # Lines that only a server's startup or crash prints, unlike "Error: ..." from a CLI or a shell.
 SERVER_OUTPUT: Final = re.compile(
-    r"==> |panic: |fatal error: |Error (?:initializing|loading|starting|parsing|configuring|creating|checking)"
+    r"==> |panic: |fatal error: |SIG(?:SEGV|BUS|ABRT|ILL): "
+    r"|Error (?:initializing|loading|starting|parsing|configuring|creating|checking)"
     r"|error (?:loading configuration|parsing Seal)"
 )
 # Lowercase fragments of the words that error messages use.

@@ -38,6 +38,11 @@ _DISTRIBUTIONS: Final = {
     for product, signs in TABLE["detection"].items()
     for name, pattern in signs.get("distributions", {}).items()
 }
+_INSTALLATIONS: Final = {
+    name: re.compile(pattern)
+    for signs in TABLE["detection"].values()
+    for name, pattern in signs.get("installations", {}).items()
+}
 PRODUCT_CHOICES: Final = (*REAL_PRODUCTS, *sorted(_DISTRIBUTIONS))
 
 
@@ -61,6 +66,7 @@ class Origin:
     signs: Counter[str] = field(default_factory=Counter)
     hints: Counter[str] = field(default_factory=Counter)
     distributions: set[str] = field(default_factory=set)
+    installations: set[str] = field(default_factory=set)
     has_server_lines: bool = False
     _searched_lines: int = 0
 
@@ -82,6 +88,7 @@ class Origin:
         (self.hints if is_from_neighbor else self.signs).update(_matching(_SIGNATURES, text))
         self.hints.update(_matching(_HINTS, text))
         self.distributions.update(_distributions_in(text))
+        self.installations.update(_matching(_INSTALLATIONS, text))
 
 
 class Attribution(NamedTuple):
@@ -101,7 +108,8 @@ class Detection:
         # A cluster that manages other clusters mentions their distributions, so a program's name counts for more.
         programs = {origin.program for origin in origins}
         mentioned = {name for origin in origins for name in (*origin.distributions, *_distributions_in(_label(origin)))}
-        distributions = {choice} & _DISTRIBUTIONS.keys() or programs & _DISTRIBUTIONS.keys() or mentioned
+        installed = {name for origin in origins for name in _installations(origin)}
+        distributions = {choice} & _DISTRIBUTIONS.keys() or programs & _DISTRIBUTIONS.keys() or installed
         self._distribution = next((name for name in _DISTRIBUTIONS if name in distributions), "")
 
         signed = {product for origin in origins for product in origin.signs}
@@ -109,7 +117,7 @@ class Detection:
         # A fork's lines look like the original's, so any sign of the fork applies to all of them.
         self._forks = {original: key for key in signed | named if (original := PRODUCTS[key].fork_of)}
         self._by_origin = {origin: self._best(origin.signs) or self._best(origin.hints) for origin in origins}
-        deployed = {_DISTRIBUTIONS[self._distribution][0]} if self._distribution else set()
+        deployed = {_DISTRIBUTIONS[name][0] for name in distributions or mentioned}
         found = {self._best(origin.signs) for origin in origins} - {""} or set(self._by_origin.values()) - {""}
         found = found or {self._forks.get(product, product) for product in named} or deployed
         self.products: list[str] = (
@@ -169,6 +177,13 @@ def _matching(patterns: dict[str, re.Pattern[str]], text: str) -> list[str]:
 
 def _distributions_in(text: str) -> list[str]:
     return [name for name, (_, pattern) in _DISTRIBUTIONS.items() if pattern.search(text)]
+
+
+def _installations(origin: Origin) -> set[str]:
+    """Return the distributions that an origin runs in. A mention in a message or a host name isn't enough."""
+    names = " ".join((origin.program, PurePath(origin.file).name.partition(".")[0]))
+    named = {name for name in _DISTRIBUTIONS if name in re.split("[ _-]", names)}
+    return origin.installations | named | {*_matching(_INSTALLATIONS, origin.file)}
 
 
 def _label(origin: Origin) -> str:

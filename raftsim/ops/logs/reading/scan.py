@@ -8,12 +8,13 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.ops.logs.reading.blocks import MAX_LINE_BYTES, Block, read_blocks
-from raftsim.ops.logs.reading.continuations import MOST_CONTINUATIONS, join_continuations, stack_packages
+from raftsim.ops.logs.reading.continuations import MOST_CONTINUATIONS, join_continuations
 from raftsim.ops.logs.reading.formats import SERVER_OUTPUT, has_level
 from raftsim.ops.logs.reading.parse_line import parse_line
 from raftsim.ops.logs.reading.parsed_line import ParsedLine
 from raftsim.ops.logs.reading.selection import Candidate, Keywords, Selector
 from raftsim.ops.logs.reading.sources import Source
+from raftsim.ops.logs.reading.stacks import CRASH_PREFIXES, STACK_RECORDS, add_stack
 from raftsim.ops.logs.reading.timestamps import Timestamp
 
 _OPENING_LINES: Final = 100  # These are always parsed, because they tend to identify the product.
@@ -127,8 +128,8 @@ def _parse_chosen(
         if next_unread < len(records) and not has_level(block.text(records[next_unread])):
             following = records[next_unread : next_unread + MOST_CONTINUATIONS]
             parsed, used = join_continuations(parsed, map(block.text, following))
-            if parsed.body.startswith("panic: ") and (packages := stack_packages(map(block.text, following))):
-                parsed.fields["stacktrace"] = packages
+            if parsed.body.startswith(CRASH_PREFIXES):
+                add_stack(parsed, map(block.text, records[next_unread : next_unread + STACK_RECORDS]))
             for continuation in range(next_unread, next_unread + used):
                 keywords += chosen[continuation][0] if continuation in chosen else ()
             next_unread += used

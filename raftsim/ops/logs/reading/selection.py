@@ -24,7 +24,11 @@ _PATH: Final = re.compile(rb'/[^ "\n\t,\]]{6,}')
 _LONG_VALUE: Final = re.compile(rb'=[^ "\n\t,]{9,}')
 # Signs of a warning or an error, besides ERROR_WORDS. A line that merely looks like one is dropped after it's parsed.
 _ALARMING: Final = ("warn", "[err", "erro", "fata", "pani", "crit", "wrn ", "ftl ", "w | ", "e | ", "c | ", "==> ")
-_ALARMING_PATTERNS: Final = (re.compile(rb"[WEF]\d{4} \d\d:"), re.compile(rb'"PRIORITY" ?: ?"[0-4]'))
+_ALARMING_PATTERNS: Final = (
+    re.compile(rb"SIG(?:SEGV|BUS|ABRT|ILL): "),
+    re.compile(rb"[WEF]\d{4} \d\d:"),
+    re.compile(rb'"PRIORITY" ?: ?"[0-4]'),
+)
 
 Keywords = tuple[str, ...]
 
