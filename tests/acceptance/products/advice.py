@@ -216,7 +216,7 @@ def etcd_lost_majority(folder: Path) -> Iterator[Row]:
             look,
             cluster.clients["e3"] in _shell(cluster, f"{look} 2>/dev/null; true", "e3"),
         )
-        words = _etcd_says("disks are lost", cluster, "e3").partition("disks are lost, ")[2].splitlines()[0]
+        words = _etcd_says("disks are lost", cluster, "e3").partition("the latest writes, ")[2].splitlines()[0]
         (restore,) = re.findall("`(.*?)`", words)
         cluster.kill("e3")
         (folder / "e3").rename(folder / "old")
