@@ -5,7 +5,8 @@ for messages. All keys are optional:
 
 - `detection` has regular expressions that identify the product. `loggers` matches the names of its loggers, `signature`
   matches text that only its servers write, and `hints` matches weaker signs, such as default ports. `other_loggers`
-  matches loggers that don't speak for a server. `distributions` has a pattern for each distribution that runs it.
+  matches loggers that don't speak for a server, and `client_loggers` matches those of the product's client agent.
+  `distributions` has a pattern for each distribution that runs it.
 - `fields` lists the keys that hold each field in structured logs.
 - `events` lists the messages for each kind of event.
 

@@ -4,7 +4,7 @@ A `[[message]]` has these keys. The first message that applies to a line wins.
 
 - `pattern` is a case-insensitive regular expression. It's searched in the message, its `key=value` fields, and the
   inner error. It needs at least eight literal characters in a row. Its named groups become template values, and the
-  group `peer` identifies the server that the line is about.
+  group `peer` identifies the server that the line is about. A value that starts or ends inside a token is ignored.
 - `role` is "cause", "symptom" (a real problem whose cause is elsewhere or in the inner error), or "noise".
 - `cause` and `confidence` are for the role "cause". Use "proven" only if no other situation writes this line.
   With the confidence "symptom", the inner error can replace the cause. The cause "fatal" means that the server exits,

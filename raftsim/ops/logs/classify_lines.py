@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import Final
 
 from raftsim.http.go_values import parse_duration
+from raftsim.ops.logs.captures import whole_values
 from raftsim.ops.logs.message_table import TABLE
 
 _LONGEST_LEAD_IN: Final = 160  # characters between the start of a message and its literal text
@@ -80,7 +81,7 @@ def _search(message: Message, text: str) -> re.Match[str] | None:
 def _fields(match: re.Match[str]) -> dict[str, str]:
     fields = {_FIELD_NAMES[key]: value for key, value in reversed(_FIELD.findall(match.string, match.start()))}
     fields = {name: value for name, value in fields.items() if name not in _NUMERIC_FIELDS or _NUMBER.fullmatch(value)}
-    fields |= {name: value for name, value in match.groupdict().items() if value}
+    fields |= whole_values(match)
     if match.re.groupindex.keys() <= {"peer"}:
         reasons = (name for name, pattern in _REASONS.items() if pattern.search(match.string, match.end()))
         fields["reason"] = next(reasons, "")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -27,7 +27,7 @@ _TROUBLE: Final = re.compile(
           | retry(?:ing)? | waiting | stuck | stall\w* | suspect | dead | corrupt\w* | abort\w* | kill\w* | panic\w*
           | un(?:healthy|reachable|available|expected|known|supported|authorized) | fatal | exit\w* | signal | sealed
           | shutting | stepping | remov\w+ | left | leav(?:e|ing) | deregister\w* | inactive | evict\w* | duplicate
-          | stale | forcing | disabl\w+ | already | bootstrap\w* | EventMember(?:Failed|Leave|Reap)
+          | stale | forcing | disabl\w+ | already(?![ ]initialized) | bootstrap\w* | EventMember(?:Failed|Leave|Reap)
         )\b
     | (?: took | time | duration | elapsed | latency | after | \[ ) ["=:\ ]{0,3}
       (?: [1-9][\dhm.]{0,20}(?<!m)s | \d{4,9}ms )\b
@@ -47,11 +47,13 @@ def hints_at_trouble(text: str) -> bool:
 class ContextLines:
     """Lines that hint at trouble, and the last lines of the first few files.
 
-    `opening` has every notable line among the first few, and is only used if the input turns out to be short.
+    `opening` has the lines among the first few that suggest trouble, and `routine` has the others. Both are only used
+    if the input turns out to be short.
     """
 
     is_short: bool = False
     opening: list[LogLine] = field(default_factory=list)
+    routine: list[LogLine] = field(default_factory=list)
     _latest_hints: dict[str, LogLine] = field(default_factory=dict)
     _endings: list[list[LogLine]] = field(default_factory=list)
 
@@ -73,23 +75,32 @@ class ContextLines:
 
     def lines(self) -> list[LogLine]:
         """Return every line that can be shown, so that the caller can anonymize it."""
-        hints = self.opening if self.is_short else self._latest_hints.values()
+        hints = [*self.opening, *self.routine] if self.is_short else self._latest_hints.values()
         return [*hints, *(line for lines in self._endings for line in lines)]
 
     def hints_besides(self, shown_texts: Iterable[str]) -> list[LogLine]:
         """Return the hints that differ in more than their numbers from what the reader has already seen."""
-        kind_of = _kind_with_hosts if self.is_short else _kind
-        seen, hints = set(map(kind_of, shown_texts)), []
-        for line in self.opening if self.is_short else self._latest_hints.values():
-            if (kind := kind_of(line.text)) not in seen:
-                seen.add(kind)
-                hints.append(line)
-        return hints if self.is_short else hints[-_SHOWN_HINTS:]
+        if self.is_short:
+            return _new_kinds(self.opening, shown_texts, _kind_with_hosts)
+        return _new_kinds(self._latest_hints.values(), shown_texts, _kind)[-_SHOWN_HINTS:]
+
+    def routine_besides(self, shown_texts: Iterable[str]) -> list[LogLine]:
+        """Return one line of each remaining kind in a short input."""
+        return _new_kinds(self.routine, shown_texts, _kind_with_hosts) if self.is_short else []
 
     def endings_besides(self, locations: Collection[tuple[str, int]]) -> list[LogLine]:
         """Return the last lines of each file, unless the reader has already seen its very last line."""
         unseen = [lines for lines in self._endings if (lines[-1].file, lines[-1].number) not in locations]
         return [line for lines in unseen for line in lines if (line.file, line.number) not in locations]
+
+
+def _new_kinds(lines: Iterable[LogLine], shown_texts: Iterable[str], kind_of: Callable[[str], str]) -> list[LogLine]:
+    seen, new_lines = set(map(kind_of, shown_texts)), []
+    for line in lines:
+        if (kind := kind_of(line.text)) not in seen:
+            seen.add(kind)
+            new_lines.append(line)
+    return new_lines
 
 
 def _kind(text: str) -> str:

@@ -46,10 +46,12 @@ class LogLine:
     """Whether the product itself wrote the line, rather than a neighbor such as the kubelet, kernel, or systemd."""
     is_fragment: bool = False
     """Whether nothing shows who wrote the line, as when its start was cut off."""
+    is_from_client: bool = False
+    """Whether the product's client agent wrote the line. It isn't `own`, because it can quote a workload's errors."""
     count: int = 1
     """How many lines this one stands for. Long runs of similar lines are collapsed."""
 
     @property
     def is_foreign(self) -> bool:
         """Whether another program is known to have written the line."""
-        return not (self.own or self.is_fragment)
+        return not (self.own or self.is_fragment or self.is_from_client)

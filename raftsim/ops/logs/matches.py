@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from functools import cache, lru_cache
 from typing import Final
 
+from raftsim.ops.logs.captures import whole_values
 from raftsim.ops.logs.catalog import FATAL_CAUSE, Message, Role
 from raftsim.ops.logs.inner_errors import OS_ERRORS, ErrorClass, classify_error
 from raftsim.ops.logs.load_catalog import catalog_for, required_literals
@@ -17,7 +18,6 @@ from raftsim.products.registry import program_names
 MAX_MATCHES: Final = 5_000  # Once there are this many, only lines with a new cause are added.
 
 _SEARCHED_CHARS: Final = 4096
-_VALUE_CHARS: Final = 200
 # How much of a known message identifies it in a line whose start was cut off.
 _DISTINCTIVE_CHARS: Final = {Role.SYMPTOM: 15, Role.NOISE: 25, Role.CAUSE: 25}
 _OPENING_CHARS: Final = min(_DISTINCTIVE_CHARS.values())
@@ -76,12 +76,13 @@ class Matches:
         for message in messages:
             found = message.pattern.search(text)
             if found and _applies(message, found, line, error_class):
-                values = {name: value[:_VALUE_CHARS] for name, value in found.groupdict().items() if value}
-                self._add_match(Match(message, error_class, values, line, line, is_fatal))
+                self._add_match(Match(message, error_class, whole_values(found), line, line, is_fatal))
                 return message.role
         is_failure = line.level is Level.ERROR or "error" in line.fields
         if line.own and is_error and (error_class or is_fatal or is_failure):
             self._add_match(Match(None, error_class, {}, line, line, is_fatal))
+        elif line.is_fragment and error_class:
+            self._add_match(Match(None, error_class, {}, line, line))
         return None
 
     def __iter__(self) -> Iterator[Match]:
@@ -134,7 +135,7 @@ def _searched_text(line: LogLine) -> str:
     text = " ".join((line.message, *fields))
     if line.error not in text:
         text += f" {line.error}"
-    return text[:_SEARCHED_CHARS]
+    return text if len(text) <= _SEARCHED_CHARS else text[:_SEARCHED_CHARS].rsplit(" ", 1)[0]
 
 
 def _missing_words(text: str, product: str) -> str:

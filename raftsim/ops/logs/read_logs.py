@@ -12,7 +12,7 @@ from functools import partial
 from itertools import pairwise
 from typing import Final
 
-from raftsim.ops.logs.classify_lines import MESSAGES, classify
+from raftsim.ops.logs.classify_lines import MESSAGES
 from raftsim.ops.logs.clocks import complete_years, find_clock_shifts, put_in_order
 from raftsim.ops.logs.cluster_setup import without_setup
 from raftsim.ops.logs.context_lines import (
@@ -29,7 +29,7 @@ from raftsim.ops.logs.reading.file_names import server_names
 from raftsim.ops.logs.reading.formats import STACK_FRAME, looks_like_error
 from raftsim.ops.logs.reading.kept_lines import KeptLines
 from raftsim.ops.logs.reading.parsed_line import ParsedLine
-from raftsim.ops.logs.reading.product_detection import Detection, Origin, Writer
+from raftsim.ops.logs.reading.product_detection import Detection, Origin, Writer, is_client_logger
 from raftsim.ops.logs.reading.scan import ScannedLine, Scanner
 from raftsim.ops.logs.reading.selection import Selector
 from raftsim.ops.logs.reading.sources import BINARY, Problem, Source, Unreadable, read_sources
@@ -121,8 +121,9 @@ class _Collector:
 
     def _add_context(self, line: ScannedLine, time: float, file: str) -> None:
         parsed = line.parsed
-        if self.scanner.lines + line.number <= SHORT_INPUT_LINES and _is_notable(line):
-            self.context.opening.append(_log_line(line, time, file))
+        if self.scanner.lines + line.number <= SHORT_INPUT_LINES:
+            lines = self.context.opening if _is_notable(parsed) else self.context.routine
+            lines.append(_log_line(line, time, file))
         if parsed.level < Level.WARN and line.keywords and _is_hint(parsed):
             self.context.add_hint(_log_line(line, time, file))
 
@@ -150,12 +151,9 @@ class _Collector:
         return parsed.level is Level.UNKNOWN and looks_like_error(parsed.body)
 
 
-def _is_notable(line: ScannedLine) -> bool:
-    """Check whether a line in a short input suggests trouble or belongs to the Raft timeline."""
-    parsed = line.parsed
-    if parsed.level >= Level.WARN or any(classify(parsed.body, line.keywords)):
-        return True
-    return looks_like_error(parsed.body) or hints_at_trouble(parsed.body)
+def _is_notable(parsed: ParsedLine) -> bool:
+    """Check whether a line in a short input suggests trouble."""
+    return parsed.level >= Level.WARN or looks_like_error(parsed.body) or hints_at_trouble(parsed.body)
 
 
 def _is_hint(parsed: ParsedLine) -> bool:
@@ -193,6 +191,7 @@ def _resolve_products(logs: Logs, collector: _Collector, choice: str) -> None:
     for line, attribution in collector.kept:
         line.product, line.own = detection.product(attribution), detection.is_own(attribution)
         line.distribution = detection.distribution(line.product)
+        line.is_from_client = is_client_logger(line.logger)
         is_bare = attribution.writer is Writer.UNKNOWN and line.level is Level.UNKNOWN
         line.is_fragment = is_bare and not attribution.origin.is_discovered
 

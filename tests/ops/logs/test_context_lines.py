@@ -32,8 +32,9 @@ def test_a_hint_is_shown_next_to_a_cause(explain, level, padding):
 
 def test_a_long_duration_is_a_hint(explain):
     output = explain([line("compacted: took=12.5s"), line("flushed: took=12.5ms"), FULL])
-    assert "compacted" in output
-    assert "flushed" not in output
+    hints, _, remaining = output.partition("Remaining lines")
+    assert "compacted" in hints
+    assert "flushed" in remaining
 
 
 def test_a_healthy_log_shows_only_how_it_ends(explain):
@@ -85,3 +86,68 @@ def test_a_majority_that_refuses_connections_is_a_lost_quorum(tmp_path):
     refusals = [at(3, failed(peer, "connection refused")) for peer in (2, 3)]
     lines = [at(0, config(1, 2, 3)), at(2, timeout(2)), at(2, role(1, "candidate", "term=3")), *refusals]
     assert "majority-down" in causes(tmp_path, {"n1": lines})
+
+
+def test_a_short_paste_without_a_proven_cause_hides_nothing(explain):
+    output = explain([line("tick 1"), line("tick 2"), line("tock"), at(1, failed(2, "i/o timeout"))])
+    assert "tock" in output
+    assert output.count("tick") == 1
+
+
+def test_routine_lines_are_not_listed_next_to_a_proven_cause(explain):
+    prefix = "2024-03-01 10:00:00.000000"
+    output = explain(
+        [
+            f"{prefix} N | etcdmain: the server is already initialized as member before, starting as etcd member...",
+            f"{prefix} I | embed: listening for peers on https://10.0.0.1:2380",
+            f"{prefix} C | membership: cluster cannot be downgraded",
+        ]
+    )
+    assert output.startswith("Proven cause")
+    assert "n1.log:1" not in output
+    assert "n1.log:2" not in output
+
+
+def test_a_client_agent_is_not_another_program(explain):
+    assert "other programs" not in explain([at(0, "gadget jammed", "client.rpc")])
+
+
+def test_a_failed_update_check_is_not_fatal(explain):
+    assert "fatal" not in explain([line("tick"), "==> Failed to check for updates: i/o timeout"])
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ('}. desc = "x509: certificate has expired or is not yet valid"', "Likely cause: n1 reports a TLS certificate"),
+        ("gadget: write /srv/a: no space left on device", "Symptom only: A line reports this error"),
+        (at(0, 'gadget jammed: error="open /srv/a: permission denied"'), "Symptom only: n1 reports this error"),
+    ],
+)
+def test_a_known_error_in_an_unknown_message_is_a_conclusion(explain, text, expected):
+    assert explain([text]).startswith(expected)
+
+
+def test_a_symptom_includes_its_inner_error(explain):
+    output = explain([at(0, "EnsureRegistration failed: odd reply", "consul.fsm")])
+    assert "The error is: odd reply." in output.splitlines()[0]
+
+
+def test_a_server_that_receives_a_snapshot_is_not_called_uninitialized(tmp_path):
+    lines = [
+        at(0, "security barrier not initialized", "core"),
+        at(5, "snapshot network transfer progress: read-bytes=4096", "storage.raft"),
+    ]
+    assert causes(tmp_path, {"n1": lines}) == ["receiving-snapshot"]
+    installed = at(9, "Installed remote snapshot", "storage.raft")
+    assert "receiving-snapshot" not in causes(tmp_path, {"n1": [*lines, installed]})
+
+
+@pytest.mark.parametrize(("needed", "is_cause"), [(1, True), (2, False)])
+def test_a_candidate_that_asks_another_address_for_its_only_vote(tmp_path, needed, is_cause):
+    lines = [at(0, role(1, "candidate", "term=3")), at(0, f"votes: needed={needed}"), at(1, failed(2, "i/o timeout"))]
+    assert ("other-sole-voter" in causes(tmp_path, {"n1": lines})) == is_cause
+
+
+def test_a_paste_of_raft_events_is_not_called_healthy(explain):
+    assert explain([line("New leader elected: payload=n2")]).startswith("No cause identified")

@@ -13,7 +13,11 @@ from raftsim.ops.logs.diagnosis.cross_checks import cross_checked
 from raftsim.ops.logs.diagnosis.error_causes import BUG_CAUSE
 from raftsim.ops.logs.diagnosis.history import History
 from raftsim.ops.logs.diagnosis.incident_causes import incident_conclusions
-from raftsim.ops.logs.diagnosis.message_causes import message_conclusions, unknown_error_conclusions
+from raftsim.ops.logs.diagnosis.message_causes import (
+    classified_error_conclusions,
+    message_conclusions,
+    unknown_error_conclusions,
+)
 from raftsim.ops.logs.diagnosis.missing_servers import missing_server_conclusions, one_way_conclusions
 from raftsim.ops.logs.diagnosis.ranking import ranked
 from raftsim.ops.logs.diagnosis.removals import removal_conclusions
@@ -52,6 +56,8 @@ def diagnose(logs: Logs) -> list[Conclusion]:
         product_lines = [line for line in lines if line.product in ("", product)]
         history = History(events[product], product_lines, logs.names)
         conclusions += _product_conclusions(product, events[product], matches[product], history)
+        if logs.context.is_short and all(conclusion.is_harmless for conclusion in conclusions):
+            conclusions += classified_error_conclusions(matches[product], product, history)
     result = ranked(conclusions)
     for conclusion in result[:_ANNOTATED_CONCLUSIONS]:
         _add_notes(conclusion, matches[conclusion.product])

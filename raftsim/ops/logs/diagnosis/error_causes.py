@@ -52,6 +52,9 @@ _OTHER_ERRORS: Final = {
 # Errors that only identify a cause if the server exits with them.
 _FATAL_ERRORS: Final = {ErrorClass.DECODE: "undecodable-data", ErrorClass.UNEXPECTED_EOF: "undecodable-data"}
 
+# Errors that mean the same whether the server or one of its clients logs them.
+_ERRORS_OF_ANY_WRITER: Final = (ErrorClass.CERTIFICATE, ErrorClass.CERTIFICATE_EXPIRED, ErrorClass.TLS_MISMATCH)
+
 _SEARCHED_CHARS: Final = 2000
 _SHORTEST_REASON: Final = 30
 _LONGEST_REASON: Final = 200
@@ -120,7 +123,7 @@ _OTHER_READINGS: Final = {
 def infer_cause(match: Match) -> str:
     """Return the cause that the inner error points to, or ""."""
     line = match.first
-    if not (line.own or match.message):
+    if not (line.own or match.message or match.error_class in _ERRORS_OF_ANY_WRITER):
         return ""
     text = f"{line.logger} {line.message} {line.error}"[-_SEARCHED_CHARS:].lower()
     if match.is_fatal and _GO_RUNTIME_ERROR.search(text):

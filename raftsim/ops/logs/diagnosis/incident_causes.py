@@ -42,6 +42,7 @@ def _any_event(*kinds: str) -> Finder:
 
 # Specific explanations come first, because the general ones also fit the same events.
 RULES: Final = (
+    Rule("other-sole-voter", server_rules.other_sole_voter, _LIKELY, is_state=True),
     Rule("loopback-address", server_rules.loopback_address, _LIKELY, is_state=True),
     Rule("changed-address", server_rules.changed_address, _LIKELY, is_state=True),
     Rule("old-log", quorum_rules.old_log, _LIKELY),
@@ -132,7 +133,7 @@ def time_values(event: Event, start: float) -> dict[str, str]:
     since = max(start - 30 - duration_s(event), 1)
     return {
         "took": duration_text(duration_s(event)) if event["duration"] else "",
-        "since": clock(since, date=start - since > 3600) if start else "before these lines",
+        "since": clock(since, date=start - since > 3600) if start else "",
     }
 
 

@@ -44,6 +44,7 @@ _CONNECTION_ERRORS: Final = frozenset(
 
 _GENERAL_CAUSES: Final = (FATAL_CAUSE, "log-not-written")  # The inner error can narrow these down.
 _UNIDENTIFIED_DATABASE: Final = "unidentified-database"  # Only products with several databases define this cause.
+_RECEIVING_SNAPSHOT: Final = "receiving-snapshot"
 _CAUSE_QUIET_S: Final = 900  # Some causes are only logged every few minutes.
 _DIALED_ADDRESS: Final = re.compile(r"(?:dial tcp |->)([\w.\[\]-]{1,253}:\d{1,5})")
 
@@ -65,7 +66,7 @@ def message_conclusions(matches: Sequence[Match], product: str, history: History
             conclusion.cause = catalog_for(conclusion.product).causes[_UNIDENTIFIED_DATABASE]
         if not (_is_routine(conclusion, match, history) or _is_on_timeline(conclusion, match, history)):
             conclusions.append(conclusion)
-    return _without_counterclaims(conclusions)
+    return _without_counterclaims(_without_premature_claims(conclusions))
 
 
 def unknown_error_conclusions(matches: Sequence[Match], product: str, history: History) -> list[Conclusion]:
@@ -78,6 +79,27 @@ def unknown_error_conclusions(matches: Sequence[Match], product: str, history: H
     cause = catalog_for(product).causes["unknown-error"]
     conclusion = _conclusion(dominant, cause, Confidence.SYMPTOM, product, history)
     return [] if _is_routine(conclusion, dominant, history) else [conclusion]
+
+
+def classified_error_conclusions(matches: Sequence[Match], product: str, history: History) -> list[Conclusion]:
+    """Quote the last warning or partial line that no catalog lists but whose inner error has a known class."""
+    unknown = [match for match in matches if match.message is None and not history.is_event(match.last)]
+    for match in reversed([match for match in unknown if match.error_class]):
+        cause = catalog_for(product).causes["unknown-error" if match.last.own else "unattributed-error"]
+        conclusion = _conclusion(match, cause, Confidence.SYMPTOM, product, history)
+        if not _is_routine(conclusion, match, history):
+            return [conclusion]
+    return []
+
+
+def _without_premature_claims(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
+    """Don't report that a server has no data while it's receiving that data from the leader."""
+    receivers = {one.values["server"] for one in conclusions if one.cause.id == _RECEIVING_SNAPSHOT}
+    return [
+        one
+        for one in conclusions
+        if one.cause.category is not Cause.UNINITIALIZED or one.values["server"] not in receivers
+    ]
 
 
 def _may_be_other_database(conclusion: Conclusion, match: Match) -> bool:
@@ -176,7 +198,7 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
     }
     if message and message.activity:
         values["activity"] = message.activity
-    if line.level >= Level.ERROR and line.error:
+    if line.error and (line.level >= Level.WARN or "error" in line.fields or match.error_class):
         values["error_class"] = values["error"]
     elif match.error_class:
         values["error_class"] = match.error_class.label

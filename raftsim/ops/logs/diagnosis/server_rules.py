@@ -46,6 +46,17 @@ def changed_address(incident: Incident) -> Iterator[Evidence]:
             yield Evidence([config, roles[0], failures[0]], [server], values, is_proof=len(config.voters) == 1)
 
 
+def other_sole_voter(incident: Incident) -> Iterator[Evidence]:
+    """A candidate needs only one vote but has to ask for it, so the only voter isn't the candidate itself."""
+    for count in first_per(event for event in incident.find("asks") if event["needed"] == "1"):
+        server = count.server
+        requests = [event for event in incident.find("unreachable", by=server) if "Vote" in event.words]
+        campaigns = incident.find("candidate", by=server)[:1]
+        # If the configuration was logged, `changed_address` can say more.
+        if requests and campaigns and incident.is_open and not incident.find("config", by=server):
+            yield Evidence([*campaigns, count, requests[0]], [server], {"now": campaigns[0]["me"]})
+
+
 def emptied(incident: Incident) -> Iterator[Evidence]:
     """An existing member started with an empty data directory."""
     for evidence in started_empty(incident):

@@ -49,11 +49,13 @@ def context_sections(logs: Logs, conclusions: Sequence[Conclusion]) -> list[tupl
     hints = []
     if logs.context.is_short or problems or has_problems(logs.digest):
         hints = logs.context.hints_besides(quote.text for quote in shown)
-    endings = []
+    remaining, endings = [], []
+    if not any(problem.confidence is Confidence.PROVEN for problem in problems):
+        remaining = logs.context.routine_besides(quote.text for quote in (*shown, *hints))
     if all(problem.is_symptom for problem in problems):
-        locations = {(quote.file, quote.number) for quote in (*shown, *hints)}
+        locations = {(quote.file, quote.number) for quote in (*shown, *hints, *remaining)}
         endings = logs.context.endings_besides(locations)
-    sections = [(_HINTS_HEADING, hints), ("Last lines", endings)]
+    sections = [(_HINTS_HEADING, hints), ("Remaining lines, one of each kind", remaining), ("Last lines", endings)]
     return [(heading, lines) for heading, lines in sections if lines]
 
 
@@ -98,7 +100,8 @@ def no_cause_lines(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
     lines = count(logs.lines, "line")
     if has_problems(logs.digest):
         return [f"No cause identified in {lines}. Check the warnings and errors below."]
-    if not conclusions and _HINTS_HEADING in dict(context_sections(logs, conclusions)):
+    has_pasted_events = logs.context.is_short and bool(logs.events)
+    if not conclusions and (has_pasted_events or _HINTS_HEADING in dict(context_sections(logs, conclusions))):
         return [f"No cause identified in {lines}. Check the lines below."]
     if logs.omitted_lines or logs.truncated_lines or logs.skipped_files or logs.problems or logs.kept_from:
         return [f"No cause identified in {lines}, but some of the input wasn't analyzed. See the notes below."]

@@ -23,12 +23,14 @@ _DEFAULTS: Final = {
     "peer": "a peer",
     "peers": "a peer",
     "old": "of that time",
-    "since": "before these lines",
+    "since": "the minute before the problem started",
     "what": "index",
     "why": "",
 }
 _COMPARED_SYMPTOMS: Final = 50
 _OTHER_REPORTERS: Final = "The same problem is reported by {other_reporters}."
+_ERROR: Final = "The error is: {error_class}."
+_ERROR_VALUES: Final = frozenset({"reason", "failure", "error", "error_class"})
 _FRAME: Final = "It crashed in {frame}."
 
 
@@ -54,7 +56,11 @@ def summary(conclusion: Conclusion) -> str:
     if values.get("activity") and "activity" not in placeholders(cause.summary) and cause.id != FATAL_CAUSE:
         templates.append("As a result, it can't {activity}.")
     available = {name for name, value in values.items() if value} | {"why", "what"}
-    templates += [detail for detail in (*cause.details, _FRAME, _OTHER_REPORTERS) if placeholders(detail) <= available]
+    templates += [detail for detail in cause.details if placeholders(detail) <= available]
+    omits_error = "error_class" in available and _ERROR_VALUES.isdisjoint(placeholders(" ".join(templates)))
+    if conclusion.is_symptom and omits_error:
+        templates.append(_ERROR)
+    templates += [detail for detail in (_FRAME, _OTHER_REPORTERS) if placeholders(detail) <= available]
     return " ".join(sentence(template, values) for template in templates)
 
 

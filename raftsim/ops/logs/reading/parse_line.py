@@ -29,6 +29,7 @@ _NESTED_LINE: Final = re.compile(
 )
 _LATER_PROBLEM: Final = re.compile(rf"{TIMESTAMP.pattern} \[(?:WARN|ERR)")
 _QUOTED_MESSAGE: Final = re.compile(r'"((?:[^"\\]|\\.)*+)"(?= \w|$)')
+_PLAIN_WARNINGS: Final = ("WARNING", "Failed to check for updates")
 _HOST_NAME: Final = re.compile(r"[\w.:/\[\]-]{1,253}")
 
 
@@ -153,9 +154,9 @@ def _parse_plain(body: str, line: ParsedLine) -> None:
     """Parse a line without a level: startup output, a panic, or a line whose start was cut off."""
     text = body.removeprefix("==> ")
     line.format = Format.STARTUP if formats.SERVER_OUTPUT.match(body) else Format.UNKNOWN
-    if line.format is Format.STARTUP and formats.STARTUP_ERROR.match(body):
-        line.level = Level.FATAL
-    elif text.startswith("WARNING"):
+    if text.startswith(_PLAIN_WARNINGS):
         line.level = Level.WARN
+    elif line.format is Format.STARTUP and formats.STARTUP_ERROR.match(body):
+        line.level = Level.FATAL
     line.timestamp = line.timestamp or find_timestamp(body[:60])
     _parse_message(text, line, has_json_fields=False)

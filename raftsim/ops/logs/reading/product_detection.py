@@ -31,6 +31,7 @@ def _patterns(name: str) -> dict[str, re.Pattern[str]]:
 
 _LOGGERS: Final = _patterns("loggers")
 _OTHER_LOGGERS: Final = _patterns("other_loggers")
+_CLIENT_LOGGERS: Final = _patterns("client_loggers")
 _SIGNATURES: Final = _patterns("signature")
 _HINTS: Final = _patterns("hints")
 _DISTRIBUTIONS: Final = {
@@ -208,5 +209,11 @@ def _product_of_logger(logger: str) -> str:
 
 
 @lru_cache(maxsize=1024)
+def is_client_logger(logger: str) -> bool:
+    """Check whether a logger belongs to a product's client agent, which can share a process with the server."""
+    return any(pattern.match(logger) for pattern in _CLIENT_LOGGERS.values())
+
+
+@lru_cache(maxsize=1024)
 def _is_other_logger(logger: str) -> bool:
-    return any(pattern.match(logger) for pattern in _OTHER_LOGGERS.values())
+    return is_client_logger(logger) or any(pattern.match(logger) for pattern in _OTHER_LOGGERS.values())
