@@ -288,7 +288,9 @@ def _silent_server(missing: _Missing, links: Sequence[_BrokenLink], history: His
     had_timeouts = any(failure["reason"] == "timeout" for failure in own_failures)
     if not _is_running(missing, history):
         if "refused" in missing.reasons:
-            return _conclusion("down", Confidence.LIKELY, missing, product)
+            # A sealed server closes its cluster port, so only its own log tells the two apart.
+            may_be_sealed = "unseal" in missing.failures[0].facts.procedures and not history.has_log(server)
+            return _conclusion("down-or-sealed" if may_be_sealed else "down", Confidence.LIKELY, missing, product)
         if history.has_log(server) and missing.reasons == {"timeout"} and not (is_reporter_suspect or had_timeouts):
             cause = "no-answer" if missing.drops_connections else "unresponsive"
             return _conclusion(cause, Confidence.LIKELY, missing, product)
