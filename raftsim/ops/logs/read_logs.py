@@ -29,7 +29,7 @@ from raftsim.ops.logs.reading.file_names import server_names
 from raftsim.ops.logs.reading.formats import STACK_FRAME, looks_like_error
 from raftsim.ops.logs.reading.kept_lines import KeptLines
 from raftsim.ops.logs.reading.parsed_line import ParsedLine
-from raftsim.ops.logs.reading.product_detection import Detection, Origin, Writer, is_client_logger
+from raftsim.ops.logs.reading.product_detection import Detection, Origin, Writer, is_client_logger, is_embedded_client
 from raftsim.ops.logs.reading.scan import ScannedLine, Scanner
 from raftsim.ops.logs.reading.selection import Selector
 from raftsim.ops.logs.reading.sources import BINARY, Problem, Source, Unreadable, read_sources
@@ -191,7 +191,7 @@ def _resolve_products(logs: Logs, collector: _Collector, choice: str) -> None:
     for line, attribution in collector.kept:
         line.product, line.own = detection.product(attribution), detection.is_own(attribution)
         line.distribution = detection.distribution(line.product)
-        line.is_from_client = is_client_logger(line.logger)
+        line.is_from_client = is_client_logger(line.logger) or is_embedded_client(line.message, attribution.origin)
         is_bare = attribution.writer is Writer.UNKNOWN and line.level is Level.UNKNOWN
         line.is_fragment = is_bare and not attribution.origin.is_discovered
 

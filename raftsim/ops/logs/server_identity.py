@@ -13,6 +13,7 @@ from raftsim.ops.logs.log_line import LogLine
 
 _UUID_CHARS: Final = 30  # A shorter ID is a name that an operator chose.
 _LARGEST_CLUSTER: Final = 50
+_WILDCARDS: Final = ("[::]:", "0.0.0.0:")  # Every server can listen on these addresses.
 
 
 def identify_servers(events: Sequence[Event]) -> None:
@@ -31,7 +32,7 @@ def identify_servers(events: Sequence[Event]) -> None:
 
     if all(is_restart(old, new) for old, new in changes):
         for event in events:
-            if event.server == UNNAMED:
+            if event.server == UNNAMED and not events[identified[-1]]["me"].startswith(_WILDCARDS):
                 event.server = events[identified[-1]]["me"]
         return
     # One server's lines end where the timestamps jump backward or, failing that, at the longest gap.

@@ -1,7 +1,7 @@
 """Infer a likely cause from a line's inner error.
 
 The same error means different things for different operations. For example, `cannot assign requested address` is a
-wrong address when a server listens, but usually a lack of local ports when it connects.
+wrong address when a server listens, but an unreachable address or a lack of local ports when it connects.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from raftsim.ops.logs.matches import Match
 
 RELAYED_CAUSE: Final = "remote-error"
 BACKEND_CAUSE: Final = "storage-backend-error"
+UNREACHABLE_BACKEND_CAUSE: Final = "storage-backend-unreachable"
 BUG_CAUSE: Final = "runtime-error"
 
 # Errors that a healthy server doesn't get, and the likely cause for each.
@@ -92,12 +93,15 @@ _BACKEND_ERROR: Final = re.compile(
 _BACKEND_NAMED: Final = re.compile(
     r"^storage\.(?!raft|file|cache|inmem|sealunwrapper)\w|initializing (?:ha )?storage of type (?!raft|file)"
 )
+_DIAL_TARGET: Final = re.compile(r"\bdial (?:tcp|udp)[46]? (?:\S{1,60}->)?([\w.:%\[\]-]{1,253}:\d{1,5}): ")
+_CHAIN_TOKEN: Final = re.compile(r'"[^"]*"|[][{}]|: ')
 _CERTIFICATE_NAME: Final = re.compile(r"(?:, not|validate certificate for|wanted to match) ([\w.:*-]{0,253}\w)")
 
 # For each usual cause, the contexts in which the error means something else. The first match wins, and "" is no cause.
 _OTHER_READINGS: Final = {
     "address-unavailable": ((_OUTGOING, "no-local-address"),),
     "port-in-use": ((_OUTGOING, "no-local-address"),),
+    "name-not-resolved": ((r":53: (?:i/o timeout|read: connection refused|connect: )", "resolver-unreachable"),),
     "no-permission": (
         (r"\blisten (?:tcp|udp)", "port-not-permitted"),
         (r"\b(?:socket|mmap|mlock|mlockall|setrlimit|setcap|capabilit\w+)\b|\bdial tcp", "not-permitted"),
@@ -131,6 +135,8 @@ def infer_cause(match: Match) -> str:
     if "panic" in text and line.level is Level.ERROR and _GO_RUNTIME_ERROR.search(text):
         return "recovered-panic"
     cause = _cause_of_class(match, text)
+    if cause == "no-local-address" and _is_backend_failure(text):
+        return UNREACHABLE_BACKEND_CAUSE
     is_vague = cause in ("", "access-denied", "limit-reached") and match.error_class is not ErrorClass.CANCELED
     return BACKEND_CAUSE if is_vague and _is_backend_failure(text) else cause
 
@@ -165,17 +171,41 @@ def _is_relayed(text: str) -> bool:
 
 def innermost_error(line: LogLine) -> str:
     """Return the end of a chain of wrapped errors, with enough of the chain to be meaningful."""
-    *outer, reason = _tidy(_whole_error(line)[-_SEARCHED_CHARS:]).split(": ")
+    *outer, reason = _split_chain(_tidy(_whole_error(line)))
     while outer and len(reason) < _SHORTEST_REASON:
         reason = f"{outer.pop()}: {reason}"
-    return reason if len(reason) <= _LONGEST_REASON else f"{reason[:_LONGEST_REASON]} [...]"
+    return _shortened(reason, _LONGEST_REASON)
+
+
+def _split_chain(chain: str) -> list[str]:
+    """Split a chain of wrapped errors at each colon that's outside braces, brackets, and quotes."""
+    parts, start, depth = [], 0, 0
+    for token in _CHAIN_TOKEN.finditer(chain):
+        if token[0] in ("{", "["):
+            depth += 1
+        elif token[0] in ("}", "]"):
+            depth = max(depth - 1, 0)
+        elif token[0] == ": " and not depth:
+            parts.append(chain[start : token.start()])
+            start = token.end()
+    return [*parts, chain[start:]]
+
+
+def _shortened(text: str, length: int) -> str:
+    half = length // 2
+    return text if len(text) <= length else f"{text[:half]} [...] {text[-half:]}"
+
+
+def dialed_address(line: LogLine) -> str:
+    """Return the address that a server failed to connect to, or ""."""
+    found = _DIAL_TARGET.search(_whole_error(line)[-_SEARCHED_CHARS:])
+    return found[1] if found else ""
 
 
 def error_chain(line: LogLine, *, with_message: bool) -> str:
     """Return a chain of wrapped errors. Its start says which part failed, and its end says why."""
     chain = _tidy(_whole_error(line) if with_message else line.error)
-    half = _LONGEST_CHAIN // 2
-    return chain if len(chain) <= _LONGEST_CHAIN else f"{chain[:half]} [...] {chain[-half:]}"
+    return _shortened(chain, _LONGEST_CHAIN)
 
 
 def missing_name(line: LogLine) -> str:

@@ -19,6 +19,8 @@ from raftsim.ops.logs.diagnosis.error_causes import (
     BACKEND_CAUSE,
     RELAYED_CAUSE,
     SERIOUS_ERRORS,
+    UNREACHABLE_BACKEND_CAUSE,
+    dialed_address,
     error_chain,
     infer_cause,
     innermost_error,
@@ -43,6 +45,7 @@ _CONNECTION_ERRORS: Final = frozenset(
 )
 
 _GENERAL_CAUSES: Final = (FATAL_CAUSE, "log-not-written")  # The inner error can narrow these down.
+_BACKEND_CAUSES: Final = (BACKEND_CAUSE, UNREACHABLE_BACKEND_CAUSE)
 _UNIDENTIFIED_DATABASE: Final = "unidentified-database"  # Only products with several databases define this cause.
 _RECEIVING_SNAPSHOT: Final = "receiving-snapshot"
 _CAUSE_QUIET_S: Final = 900  # Some causes are only logged every few minutes.
@@ -191,6 +194,7 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
         "failure": error_chain(line, with_message=True),
         "error": error_chain(line, with_message=False),
         "name": missing_name(line),
+        "dialed": dialed_address(line),
         "frame": line.fields.get("stackframe", ""),
         **match.values,
         "server": line.server,
@@ -222,7 +226,7 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
 
 
 def _is_incidental(match: Match, cause: KnownCause, history: History) -> bool:
-    if match.is_fatal or _is_listed_cause(match) or history.is_event(match.first) or cause.id == BACKEND_CAUSE:
+    if match.is_fatal or _is_listed_cause(match) or history.is_event(match.first) or cause.id in _BACKEND_CAUSES:
         return False
     # An unknown line about a certificate may be about any client.
     return match.error_class not in SERIOUS_ERRORS or (match.message is None and cause.category is Cause.TLS)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from math import inf
 
-from raftsim.ops.logs.events import Event, clock
+from raftsim.ops.logs.events import UNNAMED, Event, clock
 from raftsim.ops.logs.incidents import STEP_DOWN_EVENTS, Incident, leader_of
 from raftsim.report.formatting import count, duration_text
 
@@ -19,7 +19,8 @@ def outcome(incident: Incident) -> str:
     verb = "was elected" if first.kind == "leader" else "was seen as the leader"
     again = " again" if leader_of(first) == incident.old else ""
     when = f" at {clock(first.time, start=incident.events[0].time)}" if first.time else ""
-    text = f"{leader_of(first)} {verb}{again}{when}{_time_without_leader(incident, first)}."
+    winner = UNNAMED.capitalize() if leader_of(first) == UNNAMED else leader_of(first)
+    text = f"{winner} {verb}{again}{when}{_time_without_leader(incident, first)}."
     if later:
         text += f" {count(len(later), 'more election')} followed, and {leader_of(later[-1])} won the last one."
     return text
@@ -28,8 +29,10 @@ def outcome(incident: Incident) -> str:
 def _still_leaderless(incident: Incident) -> str:
     end = incident.events[-1].time
     until = f" through {clock(end, start=incident.events[0].time)}" if end else ""
-    has_info_lines = incident.find("candidate", "follower", "stop")
-    hint = "" if has_info_lines else " A new leader would only appear in INFO lines, which seem to be missing."
+    has_info_lines = incident.find("candidate", "follower", "stop") or any(
+        "info" in event.text.lower() for event in incident.events
+    )
+    hint = "" if has_info_lines else " A new leader would only appear in INFO lines, so check that the logs have them."
     return f"The logs show no new leader{until}.{hint}"
 
 

@@ -18,7 +18,10 @@ from raftsim.ops.logs.incidents import (
     leader_of,
 )
 from raftsim.ops.why.names import listed
+from raftsim.report.formatting import duration_text
 
+_REPEATED_CAMPAIGNS: Final = 3
+_CAMPAIGNING_S: Final = 2
 _TRACKED_PEERS: Final = 20
 
 
@@ -143,7 +146,18 @@ def no_winner(incident: Incident) -> Iterator[Evidence]:
         for campaign in incident.find(*CAMPAIGN_EVENTS)[:1]:
             failures = incident.find("unreachable", by=campaign.server)
             events = [campaign, *failures[:1], *incident.find("not-won")[-1:]]
-            yield Evidence(events, values=describe_failures(failures))
+            values = describe_failures(failures) | {"campaigned": _time_campaigning(incident, campaign.server)}
+            yield Evidence(events, values=values)
+
+
+def _time_campaigning(incident: Incident, server: str) -> str:
+    """Return how long a server has campaigned in vain, or "" if the logs are too short to show that it keeps losing."""
+    since = max((event.time for event in incident.elections), default=0)
+    for kind in CAMPAIGN_EVENTS:  # A single campaign logs several kinds of events.
+        times = sorted({event.time for event in incident.find(kind, by=server, after=since)})
+        if len(times) >= _REPEATED_CAMPAIGNS and times[-1] - times[0] >= _CAMPAIGNING_S:
+            return duration_text(times[-1] - times[0])
+    return ""
 
 
 def _quorum(voters: int) -> int:

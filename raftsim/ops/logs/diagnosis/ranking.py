@@ -44,9 +44,33 @@ def ranked(conclusions: Iterable[Conclusion]) -> list[Conclusion]:
         cause = next((candidate for candidate in candidates if _accounts_for(candidate, conclusion)), None)
         if cause is None:
             result.append(conclusion)
-        elif not (conclusion.is_harmless or _repeats_evidence(conclusion, cause)):
+        elif not (
+            conclusion.is_harmless or _repeats_evidence(conclusion, cause) or _is_covered(conclusion, candidates)
+        ):
             cause.related.append(conclusion)
-    return sorted(result, key=importance)
+    return _causes_before_symptoms(sorted(result, key=importance))
+
+
+def _causes_before_symptoms(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
+    """Move each ongoing cause above the symptoms from the same time."""
+    result: list[Conclusion] = []
+    for conclusion in conclusions:
+        is_ongoing_cause = conclusion.is_ongoing and not _is_attachable(conclusion)
+        earlier = enumerate(result[:_COMPARED_CAUSES] if is_ongoing_cause else [])
+        positions = (n for n, other in earlier if other.is_symptom and _is_concurrent(conclusion, other))
+        result.insert(next(positions, len(result)), conclusion)
+    return result
+
+
+def _is_concurrent(first: Conclusion, second: Conclusion) -> bool:
+    return max(first.start, second.start) <= min(first.end, second.end) + REPEAT_S
+
+
+def _is_covered(symptom: Conclusion, others: Sequence[Conclusion]) -> bool:
+    """Check whether a separate finding already explains every line about an unreachable peer."""
+    causes = (other for other in others if not _is_attachable(other))
+    is_quoted = any(all(quote in cause.evidence for quote in symptom.evidence) for cause in causes)
+    return is_quoted and symptom.cause.category is Cause.UNREACHABLE
 
 
 def importance(conclusion: Conclusion) -> tuple[object, ...]:

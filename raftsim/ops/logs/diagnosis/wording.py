@@ -19,11 +19,13 @@ from raftsim.ops.why.names import listed
 from raftsim.report.formatting import count
 
 _PLACEHOLDER: Final = re.compile(r"\{\{|\}\}|\{(\w+)\}")
+_LEADER_NAMED_LEADER: Final = re.compile(r"(?<=\b[Ll]eader) leader(?![\w-]|[.:]\w)")
 _DEFAULTS: Final = {
     "peer": "a peer",
     "peers": "a peer",
     "old": "of that time",
     "since": "the minute before the problem started",
+    "dialed": "the address in the error",
     "what": "index",
     "why": "",
 }
@@ -45,7 +47,7 @@ def substitute(template: str, value_of: Callable[[str], str]) -> str:
 
 def sentence(template: str, values: Mapping[str, str]) -> str:
     text = substitute(template, lambda name: values.get(name) or _DEFAULTS.get(name, "unknown"))
-    text = text.replace(f"leader {UNNAMED}", "leader")
+    text = _LEADER_NAMED_LEADER.sub("", text.replace(f"leader {UNNAMED}", "leader"))
     return text[0].upper() + text[1:] if text.startswith((UNNAMED, "a peer")) else text
 
 

@@ -150,6 +150,11 @@ class Detection:
         return self._forks.get(product, product)
 
 
+def is_embedded_client(message: str, origin: Origin) -> bool:
+    """Check for a line from the client that a distribution runs in the same program as the server."""
+    return origin.program in _DISTRIBUTIONS and message.startswith("retrying of unary invoker")
+
+
 def _writer(line: ParsedLine) -> Writer:
     loggers = (line.logger, line.fields.get("logger", ""))
     if line.format is Format.KLOG or any(map(_is_other_logger, loggers)):

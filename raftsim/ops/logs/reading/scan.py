@@ -25,6 +25,7 @@ _EXACT_BYTES: Final = 1 << 19
 _FLOOD_LINES: Final = 200
 _SAMPLING_STEPS: Final = (97, 7)  # primes, so that a sample covers servers and peers that take turns
 
+_JOURNAL_EXPLANATION: Final = "\N{LIGHT SHADE}" * 2  # from journalctl -x
 _LOG_NAME: Final = re.compile(r"(?:\.(?:log|out|err)|syslog|messages|journal|dmesg)(?:[.-][\w.-]{0,30})?$")
 _TRACE_START: Final = re.compile(rb'\s*\{[^\n]{0,200}"schema"')
 _FILE_HEADING: Final = re.compile(r"==> (?:\S*/)?([\w.-]+?)(?:\.log|\.txt)? <==$")  # from head and tail
@@ -124,6 +125,8 @@ def _parse_chosen(
             continue
         keywords, count = chosen[position]
         parsed = parse_line(block.text(records[position]))
+        if parsed.body.startswith(_JOURNAL_EXPLANATION):
+            continue
         next_unread = position + 1
         if next_unread < len(records) and not has_level(block.text(records[next_unread])):
             following = records[next_unread : next_unread + MOST_CONTINUATIONS]
