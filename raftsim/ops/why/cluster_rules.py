@@ -19,6 +19,7 @@ def cluster_findings(case: Case) -> Iterator[Finding]:
         _no_leader,
         _probably_no_quorum,
         _unreachable_leader,
+        _unidentified_leader,
         _failing_reads,
         _alarms,
         _missing_permission,
@@ -108,6 +109,22 @@ def _unreachable_leader(case: Case) -> Iterator[Finding]:
             confidence=Confidence.LIKELY,
             steps=(Step(f"Check that {leader.member.address} accepts connections from the other servers"),),
         )
+
+
+def _unidentified_leader(case: Case) -> Iterator[Finding]:
+    cluster = case.cluster
+    if not (cluster.claim and cluster.leader_is_unidentified):
+        return
+    claimants = [server for server in cluster.servers if cluster.claim.is_by(server.member)]
+    name = case.names(claimants) if claimants else "A server"
+    yield Finding(
+        cause=Cause.FOREIGN,
+        servers=keys_of(claimants),
+        summary=f"{name} acts as the leader, but rejects credentials that the other servers accept.",
+        evidence=tuple(f"{seen.address} responded with {seen.denied}." for seen in cluster.claim.current),
+        confidence=Confidence.LIKELY,
+        steps=(Step("Check its log. If it lost its data and bootstrapped a new cluster, stop it"),),
+    )
 
 
 def _failing_reads(case: Case) -> Iterator[Finding]:

@@ -25,6 +25,7 @@ class ClusterState:
     claim: Claim | None
     has_quorum: bool | None  # whether a leader has a quorum, or None if neither is proven
     leader_unreachable: bool = False  # the leader has a quorum, but its followers can't connect to it
+    leader_is_unidentified: bool = False  # the claimant rejects credentials that the other members accept
     leaderless_s: float = 0.0  # how long the servers have been observed without any of them acting as the leader
 
     def state(self, server: Server) -> State:
@@ -89,6 +90,9 @@ def prove(
     states = {server.key: state_of(server, context) for server in servers}
     voters = _voters(servers)
     has_quorum = _has_quorum(servers, states, claim)
+    leader_is_unidentified = bool(claim and _rejects_valid_credentials(claim, observations))
+    if leader_is_unidentified:
+        has_quorum = None
     leaderless_s = time_without_claim(survey, observations)
     may_be_electing = leaderless_s < _ELECTION_S and not _too_few_can_vote(voters, states)
     if has_quorum is False and (may_be_electing or context.has_hidden_leader):
@@ -118,8 +122,18 @@ def prove(
         claim=claim,
         has_quorum=has_quorum,
         leader_unreachable=leader_unreachable,
+        leader_is_unidentified=leader_is_unidentified,
         leaderless_s=leaderless_s,
     )
+
+
+def _rejects_valid_credentials(claim: Claim, observations: Sequence[Observation]) -> bool:
+    """Return whether the claimant rejects credentials that another member accepts.
+
+    Members share their tokens, so the claimant has other data. Followers accept its heartbeats if the terms match.
+    """
+    is_anonymous = all(seen.denied and not seen.id and not seen.report for seen in claim.current)
+    return is_anonymous and any(seen.id and seen.known_members and not seen.denied for seen in observations)
 
 
 def _cannot_forward(servers: Sequence[Server], states: dict[str, State]) -> bool:
