@@ -242,7 +242,12 @@ def _leader_signs(incident: Incident, server: str, last_failure: Event) -> list[
     signs = incident.find("leader", "late", "has-leader", after=start, before=end)
     for report in first_per(incident.find("unreachable", peer=server, after=start - STABLE_PERIOD_S, before=end)):
         roles = incident.find(*CAMPAIGN_EVENTS, *STEP_DOWN_EVENTS, *HAS_LEADER_EVENTS, by=report.server, before=end)
-        # If the reporter logged no role, assume that it's the leader unless it was requesting a vote.
-        if roles[-1].kind in HAS_LEADER_EVENTS if roles else "Vote" not in report.words:
+        if roles:
+            has_leader = roles[-1].kind in HAS_LEADER_EVENTS
+        else:
+            # A reporter that doesn't campaign has a leader, unless it was requesting a vote or has since exited.
+            reports_since = incident.find("unreachable", "late", by=report.server, after=campaigns[0].time)
+            has_leader = "Vote" not in report.words and bool(reports_since)
+        if has_leader:
             signs.append(report)
     return [event for event in signs if event.server != server]
