@@ -30,7 +30,7 @@ def cross_checked(
             if server in restart_times
         )
         cause = conclusion.cause
-        if cause.id == "no-vote" and _is_rejected_by_stray(conclusion, history):
+        if cause.id in ("no-vote", "deaf-follower") and _is_rejected_by_stray(conclusion, history):
             yield _as_disagreement(conclusion)
         elif cause.category is Cause.NETWORK and (has_restarted or _was_refusing(conclusion)):
             yield replace(conclusion, cause=replace(cause, category=Cause.UNREACHABLE))
@@ -41,7 +41,7 @@ def cross_checked(
 
 
 def _is_rejected_by_stray(conclusion: Conclusion, history: History) -> bool:
-    """Check whether the only sign that a server has no vote comes from a peer that started its own cluster."""
+    """Check whether the only sign that a server is at fault comes from a peer that started its own cluster."""
     events = [quote for quote in conclusion.evidence if isinstance(quote, Event)]
     rejections = [event for event in events if event.kind in _VOTE_REJECTIONS and event["peer"] in conclusion.servers]
     if not rejections:
