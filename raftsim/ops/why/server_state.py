@@ -97,7 +97,14 @@ def _state_of_responding(server: Server, own: Observation, context: Context) -> 
     left_its_address = context.trusts_ports and server.port is Reach.REFUSED
     if state is not State.FOLLOWER and server.listed and (advertises_other_address or left_its_address):
         return State.MOVED
+    if state is State.FOLLOWER and claim and claim.report and _hides_its_members(own):
+        return State.UNKNOWN  # it rejects a token that the leader accepts, so it may have another cluster's data
     return state
+
+
+def _hides_its_members(own: Observation) -> bool:
+    """Return whether the server only revealed its peers' addresses, which need no token."""
+    return bool(own.denied and own.members) and not any(member.id for member in own.known_members)
 
 
 def _state_of_outsider(own: Observation, claim: Claim | None) -> State:

@@ -9,7 +9,16 @@ import pytest
 
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause, Confidence
-from raftsim.products.observation import Member, Neighbor, Observation, Reach, Round, Survey
+from raftsim.products.observation import (
+    FollowerReport,
+    LeaderReport,
+    Member,
+    Neighbor,
+    Observation,
+    Reach,
+    Round,
+    Survey,
+)
 
 
 def member(number: int, *, voter: bool = True) -> Member:
@@ -140,3 +149,14 @@ def test_a_removed_server_does_not_vouch_for_an_unknown_cluster() -> None:
     leader = replace(rebootstrapped(PAIR[0], PAIR[0].address), members=(), cluster_id="new")
     views = [leader, Observation(address=PAIR[1].api_address, sealed=True, removed=True)]
     assert diagnosis_of(views, views, views).writable is None
+
+
+def test_a_follower_that_rejects_the_leaders_token_is_not_verified() -> None:
+    """A rebootstrapped server adds its gossip peers to its own configuration, so that can list several members."""
+    *others, last = TRIO
+    peers = (Member(address=last.address), Member(address=TRIO[1].address))
+    followers = tuple(FollowerReport(id=one.id, contact_s=0.0) for one in TRIO[1:])
+    report = LeaderReport(leader="n1", members=tuple(TRIO), followers=followers)
+    views = [replace(view(own, TRIO, "n1"), report=report) for own in others]
+    views.append(replace(rebootstrapped(last, TRIO[0].address), members=peers))
+    assert diagnosis_of(views, views, views).health is Health.UNKNOWN
