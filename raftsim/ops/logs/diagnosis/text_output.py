@@ -83,8 +83,9 @@ def conclusion_lines(conclusion: Conclusion) -> Iterator[str]:
         yield f"  When: {when}"
     for remark in (*history_remarks(conclusion), *related_remarks(conclusion)[:_SHOWN_REMARKS]):
         yield f"  {remark}"
-    has_ended = conclusion.has_recovered and not conclusion.is_ongoing
-    for number, step in enumerate(() if has_ended else steps_for(conclusion), 1):
+    # A fault that has ended needs no repair, but the steps for an election help to find out why it happened.
+    is_repaired = conclusion.has_recovered and not conclusion.is_ongoing and conclusion.incident is None
+    for number, step in enumerate(() if is_repaired else steps_for(conclusion), 1):
         yield f"  {number}. {step.instruction}{':' if step.command else '.'}"
         if step.command:
             yield f"       {step.command}"

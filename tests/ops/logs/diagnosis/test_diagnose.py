@@ -115,7 +115,7 @@ def true_states(name):
         return ["link-broken"]
     if name.endswith("frozen"):
         return ["unresponsive"]
-    return [] if name.endswith(("start", "transfer")) else ["down", "shut-down", "stopped"]
+    return [] if name.endswith(("start", "transfer")) else ["down", "down-or-sealed", "shut-down", "stopped"]
 
 
 def parts(events):
