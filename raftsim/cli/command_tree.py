@@ -10,6 +10,7 @@ import click
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, UnknownCommand
 from raftsim.cli.printing.tables import escaped, show_hint
+from raftsim.cli.printing.terminal import reset_color_flags
 
 SHORT_HELP, FULL_HELP = True, False  # whether a command appears in the short help that a bare `raftsim` prints
 COMMANDS = {
@@ -102,6 +103,7 @@ raftsim = GoGroup(
 
 def run_command(args: list[str]) -> int:
     """Run a subcommand, print its error if it fails, and return the exit code."""
+    reset_color_flags()
     if args[:1] == ["help"]:
         args = [*args[1:], "-help"]
     try:

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple, NoReturn, TypeVar
 import click
 
 from raftsim.cli.printing.help_text import commands, examples, join, option_lines, prose, summary
+from raftsim.cli.printing.terminal import COLOR_FLAGS, set_color_flag
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -167,6 +168,10 @@ class _Go(click.Command):
             if name in {"h", "help"}:
                 print(self.get_help(ctx))
                 ctx.exit(0)
+            if name in COLOR_FLAGS:  # Every command and group accepts these.
+                set_color_flag(name, enabled=not equals or _bool(ctx, name, value) == "true")
+                if name not in declared:
+                    continue
             if name not in declared and ctx.ignore_unknown_options:
                 continue
             entry = declared.get(name) or _unknown_option(ctx, name, declared)

@@ -13,7 +13,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import F, option
 from raftsim.cli.arguments.output_options import TEMPLATE_HELP, form_of
 from raftsim.cli.printing.output_format import OutputFormat
-from raftsim.cli.printing.tables import is_terminal
+from raftsim.cli.printing.terminal import is_terminal
 from raftsim.cli.printing.variable_output import JSON
 from raftsim.http.go_values import quote
 

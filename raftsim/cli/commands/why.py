@@ -17,7 +17,8 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.log_files import reject_log
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat, show_response
-from raftsim.cli.printing.tables import is_terminal, show_hint
+from raftsim.cli.printing.tables import show_hint
+from raftsim.cli.printing.terminal import is_terminal
 from raftsim.cli.printing.why_output import format_diagnosis, format_lines
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.report import diagnosis_json, unreachable_error

@@ -7,7 +7,8 @@ import time
 from contextlib import AbstractContextManager
 from typing import Final
 
-from raftsim.cli.printing.tables import is_terminal, show_hint
+from raftsim.cli.printing.tables import show_hint
+from raftsim.cli.printing.terminal import is_terminal
 
 _ERASE: Final = "\r\x1b[K"
 _INTERVAL_S: Final = 0.1

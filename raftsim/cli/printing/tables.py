@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Mapping, Sequence
-from typing import Any, TextIO
+from typing import Any
+
+from raftsim.cli.printing.terminal import is_terminal, show
 
 
 def columnize(rows: Sequence[Sequence[str]], *, glue: str = "  ", empty: str = "") -> str:
@@ -69,9 +71,4 @@ def show_json(document: Any, indent: int = 4) -> None:
 def show_hint(text: str) -> None:
     """Print a hint if stderr is a terminal, unless hints are disabled with NOMAD_CLI_SHOW_HINTS=0."""
     if is_terminal(sys.stderr) and os.environ.get("NOMAD_CLI_SHOW_HINTS") not in {"0", "f", "false", "False", "FALSE"}:
-        print(f"Hint: {text}", file=sys.stderr)
-
-
-def is_terminal(stream: TextIO | None) -> bool:
-    """Return whether `stream` is a terminal. Python sets a closed standard stream to None."""
-    return stream is not None and stream.isatty()
+        show(f"Hint: {text}", stream=sys.stderr)

@@ -10,7 +10,8 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from raftsim.cli.printing.run_output import line_text
-from raftsim.cli.printing.tables import columnize, is_terminal
+from raftsim.cli.printing.tables import columnize
+from raftsim.cli.printing.terminal import is_terminal
 from raftsim.cli.printing.text_timeline import steps
 
 if TYPE_CHECKING:
