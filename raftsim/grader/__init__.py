@@ -12,6 +12,7 @@ Loading an implementation:
 Simulating one seed:
 
 - `run.py`: the phases of a run, with faults that `faults.py` generates and injects
+- `liveness.py`: checks that the cluster recovers after the faults
 - `host.py`: a simulated machine that runs the implementation, with shared state in `cluster.py`
 - `client_commands.py`: the client commands and the state machine
 - `state_events.py`: turns the implementation's state changes into trace events

@@ -14,12 +14,14 @@ from typing import Any, Final
 
 import msgpack
 
+from raftsim.machine.variables import put_command
 from raftsim.raft.log import COMMAND, NOOP, Entry
 from raftsim.server.requests import Command, Query
 from raftsim.sim.workload import ITEM, NAMESPACE
 from raftsim.trace.event_json import compact
 
 READ: Final = 4  # the entry kind that traces use for no-ops, such as reads and the implementation's own entries
+PROBE_WRITE: Final = Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0))  # no client reads this key
 
 
 class ClientCommands:

@@ -58,6 +58,7 @@ class UserCluster:
     payloads: dict[int, tuple[Sent, bytes]] = field(default_factory=dict)
     tracebacks: list[str] = field(default_factory=list)
     calls: int = 0
+    unanswered: int = 0  # number of commands that a server accepted but hasn't applied
     running_server: str = ""  # the server whose code is currently running
     timeout_s: float = 1.0  # the election timeout, once it has been measured
     stall_s: float = 0.0  # maximum time that a program's thread can be stalled before it acquires a free lock

@@ -12,11 +12,9 @@ from functools import partial
 from random import Random
 from typing import Any, Final
 
+from raftsim.grader.client_commands import PROBE_WRITE
 from raftsim.grader.host import UserHost
-from raftsim.machine.variables import put_command
-from raftsim.server.requests import Command
 from raftsim.sim.simulation import Simulation
-from raftsim.sim.workload import ITEM, NAMESPACE
 from raftsim.trace.events import DUPLICATE, SEND, Event
 
 # Fault kinds. A kind that's listed twice is chosen twice as often.
@@ -35,7 +33,6 @@ MAX_STALL: Final = 3.0
 DEPOSE_PROBABILITY: Final = 0.3  # fraction of runs that repeatedly depose the leader instead of injecting other faults
 MAX_BURST: Final = 8  # maximum number of commands sent to a deposed leader
 MAX_SAVE_TIME: Final = 0.5  # maximum time that a slow disk takes to save state
-PROBE_WRITE: Final = Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0))  # no client reads this key
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +152,7 @@ class FaultInjector:
         self, world: Simulation[UserHost], unit_s: float, leader: Callable[[], str | None], burst: int
     ) -> None:
         self._burst = burst
+        self._skewed: set[str] = set()  # servers whose clock rate has been changed
         self._echoes: list[Event] = []  # redelivered messages that are waiting for a server to restart
         self._world = world
         self._unit_s = unit_s
@@ -197,6 +195,8 @@ class FaultInjector:
             self._resume(name)
             host.crash_in_call(None)
             host.slow_disk(0.0)
+            if name in self._skewed:
+                world.set_clock(name)
             if host.node is None:
                 world.restart(name)
 
@@ -234,6 +234,7 @@ class FaultInjector:
             case "clog":
                 world.clog(server, fault.other if fault.other != server else fault.server, length_s)
             case "clock":
+                self._skewed.add(server)
                 world.set_clock(server, rate=round(0.5 + fault.fraction, 2))
                 self._later(length_s, lambda: world.set_clock(server))
             case "clock jump":

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from hashlib import blake2b
 from math import inf
 from random import Random
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from raftsim.grader import contract, implementation
 from raftsim.grader.call_limit import CallTooLong
@@ -34,6 +34,14 @@ from raftsim.trace.event_json import compact
 from raftsim.trace.events import Event
 
 TIMED_OUT_CALL_COST: Final = 100_000  # the cost of a timed-out call, as an equivalent number of normal calls
+
+
+class _Request(NamedTuple):
+    """A client request that's waiting to be applied. `term` is 0 unless the server received it as the leader."""
+
+    number: int
+    pending: PendingOutcome
+    term: int
 
 
 class UserHost:
@@ -60,11 +68,11 @@ class UserHost:
         self._deadline = inf
         # Inputs queued while the server is paused or saving.
         self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
-        # Maps each command ID to its request number and pending outcome.
-        self._clients: dict[int, tuple[int, PendingOutcome]] = {}
+        self._clients: dict[int, _Request] = {}  # keyed by command ID
         self._requests = 0
         self._store = KeyValueStore()
-        self._applied = 0
+        self.applied = 0  # the last index that this incarnation applied
+        self.applied_term = 0  # the term of the last applied entry whose term is known
         self._snapshot = 0  # index of the last snapshot
         # The fraction of outputs that take effect before a crash during the next call that saves state.
         self._crash_after: float | None = None
@@ -82,7 +90,7 @@ class UserHost:
     def start(self) -> None:
         assert self.node is None, self.name
         self.life += 1
-        self._applied = self._snapshot = 0
+        self.applied = self.applied_term = self._snapshot = 0
         self._store = KeyValueStore()
         self._state.start()
         peers = tuple(id for id in self._cluster.members.voters if id != self.id)
@@ -107,8 +115,8 @@ class UserHost:
         self._waiting.clear()
         self.emit(events.CRASH, self._state.durable_seq)
         clients, self._clients = self._clients, {}
-        for _, pending in clients.values():
-            pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
+        for request in clients.values():
+            request.pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
 
     stop = crash  # the contract has no graceful shutdown
 
@@ -196,7 +204,8 @@ class UserHost:
         command = self._cluster.commands.new(request)
         self._requests += 1
         number = self._requests
-        self._clients[command["id"]] = number, pending
+        self._clients[command["id"]] = _Request(number, pending, self.leader_term or 0)
+        self._cluster.unanswered += 1
         self.emit(events.REQUEST, (number, request))
         if self._call(self.node.request, command) is False and self._clients.pop(command["id"], None) is not None:
             self._respond(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
@@ -254,7 +263,7 @@ class UserHost:
             self._timeline.at(self._timeline.now + self._save_s, self._on_saved, call)
             return
         snapshot_interval = self._cluster.snapshot_entries
-        if self.node is not None and 0 < snapshot_interval <= self._applied - self._snapshot:
+        if self.node is not None and 0 < snapshot_interval <= self.applied - self._snapshot:
             self._take_snapshot(self.node)
 
     def _on_saved(self, call: Iterator[None]) -> None:
@@ -266,7 +275,7 @@ class UserHost:
                 self._drain_queue()
 
     def _take_snapshot(self, node: Raft) -> None:
-        index = self._snapshot = self._applied
+        index = self._snapshot = self.applied
         state = self._store.state()
         self._call(getattr(node, contract.SNAPSHOT), index - self._cluster.user.numbering.apply, state)
         if self.node is not None:
@@ -341,7 +350,7 @@ class UserHost:
         index = output.target
         content = contract.unpacked(output.value)
         self._state.restored(index, _digest(content))
-        self._applied = self._snapshot = index
+        self.applied = self._snapshot = index
         self._store = KeyValueStore(content)
 
     def _apply(self, output: Output) -> None:
@@ -351,13 +360,16 @@ class UserHost:
         if index == len(self._cluster.applied) + 1:
             self._cluster.applied.append(entry)
         self.emit(events.APPLY, (index, entry))
-        self._applied = index
+        self.applied = index
+        self.applied_term = max(self.applied_term, entry.term)
         self._store.apply(index, command)
         waiting = self._clients.pop(command.get("id", 0), None) if isinstance(command, dict) else None
         if waiting is not None:
-            self._respond(*waiting, Outcome(OK, self._store.result(index, command)))
+            self.applied_term = max(self.applied_term, waiting.term)
+            self._respond(waiting.number, waiting.pending, Outcome(OK, self._store.result(index, command)))
 
     def _respond(self, number: int, pending: PendingOutcome, outcome: Outcome) -> None:
+        self._cluster.unanswered -= 1
         self.emit(events.OUTCOME, (number, outcome))
         pending.answer(outcome)
 

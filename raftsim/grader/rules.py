@@ -17,6 +17,8 @@ from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
 
 SERVICE: Final = "service"
+CATCH_UP: Final = "catch-up"
+LIVENESS: Final = (SERVICE, CATCH_UP)
 
 MESSAGES: Final = "messages"
 
@@ -95,6 +97,7 @@ SAYS: Final[Mapping[str, str]] = {
     **HISTORY_RULES,
     **{rule.invariant.name: rule.invariant.description for rule in RULES},
     SERVICE: "once all faults have ended, the cluster elects a leader and serves requests",
+    CATCH_UP: "once all faults have ended, every server applies every committed entry",
 }
 # How to expose each fact, in the order that an implementation typically adds them.
 ENABLED_BY: Final[Mapping[str, str]] = {

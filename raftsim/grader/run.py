@@ -1,12 +1,12 @@
 """A single run of an implementation, fully determined by its seed.
 
 In the first phase, faults are injected while clients send requests. Then all faults are cleared, and the cluster must
-serve every request again. Finally, the client history must be linearizable.
+recover, as `liveness.py` describes. Finally, the client history must be linearizable.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import redirect_stdout
 from dataclasses import dataclass, replace
 from io import StringIO
@@ -24,7 +24,6 @@ from raftsim.grader.faults import (
     FAULT_PHASE,
     MAX_BURST,
     MEDIAN_DELAY,
-    PROBE_WRITE,
     Fault,
     FaultInjector,
     Plan,
@@ -32,12 +31,13 @@ from raftsim.grader.faults import (
 )
 from raftsim.grader.host import UserHost
 from raftsim.grader.implementation import Implementation
+from raftsim.grader.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
 from raftsim.grader.rules import invariants
 from raftsim.raft.config import Server, initial
 from raftsim.server.faults.delays import LongTail
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import OK, Command, Outcome, Query
+from raftsim.server.requests import REFUSED, Command, Outcome, Query
 from raftsim.sim.clients import Clients, Load
 from raftsim.sim.server_config import Observer
 from raftsim.sim.simulation import Simulation
@@ -49,10 +49,7 @@ CLIENTS: Final = 2
 FIRST_ELECTION: Final = 1000.0
 LAB_TIMEOUT_S: Final = 0.3  # minimum election timeout for the MIT lab, where a server may campaign as soon as it starts
 # The following durations are in election timeouts.
-RECOVERY_DEADLINE: Final = 60.0  # deadline for serving a request after all faults have ended
-STABLE_LEADER_TIME: Final = 5.0  # how long a server must remain leader to be considered stable
 CLIENT_DEADLINE: Final = 16.0  # how long a client waits before giving up
-ATTEMPT_TIMEOUT: Final = 4.0  # how long a client waits before it tries another server
 
 ELECTIONS: Final = "elections"  # no commands and no crashes
 REPLICATION: Final = "replication"  # no crashes ("persistence" adds crashes, but not snapshots)
@@ -181,7 +178,8 @@ class Run:
         world.network.model = NetworkModel(_delay(plan.late, unit_s), plan.loss, plan.duplicate)
         self.cluster.stall_s = plan.stall * unit_s
         only_elections = self._options.only == ELECTIONS
-        clients = Clients(world, replace(_load(unit_s), clients=0 if only_elections else CLIENTS), self._seed)
+        gate = _ClientGate(world)
+        clients = Clients(gate, replace(_load(unit_s), clients=0 if only_elections else CLIENTS), self._seed)
         injector = FaultInjector(world, unit_s, self._leader, 0 if only_elections else MAX_BURST)
         self._started_faults = injector.started
         injector.schedule(plan.faults)
@@ -191,15 +189,17 @@ class Run:
         world.network.model = NetworkModel(_delay(BASELINE_LATE, unit_s))
         self.cluster.stall_s = 0.0
         injector.end()
+        recovery = Recovery(world, self.cluster)
         if only_elections:
-            self._await_stable_leader(unit_s)
+            recovery.await_stable_leader()
             self._final_checks = frozenset({rules.SERVICE})
             return
-        self._request_until_ok(PROBE_WRITE, unit_s)
-        world.run_until(
-            lambda: clients.idle, 2 * CLIENT_DEADLINE * unit_s
-        )  # let all writes finish before the final reads
-        final = self._read_final_values(unit_s, clients.load.mix)
+        gate.is_open = False  # a retry is a new command, which could hide a stuck follower
+        recovery.await_catch_up()
+        gate.is_open = True
+        world.run_until(lambda: clients.idle, 2 * CLIENT_DEADLINE * unit_s)  # all writes must precede the final reads
+        final = self._read_final_values(recovery, clients.load.mix)
+        recovery.await_catch_up()
         self._check_history(clients, final)
 
     def _election_timeout(self, timer_s: float) -> float:
@@ -216,40 +216,16 @@ class Run:
 
     def _leader(self) -> str | None:
         """Return the leader with the highest term, or None if there's no leader."""
-        leaders = [(host.leader_term, name) for name, host in self.world.hosts.items() if host.leader_term is not None]
-        return max(leaders)[1] if leaders else None
+        leader = current_leader(self.world)
+        return leader.name if leader else None
 
-    def _await_stable_leader(self, unit_s: float) -> None:
-        """Wait for a stable leader. Raises InvariantViolated if there isn't one by the deadline."""
-        world = self.world
-        end = world.now + RECOVERY_DEADLINE * unit_s
-        while world.now < end:
-            world.run_until(lambda: self._leader() is not None, end - world.now)
-            leader = self._leader()
-            if leader and not world.run_until(lambda: self._leader() != leader, STABLE_LEADER_TIME * unit_s):  # noqa: B023
-                return
-        raise self._deadline_violation("the cluster didn't elect a stable leader")
-
-    def _read_final_values(self, unit_s: float, mix: Mix) -> dict[str, Any]:
+    def _read_final_values(self, recovery: Recovery, mix: Mix) -> dict[str, Any]:
         """Read the final value of every key that the clients use."""
         final = {}
         for key in mix.names():
-            variable = self._request_until_ok(Query(("get", NAMESPACE, key)), unit_s).value["variable"]
+            variable = recovery.serve(Query(("get", NAMESPACE, key))).value["variable"]
             final[key] = variable and variable["Items"][ITEM]
         return final
-
-    def _request_until_ok(self, request: Command | Query, unit_s: float) -> Outcome:
-        """Send a request to each server in turn until it succeeds. Raises InvariantViolated at the deadline."""
-        world = self.world
-        end = world.now + RECOVERY_DEADLINE * unit_s
-        while world.now < end:
-            for name in world.names:
-                pending = world.submit(name, request)
-                world.run_until(lambda pending=pending: pending.outcome is not None, ATTEMPT_TIMEOUT * unit_s)  # type: ignore[misc]
-                if pending.outcome is not None and pending.outcome.kind == OK:
-                    return pending.outcome
-            world.run(unit_s / 2)
-        raise self._deadline_violation("the cluster didn't serve a client request")
 
     def _check_history(self, clients: Clients, final: dict[str, Any]) -> None:
         history = clients.history()
@@ -261,16 +237,32 @@ class Run:
         if result.verdict == VIOLATED:
             raise InvariantViolated(Violation(LINEARIZABILITY, now, "", str(result)))
         self._undecided = f"{LINEARIZABILITY} is {result}" if result.verdict == UNKNOWN else ""
-        self._final_checks = frozenset({rules.SERVICE} if self._undecided else {rules.SERVICE, LINEARIZABILITY})
-
-    def _deadline_violation(self, problem: str) -> InvariantViolated:
-        suffix = "" if self.cluster.payloads else ", and no server ever sent a message"
-        return self._service_violation(
-            f"{problem} within {RECOVERY_DEADLINE:g} election timeouts after the last fault ended{suffix}"
-        )
+        self._final_checks = frozenset(rules.LIVENESS if self._undecided else (*rules.LIVENESS, LINEARIZABILITY))
 
     def _service_violation(self, message: str) -> InvariantViolated:
         return InvariantViolated(Violation(rules.SERVICE, self.world.now, "", message))
+
+
+class _ClientGate:
+    """The clients' view of the cluster. While the gate is closed, requests are refused before they reach a server."""
+
+    def __init__(self, world: Simulation[UserHost]) -> None:
+        self.is_open = True
+        self.names = world.names
+        self._world = world
+
+    @property
+    def now(self) -> float:
+        return self._world.now
+
+    def after(self, delay_s: float, act: Callable[[], None]) -> None:
+        self._world.after(delay_s, act)
+
+    def submit(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
+        if self.is_open:
+            self._world.submit(name, request, done)
+        else:
+            done(Outcome(REFUSED))
 
 
 class _NullOutput(StringIO):

@@ -19,7 +19,7 @@ from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import BadImplementation, Implementation, implementation, load, load_program
 from raftsim.grader.lab import LabServer
 from raftsim.grader.program import Programs
-from raftsim.grader.rules import MESSAGES, SERVICE
+from raftsim.grader.rules import LIVENESS, MESSAGES
 from raftsim.grader.run import REPLICATION, SNAPSHOTS, Options, Run
 from raftsim.grader.state_events import UnreadableLog
 from raftsim.grader.state_facts import LOG, VOTE, Numbering
@@ -109,7 +109,7 @@ class _Trial:
         self.hosts = run.world.hosts.values()
         if any(user.reader.votes_by_number(host.node) for host in self.hosts):
             self.unreadable.add(VOTE)
-        self.violates_invariant = violation is not None and violation.invariant not in (SERVICE, NoException.name)
+        self.violates_invariant = violation is not None and violation.invariant not in (*LIVENESS, NoException.name)
 
 
 class _RealClockUsed(BaseException):

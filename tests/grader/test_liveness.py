@@ -1,0 +1,81 @@
+"""Once the faults have ended, the leader accepts commands and every server applies them."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.grader.faults import Fault, Plan
+from raftsim.grader.implementation import implementation
+from raftsim.grader.run import Run
+from tests.grader.my_raft import Raft
+
+
+def violation_of(raft_class, *faults):
+    return Run(implementation(raft_class), 0, plan=Plan(faults)).play().violation
+
+
+class OnlyLeadersApply(Raft):
+    def commit(self, index):
+        if self.role == "leader":
+            super().commit(index)
+
+
+class HiddenState:
+    def __init__(self, node, saved):
+        raft = OnlyLeadersApply(node, saved)
+        self.handlers = raft.receive, raft.timeout, raft.request
+
+    def receive(self, sender, message):
+        self.handlers[0](sender, message)
+
+    def timeout(self):
+        self.handlers[1]()
+
+    def request(self, command):
+        return self.handlers[2](command)
+
+
+@pytest.mark.parametrize("raft_class", [OnlyLeadersApply, HiddenState])
+def test_followers_must_apply(raft_class) -> None:
+    violation = violation_of(raft_class)
+    assert violation.invariant == "catch-up"
+    assert violation.sentence.startswith(f"{violation.node} applied nothing and didn't reach committed index")
+
+
+class RepairsOnlyOnRequest(Raft):
+    """Its heartbeats never carry entries."""
+
+    is_heartbeat = False
+
+    def timeout(self):
+        self.is_heartbeat = True
+        super().timeout()
+        self.is_heartbeat = False
+
+    def append_to(self, peer):
+        if not self.is_heartbeat:
+            super().append_to(peer)
+            return
+        fields = {"prevLogIndex": 0, "prevLogTerm": 0, "entries": [], "leaderCommit": self.commitIndex}
+        self.send(peer, "AppendEntries", leaderId=self.node.id, **fields)
+
+
+def test_a_new_command_does_not_hide_a_stuck_follower() -> None:
+    crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2")]
+    violations = [violation_of(RepairsOnlyOnRequest, crash) for crash in crashes]  # at least one hits a follower
+    assert "catch-up" in [violation and violation.invariant for violation in violations]
+
+
+def test_a_restarted_cluster_gets_a_command_before_it_must_apply() -> None:
+    crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2", "n3")]
+    assert violation_of(Raft, *crashes) is None
+
+
+class AcceptsOnlyInTheFirstTerm(Raft):
+    def request(self, command):
+        return self.currentTerm == 1 and super().request(command)
+
+
+def test_every_leader_must_accept_commands() -> None:
+    violation = violation_of(AcceptsOnlyInTheFirstTerm, Fault("crash", 10, 5, "n1", "n2", at_leader=True, fraction=0))
+    assert violation.sentence.startswith(f"{violation.node} is the leader but didn't accept a command")
