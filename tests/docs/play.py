@@ -152,6 +152,7 @@ class Player:
         wrapper.write_text(_WRAPPER.format(raftsim=shlex.join(forked.command()), http=http, ports=ports))
         wrapper.chmod(wrapper.stat().st_mode | stat.S_IXUSR)
         return {
+            "TERM": "dumb",  # pages show lines of plain text, without colors or redrawing
             "PATH": f"{self._bin}:{Path(sys.executable).parent}:{os.environ['PATH']}",
             "PYTHONPATH": str(REPOSITORY),  # the code of this checkout, even if another version is installed
             "HOME": self._home,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 import shlex
-import sys
 import time
+from pathlib import Path
 from secrets import randbelow
 from typing import TYPE_CHECKING, Final
 
@@ -16,12 +16,15 @@ from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import duration_option, on_option
 from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import Style
 from raftsim.cli.signals import unwind_on_signals
+from raftsim.network.addresses import HTTP_PORT, RPC_PORT
 from raftsim.scenario import titles
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
 
 if TYPE_CHECKING:
+    from raftsim.local_cluster.cluster import LocalCluster
     from raftsim.ops.drill.session import Drill, DrillRecord
     from raftsim.scenario.model.scenario_model import Scenario
 
@@ -29,6 +32,7 @@ RECOVERED: Final = 0
 NOT_RECOVERED: Final = 1
 UNREACHABLE: Final = 4
 MAX_LIMIT_S: Final = 24 * 3600.0
+_GENERAL_GUIDE: Final = "something-is-wrong"
 
 
 @command(
@@ -42,20 +46,35 @@ MAX_LIMIT_S: Final = 24 * 3600.0
 @on_option
 @option("limit", value="DURATION", default="15m", help="The time limit for recovery.")
 @number_option("seed", 0, MAX_SEED, help="Reproduce an earlier drill's fault and timing. Default: random.")
-@option("http-port", value="PORT", type=int, default=4646, help="The first HTTP port, or 0 for any free ports.")
 @option(
-    "rpc-port", value="PORT", type=int, default=4647, help="The first port for peer traffic, or 0 for any free ports."
+    "http-port",
+    value="PORT",
+    type=int,
+    help=f"The first HTTP port, or 0 for any free ports. Default: {HTTP_PORT}, unless it's in use.",
+)
+@option(
+    "rpc-port",
+    value="PORT",
+    type=int,
+    help=f"The first port for peer traffic, or 0 for any free ports. Default: {RPC_PORT}, unless it's in use.",
 )
 @option("json", dest="as_json", help="Output the result as JSON.")
 def drill(
-    *, scenario: str | None, on: str, limit: str, seed: int | None, http_port: int, rpc_port: int, as_json: bool
+    *,
+    scenario: str | None,
+    on: str,
+    limit: str,
+    seed: int | None,
+    http_port: int | None,
+    rpc_port: int | None,
+    as_json: bool,
 ) -> int:
     """Practice recovering a cluster from an outage, and get a grade.
 
-    The drill starts a cluster and, a few seconds later, injects the scenario's fault without warning. Diagnose and fix
-    the problem from another terminal, using the operator commands and 'raftsim cluster'. The drill ends once the
-    cluster has a leader, is serving clients, and every member is following the leader. If you omit SCENARIO, raftsim
-    picks lost-quorum, remove-dead-peer, or leader-isolated.
+    The drill starts a cluster and, a few seconds later, injects the scenario's fault. It announces the outage but not
+    the cause. Diagnose and fix the problem from another terminal, using the operator commands and 'raftsim cluster'.
+    The drill shows your progress, and ends with a debrief once the cluster has a leader, accepts writes, and every peer
+    is following the leader. If you omit SCENARIO, raftsim picks lost-quorum, remove-dead-peer, or leader-isolated.
 
     You start with an A and lose one grade for each of the following: taking more than a minute to start investigating,
     taking more than five minutes to recover, and running a command that's rejected or causes harm. If the cluster
@@ -64,8 +83,8 @@ def drill(
     The exit code is 0 if the cluster recovered, 1 if it didn't, 2 for invalid input, 4 if the cluster can't be started,
     and 130 after Ctrl-C, which also deletes the cluster.
     """
+    from raftsim.cli.printing.drill_output import say, suggest
     from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.state_dir import cluster_dir
     from raftsim.ops.drill import session as drills
     from raftsim.scenario.live.on_product import on_product
 
@@ -76,15 +95,18 @@ def drill(
         repeat_command = f"raftsim drill {loaded.name} -seed={seed}"
         if on:
             repeat_command += f" -on={shlex.quote(on)}"
-        print(f"==> Selected drill: {loaded.name}. To repeat it, run: {repeat_command}", file=sys.stderr)
+        say(f"Selected drill: {loaded.name}. To repeat it, run:")
+        suggest(repeat_command)
     unwind_on_signals()
     try:
-        directory = cluster_dir(f"drill-{http_port or os.getpid()}")
-        with drills.drill(loaded, seed, directory, http_port, rpc_port) as running:
-            _show_instructions(running, limit)
-            course = running.inject_faults()
-            running.wait(course, limit_s)
-            return _show_debrief(running, loaded, course, seed, as_json=as_json)
+        drills.cut_before_repair(loaded, 0.0)  # reject an unsuitable scenario before choosing ports for it
+        http_port, rpc_port = _choose_ports(loaded, http_port, rpc_port)
+        with drills.drill(loaded, seed, _directory(http_port), http_port, rpc_port) as running:
+            course, gave_up = _conduct(running, loaded, limit, limit_s)
+            _show_debrief(running, loaded, course, seed, as_json=as_json)
+            if gave_up:
+                raise KeyboardInterrupt
+            return NOT_RECOVERED if course.repaired_at is None else RECOVERED
     except drills.NoDrill as error:
         raise _invalid_drill(str(error), on) from None
     except ClusterError as error:
@@ -113,31 +135,68 @@ def _invalid_drill(reason: str, on: str) -> Failure:
     return Failure(f"{reason}\nAvailable drills: {', '.join(available_drills(on))}", code=BAD_INPUT)
 
 
-def _show_instructions(running: Drill, limit: str) -> None:
-    from raftsim.cli.printing.cluster_output import export_line
+def _choose_ports(scenario: Scenario, http_port: int | None, rpc_port: int | None) -> tuple[int, int]:
+    """Fill in the ports that weren't specified: the default ports if they're available, and otherwise any free ones."""
+    from raftsim.cli.printing.drill_output import say
+    from raftsim.local_cluster.cluster import owner_of
+    from raftsim.local_cluster.port_conflicts import are_ports_available
+    from raftsim.scenario.live.live_target import spec_of
+
+    servers = spec_of(scenario).nodes
+    wanted = [default for default, given in ((HTTP_PORT, http_port), (RPC_PORT, rpc_port)) if given is None]
+    has_other_drill = http_port is None and owner_of(_directory(HTTP_PORT)) is not None
+    are_taken = has_other_drill or not all(are_ports_available(port, servers) for port in wanted)
+    if are_taken:
+        say("The default ports are in use, so this drill uses free ones.")
+    default_http, default_rpc = (0, 0) if are_taken else (HTTP_PORT, RPC_PORT)
+    return default_http if http_port is None else http_port, default_rpc if rpc_port is None else rpc_port
+
+
+def _directory(http_port: int) -> Path:
+    from raftsim.local_cluster.state_dir import cluster_dir
+
+    return cluster_dir(f"drill-{http_port or os.getpid()}")
+
+
+def _conduct(running: Drill, scenario: Scenario, limit: str, limit_s: float) -> tuple[DrillRecord, bool]:
+    """Run the drill until it ends. Return what happened and whether the trainee gave up."""
+    from raftsim.cli.printing import drill_output
+
+    drill_output.show_goal(len(running.cluster.nodes), limit)
+    drill_output.say("Press Ctrl-C to give up.")
+    course = running.inject_faults()
+    try:
+        _announce_outage(running.cluster, scenario)
+        with drill_output.progress_display(limit_s) as report:
+            running.wait(course, limit_s, report)
+    except KeyboardInterrupt:
+        return course, True
+    if course.repaired_at is None:
+        drill_output.say("Time is up.", Style.BAD)
+    return course, False
+
+
+def _announce_outage(cluster: LocalCluster, scenario: Scenario) -> None:
+    from raftsim.base.manual import guide_to
+    from raftsim.cli.printing.drill_output import say, show_alert, suggest
     from raftsim.local_cluster.state_dir import cluster_names
     from raftsim.ops.drill.session import first_address
     from raftsim.scenario.live.on_product import product_of
 
-    name_flag = "" if len(cluster_names()) == 1 else f" -name={running.cluster.directory.name}"
-    lines = [
-        f"==> {len(running.cluster.nodes)} servers are healthy. A fault is coming, and you'll have {limit} to fix it.",
-        "==> In another terminal:",
-        f"      {export_line(running.cluster.environment(first_address(running.cluster)))}",
-        "      raftsim why                 # diagnose the cluster from one server",
-        *([f"      {product_of(program).members}"] if (program := running.cluster.plan.spec.program) else []),
-        f"      {f'raftsim cluster status{name_flag}':27} # check the server processes",
-        f'      eval "$(raftsim cluster env{name_flag})"  # switch to a running server',
-        "      raftsim guide something-is-wrong",
-        "==> Press Ctrl-C to give up.",
-    ]
-    print("\n".join(lines), file=sys.stderr, flush=True)
+    name_flag = "" if len(cluster_names()) == 1 else f" -name={cluster.directory.name}"
+    commands = ["raftsim why", f"raftsim cluster status{name_flag}"]
+    if program := cluster.plan.spec.program:
+        commands.append(product_of(program).members)
+    show_alert(cluster.environment(first_address(cluster)), *commands)
+    say("If you get stuck, read the guide:")
+    suggest(f"raftsim guide {guide_to(scenario.name) or _GENERAL_GUIDE}")
 
 
-def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed: int, *, as_json: bool) -> int:
+def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed: int, *, as_json: bool) -> None:
     from raftsim.base.manual import guide_to
+    from raftsim.cli.printing.drill_output import debrief_lines, say, suggest
     from raftsim.local_cluster.history import read_history
-    from raftsim.ops.drill.debrief import debrief, summary_lines
+    from raftsim.ops.drill.debrief import debrief
     from raftsim.ops.drill.session import MARK
 
     cluster = running.cluster
@@ -150,9 +209,7 @@ def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed:
     )
     if as_json:
         show_json({"schema": "raftsim.drill/1", "scenario": scenario.name, "seed": seed, **result.plain()})
-    else:
-        print(f"{scenario.name}  {titles.title(scenario)}\n")
-        print("\n".join(summary_lines(result)))
-        if topic := guide_to(scenario.name):
-            print(f"\nRead more: raftsim guide {topic}")
-    return NOT_RECOVERED if course.repaired_at is None else RECOVERED
+        return
+    print("\n".join(debrief_lines(scenario.name, titles.title(scenario), result)), end="\n\n", flush=True)
+    say("To learn more about this kind of outage, run:")
+    suggest(f"raftsim guide {guide_to(scenario.name) or _GENERAL_GUIDE}")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from enum import Enum, auto
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import unquote
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 DETECTION_LIMIT_S: Final = 60.0  # maximum time to detect the outage without lowering the grade
 REPAIR_LIMIT_S: Final = 300.0  # maximum time to repair the outage without lowering the grade
 OUTAGE_S: Final = 1.5  # gap between successful writes above which the cluster is considered down
-GRADES: Final = "ABCD"  # slow detection, a slow repair, and wrong commands each lower the grade by one level
+GRADES: Final = "ABCD"  # each penalty lowers the grade by one level
 FAILED: Final = "F"  # the cluster wasn't repaired
 _FAULT_REQUEST: Final = "path=/v1/raftsim/fault"  # fault requests, which 'raftsim cluster' also logs as actions
 _STOPS: Final = (action_log.KILL, action_log.STOP)
@@ -38,6 +39,12 @@ _ACTION_LABELS: Final = {
 }
 
 
+class Penalty(Enum):
+    SLOW_DETECTION = auto()
+    SLOW_REPAIR = auto()
+    WRONG_COMMAND = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class Debrief:
     """The results of a drill.
@@ -53,11 +60,17 @@ class Debrief:
     unseen: str = ""  # the product's name, if its servers don't log the trainee's requests
 
     @property
+    def penalties(self) -> list[Penalty]:
+        applies = {
+            Penalty.SLOW_DETECTION: (self.detected_s or 0.0) > DETECTION_LIMIT_S,
+            Penalty.SLOW_REPAIR: (self.mended_s or 0.0) > REPAIR_LIMIT_S,
+            Penalty.WRONG_COMMAND: self.wrong > 0,
+        }
+        return [penalty for penalty in Penalty if applies[penalty]]
+
+    @property
     def grade(self) -> str:
-        if self.mended_s is None:
-            return FAILED
-        penalties = (self.detected_s or 0.0) > DETECTION_LIMIT_S, self.mended_s > REPAIR_LIMIT_S, self.wrong > 0
-        return GRADES[sum(penalties)]
+        return FAILED if self.mended_s is None else GRADES[len(self.penalties)]
 
     def plain(self) -> dict[str, Any]:
         return {
@@ -103,25 +116,6 @@ def debrief(course: DrillRecord, events: Sequence[HistoryEvent], ended: float, m
     return Debrief(detected, repaired, wrong_count, downtime_s, tuple(sorted(lines, key=lambda line: line[0])), unseen)
 
 
-def summary_lines(debrief: Debrief) -> list[str]:
-    """Format the debrief as lines of text."""
-    lines = [f"  {_clock(time)}  {text}" for time, text in debrief.timeline]
-    detected = "never" if debrief.detected_s is None else f"after {_clock(debrief.detected_s)}"
-    repaired = "never" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
-    wrong = str(debrief.wrong)
-    if debrief.unseen:
-        detected = f"unknown ({debrief.unseen} doesn't log requests)"
-        wrong += " (only 'raftsim cluster' commands are counted)"
-    rows = [
-        f"Detected        {detected}",
-        f"Repaired        {repaired}",
-        f"Wrong commands  {wrong}",
-        f"Downtime        {debrief.lost_s:g} s",
-        f"Grade           {debrief.grade}",
-    ]
-    return [*lines, "", *rows]
-
-
 def _text(event: HistoryEvent) -> str:
     """Return the timeline entry for an action, a write request, or a new leader. Returns "" for any other event."""
     if event.what in _ACTION_LABELS:
@@ -142,5 +136,6 @@ def _outages(write_times: Sequence[float], outage_start: float, ended: float) ->
     return (end - start for start, end in pairwise(times) if end - start > OUTAGE_S)
 
 
-def _clock(seconds: float) -> str:
+def clock(seconds: float) -> str:
+    """Format a duration as MM:SS."""
     return f"{int(seconds) // 60:02}:{int(seconds) % 60:02}"

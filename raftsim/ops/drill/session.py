@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -17,6 +17,7 @@ from raftsim.local_cluster.credentials import NO_CREDENTIALS
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ProductNode
+from raftsim.ops.drill.progress import Progress, SteadyProgress, measure_progress
 from raftsim.products.programs import adapter_of
 from raftsim.report.story import HARMLESS_STEPS
 from raftsim.scenario import runner
@@ -35,7 +36,14 @@ from raftsim.scenario.steps.run_report import PASS, VACUOUS
 DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")
 MARK: Final = "by=drill"  # marks the requests that come from the drill rather than the trainee
 WARMUP_S: Final = (5.0, 20.0)  # the range of delays before the first fault
-FAULT_STEPS: Final = ("crash", "isolate", "pause", "stop", "wipe", "partition")
+FAULT_STEPS: Final = {
+    "crash": "killed",
+    "isolate": "isolated",
+    "pause": "paused",
+    "stop": "stopped",
+    "wipe": "wiped",
+    "partition": "partitioned",
+}
 REPAIR_STEPS: Final = (
     "restart",
     "start",
@@ -55,6 +63,7 @@ REPAIR_STEPS: Final = (
 _STATUS: Final = f"/v1/raftsim/status?{MARK}"
 _VARIABLE: Final = f"/v1/var/drill?{MARK}"
 _POLL_INTERVAL_S: Final = 0.2
+_STEADY_S: Final = 1.5  # how long a state must last before the drill believes it
 _WRITE_INTERVAL_S: Final = 0.25
 _TIMEOUT_S: Final = 2.0
 
@@ -103,7 +112,7 @@ class DrillRecord:
     """What happened during a drill. Times are Unix timestamps, and the repair time is None if there was no repair."""
 
     broken: float
-    fault_lines: list[str]  # the faults, as described in the scenario's output
+    fault_lines: list[str]  # a description of each fault
     repaired_at: float | None
     write_times: list[float]  # the times of the drill client's successful writes
 
@@ -130,20 +139,33 @@ class Drill:
         report = runner.run(self._scenario, self._target, self._seed, output.append)
         if report.verdict not in (PASS, VACUOUS):  # it's too early to know whether a partition takes effect
             raise ClusterError(f"can't start the drill: {report.reason}")
-        faults = [line.text_without_binding for line in output if line.verb in FAULT_STEPS]
+        faults = [_describe_fault(line) for line in output if line.verb in FAULT_STEPS]
         return DrillRecord(time.time(), faults, None, self._write_times)
 
-    def wait(self, course: DrillRecord, limit_s: float) -> None:
-        """Wait up to `limit_s` seconds for the cluster to become healthy."""
+    def wait(
+        self, course: DrillRecord, limit_s: float, on_progress: Callable[[Progress], None] = lambda _: None
+    ) -> None:
+        """Wait up to `limit_s` seconds for the cluster to be repaired. Call `on_progress` after each lasting change."""
         deadline = time.monotonic() + limit_s
-        while time.monotonic() < deadline:
+        steady = SteadyProgress(_STEADY_S)
+        reported = None
+        while True:
             self.cluster.serve_requests()
-            running = [node for node in self.cluster.nodes.values() if node.state() == RUNNING]
-            statuses = {node.plan.id: _status(node) for node in running}
-            if is_healthy(statuses, self._write_times, since=max(course.broken, time.time() - 2 * _TIMEOUT_S)):
-                course.repaired_at = time.time()
+            progress = self._measure(course)
+            if steady.confirm(progress, time.time()) and progress != reported:
+                reported = progress
+                if progress.is_complete:
+                    course.repaired_at = steady.since
+                on_progress(progress)
+            is_late = time.monotonic() > deadline and not progress.is_complete  # a last-second repair still counts
+            if is_late or course.repaired_at is not None:
                 return
             time.sleep(_POLL_INTERVAL_S)
+
+    def _measure(self, course: DrillRecord) -> Progress:
+        running = [node for node in self.cluster.nodes.values() if node.state() == RUNNING]
+        statuses = {node.plan.id: _status(node) for node in running}
+        return measure_progress(statuses, self._write_times, since=max(course.broken, time.time() - 2 * _TIMEOUT_S))
 
     def close(self) -> None:
         self._closed.set()
@@ -191,25 +213,9 @@ def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_po
         cluster.destroy()
 
 
-def is_healthy(statuses: Mapping[str, Mapping[str, Any] | None], write_times: Sequence[float], since: float) -> bool:
-    """Return whether the cluster is healthy.
-
-    It must have a leader and a successful write after `since`. Every member must follow that leader and be nearly
-    caught up.
-    """
-    leaders = [(status["term"], id) for id, status in statuses.items() if status and status["role"] == "leader"]
-    if not leaders or not write_times or write_times[-1] < since:
-        return False
-    leader = max(leaders)[1]
-    leader_status = statuses[leader]
-    assert leader_status is not None
-    members = [statuses.get(server["id"]) for server in leader_status["configuration"]["servers"]]
-    return bool(members) and all(
-        status is not None
-        and status["leader"] == leader
-        and status["commit_index"] >= leader_status["commit_index"] - 2
-        for status in members
-    )
+def _describe_fault(line: Line) -> str:
+    target = ", ".join(line.servers) or line.text_without_binding.removeprefix(f"{line.verb} ")
+    return f"the drill {FAULT_STEPS[line.verb]} {target}"
 
 
 def first_address(cluster: LocalCluster) -> str:

@@ -1,8 +1,9 @@
 """Building a drill's debrief from a live cluster's history."""
 
+from raftsim.cli.printing.drill_output import debrief_lines
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.history import HistoryEvent
-from raftsim.ops.drill.debrief import debrief, summary_lines
+from raftsim.ops.drill.debrief import debrief
 from raftsim.ops.drill.session import MARK, DrillRecord
 
 
@@ -12,7 +13,7 @@ def request(time: float, text: str, status: int = 200) -> HistoryEvent:
 
 
 def test_debrief_timeline_and_grade() -> None:
-    course = DrillRecord(100.0, ["crash leader = n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
+    course = DrillRecord(100.0, ["the drill killed n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
     found = debrief(
         course,
         [
@@ -32,8 +33,12 @@ def test_debrief_timeline_and_grade() -> None:
     )
     assert (found.detected_s, found.mended_s, found.wrong, found.lost_s) == (61.0, 90.0, 2, 40.5)
     assert found.grade == "C"  # slow detection and wrong commands
-    assert summary_lines(found) == [
-        "  00:00  crash leader = n1",
+    assert debrief_lines("leader-crash", "The leader crashes", found) == [
+        "",
+        "Debrief: leader-crash",
+        "The leader crashes.",
+        "",
+        "  00:00  the drill killed n1",
         "  01:01  started investigating",
         "  01:10  request to n2: DELETE /v1/operator/raft/peer?id=x:1 -> 500  (didn't help)",
         "  01:11  killed n3  (didn't help)",
@@ -46,6 +51,9 @@ def test_debrief_timeline_and_grade() -> None:
         "Wrong commands  2",
         "Downtime        40.5 s",
         "Grade           C",
+        "",
+        "You took more than 60 seconds to start investigating.",
+        "At least one command was rejected or caused harm.",
     ]
 
 
@@ -55,7 +63,7 @@ def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
     stops = [HistoryEvent(110.0, action_log.KILL, "n2"), HistoryEvent(111.0, action_log.START, "n2")]
     found = debrief(course, [*stops, recovery], 120.0, MARK)
     assert (found.wrong, found.grade) == (0, "A")
-    assert "  00:12  n2 started from its peers.json" in summary_lines(found)
+    assert "  00:12  n2 started from its peers.json" in debrief_lines("x", "", found)
     assert debrief(course, stops, 120.0, MARK).wrong == 1
     late = HistoryEvent(113.0, action_log.KILL, "n2")
     assert debrief(course, [*stops, recovery, late], 120.0, MARK).wrong == 1
@@ -64,4 +72,6 @@ def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
 def test_debrief_when_the_trainee_did_nothing() -> None:
     found = debrief(DrillRecord(100.0, ["isolate n1"], None, [99.9]), [], 160.0, MARK)
     assert (found.detected_s, found.mended_s, found.wrong, found.lost_s, found.grade) == (None, None, 0, 60.1, "F")
-    assert "Detected        never" in summary_lines(found)
+    lines = debrief_lines("x", "", found)
+    assert "Detected        never" in lines
+    assert lines[-1] == "The cluster didn't recover."

@@ -18,7 +18,7 @@ from raftsim.cli.main import main
 from raftsim.local_cluster.history import read_history
 from raftsim.ops.drill import session as drills
 from raftsim.ops.drill.debrief import debrief
-from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, cut_before_repair, is_healthy
+from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, cut_before_repair
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.library import names
 from tests.cli.terminal import run
@@ -77,41 +77,6 @@ def test_the_client_tries_an_isolated_server_only_once(monkeypatch: pytest.Monke
     assert asked == [1, 2, 2, 2]
 
 
-def followed(by: str = "a", commit: int = 10, **changes: Any) -> dict[str, Any]:
-    """Return the status of a server that follows `a`, in a cluster of a, b, and c."""
-    configuration = {"servers": [{"id": id} for id in "abc"]}
-    return {
-        "role": "follower",
-        "term": 2,
-        "leader": by,
-        "commit_index": commit,
-        "configuration": configuration,
-    } | changes
-
-
-HEALTHY = {"a": followed(role="leader"), "b": followed(), "c": followed(commit=8)}
-
-
-@pytest.mark.parametrize(
-    ("changes", "answers", "healthy"),
-    [
-        ({}, [5.0], True),
-        ({"d": None}, [5.0], True),  # not a member
-        ({"a": followed()}, [5.0], False),
-        ({}, [], False),
-        ({}, [4.9], False),
-        ({"c": None}, [5.0], False),
-        ({"c": followed(by="b")}, [5.0], False),
-        ({"c": followed(commit=7)}, [5.0], False),
-        ({"b": followed(role="leader", term=1, by="b")}, [5.0], False),
-    ],
-)
-def test_a_drill_ends_only_when_every_member_follows_and_writes_succeed(
-    changes: dict[str, Any], answers: list[float], healthy: bool
-) -> None:
-    assert is_healthy(HEALTHY | changes, answers, since=5.0) == healthy
-
-
 @pytest.mark.slow
 @pytest.mark.live
 def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -121,7 +86,7 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     said: list[str] = []
     with drills.drill(scenario, 1, directory, 0, 0) as running:
         course = running.inject_faults()
-        down = sorted(line.partition(" = ")[2].split()[0] for line in course.fault_lines)
+        down = sorted(line.removeprefix("the drill killed ") for line in course.fault_lines)
         assert len(down) == 2
 
         def trainee() -> None:
@@ -145,6 +110,26 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
 @pytest.mark.slow
 @pytest.mark.live
+def test_an_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch):
+    """The follower reports its leader until its election timer expires."""
+    monkeypatch.setattr(drills, "WARMUP_S", (0.1, 0.2))
+    scenario = parse("name: x\nsteps:\n  - until: {leader: one}\n  - isolate: follower\n", "x")
+    reports = []
+
+    def give_up(progress):
+        reports.append(progress)
+        raise KeyboardInterrupt
+
+    with drills.drill(scenario, 1, tmp_path / "clusters" / "drill-0", 0, 0) as running:
+        course = running.inject_faults()
+        with pytest.raises(KeyboardInterrupt):
+            running.wait(course, 100.0, give_up)
+    assert course.repaired_at is None
+    assert not reports[0].all_peers_healthy
+
+
+@pytest.mark.slow
+@pytest.mark.live
 def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
     env = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
     command = [sys.executable, "-m", "raftsim", "drill", "-seed=0", "-http-port=0", "-rpc-port=0"]
@@ -152,7 +137,8 @@ def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
         try:
             assert process.stderr is not None
             chosen = process.stderr.readline()
-            assert chosen == "==> Selected drill: lost-quorum. To repeat it, run: raftsim drill lost-quorum -seed=0\n"
+            assert chosen == "==> Selected drill: lost-quorum. To repeat it, run:\n"
+            assert process.stderr.readline().strip() == "raftsim drill lost-quorum -seed=0"
             for line in process.stderr:
                 if "Ctrl-C" in line:
                     break
