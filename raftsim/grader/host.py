@@ -293,13 +293,15 @@ class UserHost:
             self._report_role(facts)
         saves = [output for output in outputs if output.kind == contract.SAVE]
         if not cluster.persists:
-            self.place = saves[-1].place if saves else ""
+            self.place = saves[-1].place if saves else cluster.places.last_change(self.node, state.unsaved(facts))
             state.saved(facts)
         end = len(outputs)
         if self._crash_after is not None and saves:
             end = int(self._crash_after * end)
-        progress_reported = False
+        pending = [output for output in outputs if output.kind in (contract.SAVE, contract.RESTORE)]
         for output in outputs[:end]:
+            if pending and output is pending[0]:
+                del pending[0]
             if output.kind == contract.SET_TIMER:
                 self._deadline = self.clock.now() + output.value
                 self.clock.wake_at(self._deadline)
@@ -311,20 +313,36 @@ class UserHost:
                 if cluster.persists:
                     state.saved(facts if output.facts is None else output.facts)
             else:
-                if not progress_reported:
-                    progress_reported = True
-                    if output.kind == contract.RESTORE:
-                        state.received(output.target)
-                    self._report_progress(facts)
-                    if saves and facts.role == LEADER and cluster.persists:
-                        state.written(saves[-1].facts or facts)
+                self._report_before(output, facts, pending)
                 self.place = output.place
                 _OUTPUT_HANDLERS[output.kind](self, output)
         if end < len(outputs):
             self._report_fault("crash in call", self.name, str(end), str(len(outputs)))
             self.crash()
-        elif not progress_reported:
+        else:
             self._report_progress(facts)
+
+    def _report_before(self, output: Output, facts: Facts, pending: list[Output]) -> None:
+        """Report the state that a message, applied entry, or restored snapshot depends on.
+
+        `facts` were read at the end of the call, and several threads may have run since `output`. While saves or
+        restores are still `pending`, a follower's commit index is only reported as far as `output` reveals it.
+        """
+        state = self._state
+        if output.kind == contract.RESTORE:
+            state.received(output.target)
+        next_save = next((later for later in pending if later.kind == contract.SAVE), None)
+        if facts.role == LEADER or not pending:
+            self._report_progress(facts)
+            writes_ahead = True
+        else:
+            revealed = output.target if output.kind == contract.APPLY else getattr(output.facts, "commit", 0)
+            self.place = self._cluster.places.last_change(self.node, COMMIT)
+            state.committed(facts, at_most=revealed)
+            writes_ahead = revealed > state.last_index
+        if writes_ahead and next_save is not None and self._cluster.persists:
+            self.place = next_save.place
+            state.written(next_save.facts or facts)
 
     def _report_fault(self, *fields: str) -> None:
         for listener in self._listeners[events.FAULT]:

@@ -100,7 +100,7 @@ class ProgramRaft:
         self._saved = saved
         self._saved_log: Log | None = None  # only set if the program uses `save_log`
         self._log = Log()
-        self.places: dict[str, str] = {}  # source locations that last changed the role and the commit index
+        self.places: dict[str, str] = {}  # source locations that last changed each fact
         if isinstance(saved, dict) and _PARTS in saved:
             self._saved, parts = saved[_PARTS]
             self._saved_log = Log(*parts)
@@ -195,6 +195,7 @@ class ProgramRaft:
             if change["from"] > self._log.first_index + len(self._log.entries):  # no entries after the snapshot
                 self._log.begin_after(change["from"] - 1)
             self.log = self._log.entries
+            self.places["log"] = str(state.get("log_at", ""))
 
     @property
     def first_index(self) -> int:

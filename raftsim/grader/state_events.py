@@ -6,7 +6,7 @@ Only a leader may send entries while it's still writing them, in which case the 
 A leader's ROLE event and any COMMIT event can depend on a saved state. These events are emitted just before the first
 message or applied entry, since either can depend on them. As a result, a server that crashes earlier in the call isn't
 reported as having become leader or reached that commit index. All other ROLE events precede the WRITE, because a leader
-that steps down may truncate its log.
+that steps down may truncate its log. A follower's COMMIT waits for the call's last save, unless an output reveals it.
 
 When a log's first index increases, the earlier entries must be covered by a snapshot. If the server didn't already have
 the same entries, it must have received the snapshot, which is reported as a WRITE with a chunk.
@@ -18,7 +18,7 @@ from collections.abc import Callable
 from typing import Any
 
 from raftsim.grader.cluster import UserCluster
-from raftsim.grader.state_facts import COMMIT, LOG, TERM, Facts, term_and_command
+from raftsim.grader.state_facts import COMMIT, LOG, TERM, VOTE, Facts, term_and_command
 from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Committed, ConfigChanged, RoleChanged, Write
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -73,10 +73,21 @@ class StateEvents:
         self.role = role
         self._emit(events.ROLE, RoleChanged(role, term, self._id if role == LEADER else None))
 
-    def committed(self, facts: Facts) -> None:
+    @property
+    def last_index(self) -> int:
+        return len(self._entries)
+
+    def unsaved(self, facts: Facts) -> str:
+        """Return the fact that's most relevant to a write of `facts`."""
+        if facts.term is not None and facts.term < self._hard.term:
+            return TERM
+        return VOTE if facts.vote != self._hard.vote else LOG
+
+    def committed(self, facts: Facts, at_most: int | None = None) -> None:
         """Report the commit index after a call, if it has advanced."""
         if facts.commit is not None:
-            self._commit_up_to(facts.commit + self._user.numbering.commit)
+            index = facts.commit + self._user.numbering.commit
+            self._commit_up_to(index if at_most is None else min(index, at_most))
 
     def _commit_up_to(self, index: int) -> None:
         if index > self._commit and {COMMIT, LOG, TERM} <= self._user.facts:
