@@ -22,7 +22,7 @@ from urllib.parse import quote, unquote, urlencode
 from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.http_connection import HttpConnection, HttpError, HttpResponse, IncompleteRead, TimeLimit
 from raftsim.api_client.server_address import parse_address, split_login
-from raftsim.base.errors import Failure
+from raftsim.base.errors import Failure, NoServer
 
 if TYPE_CHECKING:
     import hashlib
@@ -64,6 +64,14 @@ class ApiError(Exception):
         self.status = status
         self.body = body
         self.hint = hint
+
+
+class Unreachable(ApiError):
+    """Raised when no server responds at `address`."""
+
+    def __init__(self, message: str, address: str, *, hint: str = "") -> None:
+        super().__init__(message, hint=hint)
+        self.address = address
 
 
 class Response(NamedTuple):
@@ -243,11 +251,14 @@ class Client:
         try:
             yield connection
         except TimeoutError as error:
-            raise ApiError(f"no response from {self.address} within {timeout_s:g} s") from error
+            raise Unreachable(f"no response from {self.address} within {timeout_s:g} s", self.address) from error
         except OSError as error:
             reason, hint = self._connector.explain(error)
-            hint = _NOT_RUNNING if isinstance(error, ConnectionRefusedError) else hint
-            raise ApiError(f"can't reach {self.address}: {reason}", hint=hint) from error
+            message = f"can't reach {self.address}: {reason}"
+            if hint or type(error).__module__ == "ssl":  # A server responded, but the TLS handshake failed.
+                raise ApiError(message, hint=hint) from error
+            hint = _NOT_RUNNING if isinstance(error, ConnectionRefusedError) else ""
+            raise Unreachable(message, self.address, hint=hint) from error
         except ValueError as error:  # control characters, or a hostname that can't be encoded
             raise ApiError(f"can't send the request: {error}") from error
         except IncompleteRead as error:
@@ -343,6 +354,8 @@ def reported(prefix: str) -> Iterator[None]:
     """Convert an ApiError into a Failure with the message `<prefix>: <error>`."""
     try:
         yield
+    except Unreachable as error:
+        raise NoServer(f"{prefix}: {error}", error.address) from error
     except ApiError as error:
         raise Failure(f"{prefix}: {error}", error.hint) from error
 

@@ -22,6 +22,14 @@ class Failure(Exception):
         self.code = code
 
 
+class NoServer(Failure):
+    """Raised to abort a command because no server responded at `address`."""
+
+    def __init__(self, message: str, address: str) -> None:
+        super().__init__(message)
+        self.address = address
+
+
 @contextmanager
 def failing(kind: type[Exception], prefix: str = "", *, code: int = 1) -> Iterator[None]:
     """Convert exceptions of type `kind` into a Failure.

@@ -9,92 +9,121 @@ import click
 
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, UnknownCommand
+from raftsim.cli.printing import help_text
 from raftsim.cli.printing.tables import escaped, show_hint
-from raftsim.cli.printing.terminal import reset_color_flags
+from raftsim.cli.printing.terminal import Style, reset_color_flags, styled
 
-SHORT_HELP, FULL_HELP = True, False  # whether a command appears in the short help that a bare `raftsim` prints
 COMMANDS = {
     "Run a cluster:": {
-        "demo": (SHORT_HELP, "Start a local cluster and stream its events"),
-        "cluster": (SHORT_HELP, "Create, start, and inject faults into local clusters"),
-        "agent": (FULL_HELP, "Run a single server"),
-        "config": (FULL_HELP, "Validate and show an agent's configuration"),
-        "tls": (FULL_HELP, "Generate and inspect TLS certificates"),
-        "advise": (FULL_HELP, "Recommend election timeouts for your latencies"),
+        "demo": "Start a local cluster with a live dashboard",
+        "cluster": "Start a cluster, and kill, pause, or isolate its servers",
+        "agent": "Run a single server",
+        "config": "Validate and show an agent's configuration",
+        "tls": "Generate and inspect TLS certificates",
+        "advise": "Recommend election timeouts for your latencies",
     },
     "Rehearse outages:": {
-        "run": (SHORT_HELP, "Run failover scenarios in the simulator, or with -live"),
-        "new": (SHORT_HELP, "Create a scenario from a template"),
-        "drill": (SHORT_HELP, "Practice recovering a cluster from an outage"),
-        "list": (FULL_HELP, "List the available scenarios"),
-        "show": (FULL_HELP, "Show a scenario as a timeline of servers and steps"),
-        "record": (FULL_HELP, "Turn your actions on a local cluster into a scenario"),
-        "check": (FULL_HELP, "Check scenario files for errors"),
-        "schema": (FULL_HELP, "Print the JSON Schema for scenario files"),
+        "run": "Run a failure scenario and check the outcome",
+        "new": "Create a scenario from a template",
+        "drill": "Practice recovering a cluster from an outage",
+        "list": "List the available scenarios",
+        "show": "Show a scenario as a timeline of servers and steps",
+        "record": "Turn your actions on a local cluster into a scenario",
+        "check": "Validate scenario files without running them",
+        "schema": "Print the JSON Schema for scenario files",
     },
     "Plan maintenance:": {
-        "plan": (SHORT_HELP, "Check whether a maintenance plan is safe"),
-        "twin": (SHORT_HELP, "Model an existing cluster as a scenario"),
+        "plan": "Check whether a maintenance plan is safe",
+        "twin": "Model an existing cluster as a scenario",
     },
     "Inspect runs:": {
-        "ui": (SHORT_HELP, "View a run in the web UI"),
-        "site": (FULL_HELP, "Export the web UI as a static site"),
-        "explain": (SHORT_HELP, "Analyze server logs or a trace"),
-        "replay": (FULL_HELP, "Rerun a trace and check that the events match"),
-        "diff": (FULL_HELP, "Find the first difference between two traces"),
-        "export": (FULL_HELP, "Convert a trace to another tool's format"),
+        "ui": "Learn Raft in your browser, or view a recorded run",
+        "site": "Export the web UI as a static site",
+        "explain": "Find the cause of an outage in server logs or a trace",
+        "replay": "Verify that a recorded trace is reproducible",
+        "diff": "Find the first difference between two traces",
+        "export": "Convert a trace to another tool's format",
     },
     "Test your code:": {
-        "test": (SHORT_HELP, "Test your Raft implementation"),
-        "judge": (SHORT_HELP, "Check Raft invariants and client history in a trace"),
-        "shim": (FULL_HELP, "Install a stand-in nomad binary"),
+        "test": "Test your own Raft implementation",
+        "judge": "Check a recorded trace or history for violations",
+        "shim": "Install a stand-in nomad binary",
     },
     "Find Raft bugs:": {
-        "sweep": (FULL_HELP, "Run a scenario or random faults with many seeds"),
-        "shrink": (FULL_HELP, "Reduce a failing run to a minimal scenario"),
-        "inevitable": (FULL_HELP, "Find the point of no return in a failing run"),
-        "mutants": (FULL_HELP, "Inject known bugs and check that they're caught"),
-        "explore": (FULL_HELP, "Explore every possible run of a small cluster"),
-        "compile": (FULL_HELP, "Compile the simulator for faster runs"),
-        "fidelity": (FULL_HELP, "Compare simulated clusters with live ones"),
-        "experiment": (FULL_HELP, "Reproduce published Raft measurements"),
+        "sweep": "Run a scenario or random faults with many seeds",
+        "shrink": "Reduce a failing run to a minimal scenario",
+        "inevitable": "Find the point of no return in a failing run",
+        "mutants": "Inject known bugs and check that they're caught",
+        "explore": "Explore every possible run of a small cluster",
+        "compile": "Compile the simulator for faster runs",
+        "fidelity": "Compare simulated clusters with live ones",
+        "experiment": "Reproduce published Raft measurements",
     },
     "Operate a cluster (Nomad-compatible commands):": {
-        "operator": (FULL_HELP, "Manage Raft peers, autopilot, and snapshots"),
-        "server": (FULL_HELP, "List, join, and remove servers"),
-        "var": (FULL_HELP, "Read, write, list, lock, and delete variables"),
-        "acl": (FULL_HELP, "Manage ACL tokens, policies, and roles"),
-        "namespace": (FULL_HELP, "Manage variable namespaces"),
-        "monitor": (FULL_HELP, "Stream a server's log"),
-        "agent-info": (FULL_HELP, "Show a server's statistics"),
-        "why": (FULL_HELP, "Diagnose a cluster and suggest a fix"),
-        "status": (FULL_HELP, "Show job status (raftsim has no jobs)"),
-        "system": (FULL_HELP, "Run Nomad's job maintenance (a no-op in raftsim)"),
+        "operator": "List and remove Raft peers, and manage snapshots",
+        "server": "List, join, and remove servers",
+        "var": "Read, write, list, lock, and delete variables",
+        "acl": "Manage ACL tokens, policies, and roles",
+        "namespace": "Manage variable namespaces",
+        "monitor": "Stream a server's log",
+        "agent-info": "Show a server's statistics",
+        "why": "Diagnose a running cluster and suggest a fix",
+        "status": "Show job status (raftsim has no jobs)",
+        "system": "Run Nomad's job maintenance (a no-op in raftsim)",
     },
     "Get help:": {
-        "guide": (SHORT_HELP, "Read the manual (try 'raftsim guide something-is-wrong')"),
-        "completion": (FULL_HELP, "Print a shell completion script"),
-        "version": (FULL_HELP, "Print the raftsim version"),
+        "guide": "Read the manual",
+        "completion": "Print a shell completion script",
+        "version": "Print the raftsim version",
     },
 }
+OVERVIEW = {  # the commands in `raftsim -help`, which must fit on an 80x24 screen
+    "Start here:": ("demo", "drill", "ui"),
+    "Break and repair a cluster:": ("cluster", "operator", "why"),
+    "Simulate, test, and analyze:": ("run", "plan", "test", "explain"),
+}
+# The commands that have subcommands. Listing them here lets suggestions search the tree without importing the rest.
+GROUPS = ("acl", "cluster", "config", "namespace", "operator", "server", "system", "tls", "var")
+_MORE_HELP = """\
+List all commands:   raftsim help -all
+Help for a command:  raftsim help <command>
+Read the manual:     raftsim guide"""
+_HELP_WORDS = ("help", "-h", "-help", "--help")
+_ALL_FLAGS = ("-a", "-all", "--all")
 
 
-def _lazy(name: str, first: bool, summary: str) -> Lazy:
+class RootGroup(GoGroup):
+    """The top-level group, whose help lists only the main commands."""
+
+    def get_help(self, ctx: click.Context) -> str:
+        overview = {heading: {name: self.lazy[name].summary for name in names} for heading, names in OVERVIEW.items()}
+        return self._help_with(ctx, help_text.commands(overview), _MORE_HELP)
+
+    def full_help(self, ctx: click.Context) -> str:
+        """Return the help that lists every command."""
+        return self._help_with(ctx, help_text.commands(COMMANDS), help_text.examples(self.examples))
+
+    def _help_with(self, ctx: click.Context, *sections: str) -> str:
+        usage = f"Usage: {ctx.command_path} {self._usage(ctx)}"
+        return help_text.join((usage, help_text.prose(self.help or ""), *sections))
+
+
+def _lazy(name: str, summary: str) -> Lazy:
     """Return a lazy reference to the command defined in commands/NAME.py.
 
     The function is named after its module, with a trailing underscore if the name would shadow a Python builtin.
     """
     module = name.replace("-", "_")
     function = f"{module}_" if hasattr(builtins, module) else module
-    return Lazy(f"raftsim.cli.commands.{module}:{function}", summary, first)
+    return Lazy(f"raftsim.cli.commands.{module}:{function}", summary)
 
 
-raftsim = GoGroup(
+raftsim = RootGroup(
     "raftsim",
-    sections={heading: {name: _lazy(name, *row) for name, row in rows.items()} for heading, rows in COMMANDS.items()},
-    help="Run a real Raft cluster with Nomad's operator API, in real or virtual time, and break it on purpose.",
+    lazy={name: _lazy(name, summary) for section in COMMANDS.values() for name, summary in section.items()},
+    help="Run a real Raft cluster with Nomad's operator API, and break it on purpose.",
     examples=[
-        ("Show a command's options and examples", "raftsim operator raft list-peers -help"),
+        ("Show a command's options and examples", "raftsim help operator raft list-peers"),
         ("Start a cluster", "raftsim demo"),
         ("Query the server at NOMAD_ADDR", "raftsim operator raft list-peers"),
     ],
@@ -104,23 +133,65 @@ raftsim = GoGroup(
 def run_command(args: list[str]) -> int:
     """Run a subcommand, print its error if it fails, and return the exit code."""
     reset_color_flags()
-    if args[:1] == ["help"]:
-        args = [*args[1:], "-help"]
     try:
-        with raftsim.make_context("raftsim", args) as ctx:
-            return raftsim.invoke(ctx) or 0
-    except click.exceptions.Exit as error:
-        return error.exit_code
+        code = _invoke(args)
     except Failure as error:
-        print(escaped(error.message, keep="\n\t"), file=sys.stderr)
-        if error.hint:
-            show_hint(error.hint)
+        _show_failure(error, args)
         return error.code
     except click.UsageError as error:
-        path = error.ctx.command_path if error.ctx else "raftsim"
-        print(f"{error.format_message()}\nFor additional help try '{path} -help'", file=sys.stderr)
+        _show_usage_error(error, args)
         if isinstance(error, UnknownCommand):
             return 127
         return getattr(error.ctx and error.ctx.command, "usage_code", 1)
     except click.Abort:
         return 130
+    if _is_job_command(args):
+        _suggest(args, search_tree=False)
+    return code
+
+
+def _invoke(args: list[str]) -> int:
+    if not set(args).isdisjoint(_ALL_FLAGS) and set(args) <= {*_HELP_WORDS, *_ALL_FLAGS, "-no-color"}:
+        print(raftsim.full_help(click.Context(raftsim, info_name="raftsim")))
+        return 0
+    try:
+        with raftsim.make_context("raftsim", list(args)) as ctx:
+            return raftsim.invoke(ctx) or 0
+    except click.exceptions.Exit as error:
+        return error.exit_code
+
+
+def _is_job_command(args: list[str]) -> bool:
+    """Return whether `args` is a Nomad job command, such as `stop`, that may have been meant for the cluster."""
+    words = [word for word in args if word not in _HELP_WORDS]
+    return bool(words) and words[0] in ("start", "stop", "logs", "init", "validate", "inspect")
+
+
+def _show_failure(error: Failure, args: list[str]) -> None:
+    from raftsim.cli.guidance.no_server import hint_for
+
+    print(escaped(error.message, keep="\n\t"), file=sys.stderr)
+    if _is_job_command(args) or args[:1] == ["node"]:
+        _suggest(args)
+    if hint := hint_for(error, args):
+        show_hint(escaped(hint, keep="\n"), even_if_piped=True)
+    elif error.hint:
+        show_hint(error.hint)
+
+
+def _show_usage_error(error: click.UsageError, args: list[str]) -> None:
+    path = error.ctx.command_path if error.ctx else "raftsim"
+    print(escaped(error.format_message(), keep="\n\t"), file=sys.stderr)
+    # A command that exists is only second-guessed if its arguments point to another one, as in `list peers`.
+    _suggest(args, known_words=len(path.split()) - 1)
+    print(f"For additional help try '{path} -help'", file=sys.stderr)
+
+
+def _suggest(args: list[str], *, known_words: int = 0, search_tree: bool = True) -> None:
+    from raftsim.cli.guidance.suggestions import suggestions
+
+    lines = suggestions(raftsim, args, groups=GROUPS if search_tree else (), known_words=known_words)
+    if lines:
+        print("Did you mean this?" if len(lines) == 1 else "Did you mean one of these?", file=sys.stderr)
+    for line in lines:
+        print(f"    {styled(escaped(line), Style.COMMAND, sys.stderr)}", file=sys.stderr)

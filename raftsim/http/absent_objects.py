@@ -223,5 +223,5 @@ def _result(kind: AbsentKind, rest: list[str]) -> CommandResult:
         name = names[0] if names else ""
         return CommandResult(kind.not_found_message.format(name), exit_code=1, only_on_raftsim=True)
     return CommandResult(
-        f"{kind.reason}. Run 'raftsim help' to list the available commands.", exit_code=1, only_on_raftsim=False
+        f"{kind.reason}. Run 'raftsim help -all' to list the available commands.", exit_code=1, only_on_raftsim=False
     )

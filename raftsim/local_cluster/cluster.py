@@ -35,7 +35,7 @@ from raftsim.local_cluster.certificates import Certificates
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load_plan, make_plan
 from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
-from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.product_node import ProductNode
@@ -287,7 +287,8 @@ class LocalCluster:
         followers = (status for status in statuses if status.role == FOLLOWER)
         chosen = leader_of(statuses) if selector == LEADER else next(followers, None)
         if chosen is None:
-            raise ClusterError(f"the cluster currently has no {selector}")
+            error_type = NoCluster if all(status.process == DEAD for status in statuses) else ClusterError
+            raise error_type(f"the cluster currently has no {selector}")
         return self.nodes[chosen.name]
 
     def status(self) -> list[NodeStatus]:

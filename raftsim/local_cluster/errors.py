@@ -1,7 +1,11 @@
-"""The error that local clusters raise."""
+"""The errors that local clusters raise."""
 
 from __future__ import annotations
 
 
 class ClusterError(Exception):
     """An action on a cluster failed. The message is a single line meant for the user."""
+
+
+class NoCluster(ClusterError):
+    """The requested cluster doesn't exist, or none of its servers are running."""

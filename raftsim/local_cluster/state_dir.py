@@ -9,7 +9,7 @@ import os
 import re
 from pathlib import Path
 
-from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.errors import ClusterError, NoCluster
 
 DEFAULT_NAME = "default"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
@@ -34,7 +34,7 @@ def existing_cluster(name: str | None) -> Path:
     if name in names:
         return directory
     others = f" (existing clusters: {', '.join(names)})" if names else ""
-    raise ClusterError(f"cluster {name!r} not found{others}. To start it, run 'raftsim cluster start -name={name}'")
+    raise NoCluster(f"cluster {name!r} not found{others}. To start it, run 'raftsim cluster start -name={name}'")
 
 
 def only_cluster() -> str | None:

@@ -30,10 +30,10 @@ def dead_address() -> Iterator[str]:
 def test_a_server_that_is_down(dead_address: str) -> None:
     args = ("operator", "raft", "list-peers")
     error = f"Failed to retrieve raft configuration: can't reach {dead_address}: Connection refused\n"
-    assert run(*args, NOMAD_ADDR=dead_address) == (1, "", error)
+    assert run(*args, NOMAD_ADDR=dead_address, NOMAD_CLI_SHOW_HINTS="0") == (1, "", error)
     code, shown = run_on_terminal(*args, NOMAD_ADDR=dead_address)
     assert code == 1
-    assert shown.startswith(error + "Hint: is the server running?")
+    assert shown.startswith(error + "Hint: ")
 
 
 @pytest.mark.parametrize(

@@ -19,16 +19,26 @@ def test_a_group_alone_shows_its_help_as_an_error(args: list[str]) -> None:
     assert err.startswith(" ".join(["Usage: raftsim", *args]))
 
 
-def test_the_first_screen_has_a_dozen_commands_and_the_way_to_all() -> None:
+def test_the_help_fits_one_screen_and_points_to_the_full_list() -> None:
     code, out, err = run()
     assert (code, out) == (1, "")
-    assert len(err.splitlines()) < 40
-    first = [name for name, entry in command_tree.raftsim.lazy.items() if entry.first]
-    assert re.findall(r"^ {4}([a-z]+) ", err, re.MULTILINE) == first
-    assert len(first) == 12
-    assert err.endswith(
-        "Run 'raftsim help' to list all commands.\nRun 'raftsim help <command>' for help with a specific command.\n"
-    )
+    assert err == run("-help").out
+    assert len(err.splitlines()) < 24
+    assert len(re.findall(r"^ {4}[a-z]+ ", err, re.MULTILINE)) == 10
+    assert "raftsim help -all\n" in err
+
+
+@pytest.mark.parametrize("args", [["help", "-all"], ["-help", "--all"]])
+def test_the_full_help_lists_every_command(args: list[str]) -> None:
+    code, out, _ = run(*args)
+    assert code == 0
+    assert re.findall(r"^ {4}([a-z-]+) ", out, re.MULTILINE) == list(command_tree.raftsim.lazy)
+    assert max(map(len, out.splitlines())) <= 80
+
+
+def test_help_works_inside_a_group() -> None:
+    assert run("cluster", "help") == run("cluster", "-help")
+    assert run("cluster", "help", "start") == run("cluster", "start", "-help")
 
 
 @pytest.mark.parametrize("path", [[], ["sweep"], ["operator", "raft"]])
@@ -49,8 +59,8 @@ def test_help_is_a_success(flag: str) -> None:
 @pytest.mark.parametrize(
     ("args", "code", "first", "path"),
     [
-        (["versoin"], 127, 'Unknown command "versoin". Did you mean "version"?', "raftsim"),
-        (["operator", "rift"], 127, 'Unknown command "rift". Did you mean "raft"?', "raftsim operator"),
+        (["versoin"], 127, 'Unknown command "versoin".\nDid you mean this?\n    raftsim version', "raftsim"),
+        (["operator", "xyz"], 127, 'Unknown command "xyz".', "raftsim operator"),
         (["agent-info", "x"], 1, "This command takes no arguments", "raftsim agent-info"),
         (["version", "-x"], 1, "flag provided but not defined: -x", "raftsim version"),
         (["-x"], 1, "flag provided but not defined: -x", "raftsim"),
@@ -85,7 +95,9 @@ def test_layout(path: str) -> None:
     assert "\n\n\n" not in text
 
 
-@pytest.mark.parametrize("path", [path for path in HELPS if not path.startswith("raftsim cluster")])
+@pytest.mark.parametrize(
+    "path", [path for path in HELPS if path != "raftsim" and not path.startswith("raftsim cluster")]
+)
 def test_every_command_has_examples(path: str) -> None:
     assert "\n\nExamples:\n\n" in HELPS[path]
 

@@ -38,13 +38,11 @@ class UnknownCommand(click.UsageError):
 class Lazy(NamedTuple):
     """A command that isn't imported until it's called.
 
-    `target` has the form "module:attribute", and `summary` is the command's line in the help. `first` marks the
-    commands that new users need. If a group has any of those, it lists only them when it's run without arguments.
+    `target` has the form "module:attribute", and `summary` is the command's line in the help.
     """
 
     target: str
     summary: str
-    first: bool = False
 
 
 class GoOption(click.Option):
@@ -252,7 +250,7 @@ def command(
 class GoGroup(_Go, click.Group):
     """A group of commands, which are either added with its decorators or passed by name in `lazy`.
 
-    `sections` contains additional lazy commands, grouped by their heading in the help.
+    `aliases` maps other accepted names to commands. Aliases aren't listed in the help.
     """
 
     command_class = GoCommand
@@ -261,15 +259,12 @@ class GoGroup(_Go, click.Group):
         self,
         *args: Any,
         lazy: Mapping[str, Lazy] | None = None,
-        sections: Mapping[str, Mapping[str, Lazy]] | None = None,
+        aliases: Mapping[str, str] | None = None,
         **attributes: Any,
     ) -> None:
         super().__init__(*args, **attributes)
-        self.sections = sections or {}
-        self._unsectioned = lazy or {}
-        self.lazy = dict(self._unsectioned)
-        for section in self.sections.values():
-            self.lazy.update(section)
+        self.lazy = lazy or {}
+        self.aliases = aliases or {}
 
     def command(  # type: ignore[override]
         self, name: str, *examples: tuple[str, str], **attributes: Any
@@ -281,6 +276,7 @@ class GoGroup(_Go, click.Group):
         return sorted({*self.lazy, *super().list_commands(ctx)})
 
     def get_command(self, ctx: click.Context, name: str) -> click.Command | None:
+        name = self.aliases.get(name, name)
         if name not in self.lazy:
             return super().get_command(ctx, name)
         module, _, attribute = self.lazy[name].target.partition(":")
@@ -299,39 +295,26 @@ class GoGroup(_Go, click.Group):
             if nomad_command(words):
                 module = importlib.import_module("raftsim.cli.commands.status")
                 return args[0], module.absent, words
-            guess = closest(args[0], self.list_commands(ctx))
-            raise UnknownCommand(f'Unknown command "{args[0]}".' + (f' Did you mean "{guess}"?' if guess else ""), ctx)
+            raise UnknownCommand(f'Unknown command "{args[0]}".', ctx)
         return args[0], command, args[1:]
 
     def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
         if not positional:
-            has_first = any(entry.first for entry in self.lazy.values())
-            click.echo(self._short_help(ctx) if has_first else self.get_help(ctx), err=True)
+            click.echo(self.get_help(ctx), err=True)
             ctx.exit(1)
-
-    def _short_help(self, ctx: click.Context) -> str:
-        path = ctx.command_path
-        sections = (
-            f"Usage: {path} {self._usage(ctx)}",
-            prose(self.help or ""),
-            commands(self._listing(first=True)),
-            f"Run '{path} help' to list all commands.\nRun '{path} help <command>' for help with a specific command.",
-        )
-        return join(sections)
+        if positional[0] == "help":
+            positional[:] = [*positional[1:], "-help"]
+            if len(positional) == 1:
+                print(self.get_help(ctx))
+                ctx.exit(0)
 
     def _usage(self, ctx: click.Context) -> str:
         return "<subcommand> [options] [args]" if ctx.parent else "[-version] [-help] <command> [args]"
 
-    def _listing(self, *, first: bool = False) -> Mapping[str, Mapping[str, str]]:
-        headings = {
-            heading: {name: entry.summary for name, entry in section.items() if entry.first or not first}
-            for heading, section in self.sections.items()
-        }
-        loaded = {name: summary(command.help or "") for name, command in self.commands.items()}
-        subcommands = dict(
-            sorted({**loaded, **{name: entry.summary for name, entry in self._unsectioned.items()}}.items())
-        )
-        return {**headings, "Subcommands:": subcommands} if subcommands else headings
+    def _listing(self) -> Mapping[str, Mapping[str, str]]:
+        summaries = {name: summary(command.help or "") for name, command in self.commands.items()}
+        summaries |= {name: entry.summary for name, entry in self.lazy.items()}
+        return {"Subcommands:": dict(sorted(summaries.items()))}
 
 
 def _unknown_option(ctx: click.Context, name: str, declared: Mapping[str, GoOption]) -> NoReturn:

@@ -186,7 +186,8 @@ def logs(*, name: str | None, node: str) -> None:
         raise Failure(f"{node} has no log yet") from None
 
 
-@cluster.group("node", cls=GoGroup)
+# The aliases are the words that scenarios and plans use for the same actions.
+@cluster.group("node", cls=GoGroup, aliases={"crash": "kill", "freeze": "pause", "reboot": "restart"})
 def node_group() -> None:
     """Break or repair a single server. NODE is a server name, 'leader', or 'follower'."""
 
@@ -201,6 +202,26 @@ def _node_command(verb: str, example: str, node: str) -> Callable[[Callable[...,
 def kill(*, name: str | None, node: str) -> None:
     """Kill a server's process (SIGKILL)."""
     print(f"Killed {_open(name).kill(node)}")
+
+
+@_node_command("stop", "Shut down a follower", "follower")
+def stop_node(*, name: str | None, node: str) -> None:
+    """Shut down a server gracefully (SIGTERM)."""
+    local = _open(name)
+    server = local.select(node)
+    if server.state() == DEAD:
+        raise Failure(f"{server.plan.name} is not running")
+    print(f"Stopped {local.stop_node(server.plan.name)}")
+
+
+@_node_command("start", "Start a server that you stopped", "n2")
+def start_node(*, name: str | None, node: str) -> None:
+    """Start a server that's down."""
+    local = _open(name)
+    server = local.select(node)
+    if server.state() != DEAD:
+        raise Failure(f"{server.plan.name} is already running")
+    print(f"Started {local.restart(server.plan.name)}")
 
 
 @_node_command("restart", "Bring a server back up", "n2")

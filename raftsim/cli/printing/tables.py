@@ -68,7 +68,8 @@ def show_json(document: Any, indent: int = 4) -> None:
     print(json.dumps(document, indent=indent, ensure_ascii=False))
 
 
-def show_hint(text: str) -> None:
+def show_hint(text: str, *, even_if_piped: bool = False) -> None:
     """Print a hint if stderr is a terminal, unless hints are disabled with NOMAD_CLI_SHOW_HINTS=0."""
-    if is_terminal(sys.stderr) and os.environ.get("NOMAD_CLI_SHOW_HINTS") not in {"0", "f", "false", "False", "FALSE"}:
+    is_disabled = os.environ.get("NOMAD_CLI_SHOW_HINTS") in {"0", "f", "false", "False", "FALSE"}
+    if (even_if_piped or is_terminal(sys.stderr)) and not is_disabled:
         show(f"Hint: {text}", stream=sys.stderr)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from raftsim.api_client.client import ApiError
+from raftsim.api_client.client import ApiError, Unreachable
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis, Health
@@ -92,7 +92,10 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
 def unreachable_error(observations: Sequence[Observation]) -> ApiError:
     """Return the error to report when no server responded."""
     given = [observation for observation in observations if observation.source is Source.GIVEN]
-    return ApiError("; ".join(observation.error for observation in given), hint=given[0].hint)
+    message, first = "; ".join(observation.error for observation in given), given[0]
+    if first.reach in (Reach.REFUSED, Reach.SILENT, Reach.UNREACHABLE):
+        return Unreachable(message, first.address, hint=first.hint)
+    return ApiError(message, hint=first.hint)
 
 
 def _server_json(server: Server, state: State) -> dict[str, Any]:

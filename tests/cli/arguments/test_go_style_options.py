@@ -162,20 +162,17 @@ def test_the_number_of_arguments(arguments: list[str], args: list[str], message:
 
 
 def test_a_lazy_command_is_imported_on_its_first_use() -> None:
-    group = GoGroup("top", sections={"All": {"probe": Lazy(f"{__name__}:probe", "Probe")}})
+    group = GoGroup("top", lazy={"probe": Lazy(f"{__name__}:probe", "Probe")})
     with group.make_context("top", ["probe", "-count=1", "x"]) as ctx:
         assert group.invoke(ctx) == {**read(), "count": 1, "words": ("x",)}
 
 
-@pytest.mark.parametrize(
-    ("word", "message"),
-    [("prob", 'Unknown command "prob". Did you mean "probe"?'), ("xyz", 'Unknown command "xyz".')],
-)
-def test_an_unknown_command_gets_a_suggestion(word: str, message: str) -> None:
-    group = GoGroup("top", commands={"probe": probe})
-    with pytest.raises(UnknownCommand) as caught, group.make_context("top", [word]) as ctx:
+def test_a_group_accepts_aliases_but_not_unknown_commands() -> None:
+    group = GoGroup("top", commands={"probe": probe}, aliases={"poke": "probe"})
+    with group.make_context("top", ["poke"]) as ctx:
+        assert group.invoke(ctx) == read()
+    with pytest.raises(UnknownCommand, match='Unknown command "xyz"'), group.make_context("top", ["xyz"]) as ctx:
         group.invoke(ctx)
-    assert caught.value.format_message() == message
 
 
 def test_prose_is_filled_and_indented_lines_are_kept() -> None:

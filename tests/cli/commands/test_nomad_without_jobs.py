@@ -122,14 +122,14 @@ def test_surplus_arguments_of_commands_that_only_read_are_ignored_as_by_nomad(
         ("scaling policy list", 0, "No policies found\n"),
         ("node pool list", 0, "Name     Description\nall      Node pool with all nodes in the cluster.\n"),
         ("alloc status -json 12345678", 1, 'No allocation(s) with prefix or id "12345678" found\n'),
-        ("job run web.nomad", 1, "raftsim has no jobs. Run 'raftsim help' to list the available commands.\n"),
+        ("job run web.nomad", 1, "raftsim has no jobs. Run 'raftsim help -all' to list the available commands.\n"),
         (
             "acl binding-rule create -x",
             1,
-            "raftsim has no binding rules. Run 'raftsim help' to list the available commands.\n",
+            "raftsim has no binding rules. Run 'raftsim help -all' to list the available commands.\n",
         ),
         ("login", 1, "Must specify an auth method name, no default found\n"),
-        ("quota list", 1, "Nomad Enterprise only endpoint. Run 'raftsim help' to list the available commands.\n"),
+        ("quota list", 1, "Nomad Enterprise only endpoint. Run 'raftsim help -all' to list the available commands.\n"),
         ("deploy", 127, 'Unknown command "deploy".'),
     ],
 )

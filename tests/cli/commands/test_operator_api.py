@@ -186,4 +186,4 @@ def test_no_server_at_the_address() -> None:
         address = f"http://127.0.0.1:{closed}"
         code, out, err = run("operator", "api", "-X=GET", "/v1/x", NOMAD_ADDR=address)
     assert (code, out) == (1, "")
-    assert err == f"Error querying: can't reach {address}: Connection refused\n"
+    assert err.startswith(f"Error querying: can't reach {address}: Connection refused\nHint: ")
