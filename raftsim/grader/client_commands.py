@@ -46,13 +46,19 @@ class ClientCommands:
     def entry(self, term: int, command: Any) -> Entry:
         """Return the log entry for this command, as it appears in traces."""
         if isinstance(command, dict):
-            sent = self._sent.get(command.get("id", 0))
+            sent = self._sent.get(command_id(command))
             if sent is not None and sent[0] == command:
                 _, kind, data = sent
                 return Entry(term, kind, data)
         if command is None:
             return Entry(term, NOOP)
-        return Entry(term, READ, msgpack.packb([compact(command)]))
+        return Entry(term, READ, msgpack.packb([compact(command)], unicode_errors="backslashreplace"))
+
+
+def command_id(command: Any) -> int:
+    """Return a client command's ID, or 0 if the implementation created the command itself."""
+    id = command.get("id") if isinstance(command, dict) else None
+    return id if type(id) is int else 0
 
 
 class KeyValueStore:

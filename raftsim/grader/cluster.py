@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Any, Final
 
 from raftsim.grader.call_limit import CallLimit
 from raftsim.grader.client_commands import ClientCommands
-from raftsim.grader.contract import Raft
+from raftsim.grader.contract import Output, Raft
 from raftsim.grader.implementation import Implementation
 from raftsim.grader.message_forms import Sent
 from raftsim.raft.config import Config
@@ -26,6 +26,12 @@ class SourceLocator:
 
     This base class doesn't track any locations, which makes runs faster.
     """
+
+    def begin_call(self, server: str, method: str, arguments: Sequence[Any]) -> None:
+        """Note that a call into the user's code is starting."""
+
+    def end_call(self, outputs: Sequence[Output]) -> None:
+        """Note that the current call has returned."""
 
     def current_location(self) -> str:
         """Return the location that's currently executing."""

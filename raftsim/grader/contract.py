@@ -17,7 +17,12 @@ APPLY: Final = "apply"
 SET_TIMER: Final = "set_timer"
 RESTORE: Final = "restore"
 
-SNAPSHOT: Final = "snapshot"  # the name of an optional `Raft` method
+# The calls into an implementation.
+START: Final = "start"
+RECEIVE: Final = "receive"
+TIMEOUT: Final = "timeout"
+REQUEST: Final = "request"
+SNAPSHOT: Final = "snapshot"  # optional
 
 
 class Raft(Protocol):
@@ -105,7 +110,7 @@ class Node:
         """Schedule a call to `timeout()` in `seconds`. There's only one timer, so this cancels any pending timeout."""
         if not isinstance(seconds, int | float) or not 0 <= seconds < inf:
             raise ValueError(f"node.set_timer: seconds must be a finite, non-negative number, got {seconds!r}")
-        self._outputs.append(Output(SET_TIMER, None, float(seconds)))
+        self._outputs.append(Output(SET_TIMER, None, float(seconds), None, self._place()))
 
     def take_outputs(self) -> list[Output]:
         """Return and clear the recorded calls. For raftsim's internal use."""

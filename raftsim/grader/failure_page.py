@@ -15,7 +15,7 @@ from raftsim.machine.variable_commands import decode_command
 from raftsim.report import report_files
 from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
-from raftsim.report.report_model import Facts, Run
+from raftsim.report.report_model import CodePlace, Facts, Run
 
 MAX_FILES: Final = 60  # number of files to keep from recent runs (each run has three)
 
@@ -66,6 +66,7 @@ def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -
         file=subject.source,
         about="The shortest run found that violates the invariant.",
         scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
+        code=tuple(CodePlace(clue.action, clue.place, *clue.excerpt) for clue in run.clues),
         verdict="violated",
         word="FAIL",
         exit_code=1,

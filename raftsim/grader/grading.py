@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any, Final, TextIO
 
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.seed_result import VACUOUS, Result
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.next_steps import next_step
+from raftsim.grader.out_of_scope import out_of_scope
 from raftsim.grader.rules import SAYS, Unchecked, unchecked
 from raftsim.grader.run import Run
 from raftsim.grader.shortest_run import Recorded, Search, record
 from raftsim.grader.sweep_subject import UserRaft
 from raftsim.grader.trial_runs import NONDETERMINISTIC
-from raftsim.scenario.record_replay import EXEC
 
 SCHEMA: Final = "raftsim.test/1"
 
@@ -50,6 +50,11 @@ class GraderResult:
     def unchecked(self) -> list[Unchecked]:
         return unchecked(self.subject.load().facts, self.checked)
 
+    @property
+    def out_of_scope(self) -> list[str]:
+        """Descriptions of the situations that these runs didn't include."""
+        return out_of_scope(self.subject, [result.seed for result in self.results])
+
     def record(self, trace: str, output: TextIO | None = None) -> Recorded:
         """Rerun `plan` and write its trace. Anything that the user's code prints goes to `output`.
 
@@ -57,8 +62,7 @@ class GraderResult:
         """
         subject = self.subject
         user = self.subject.load()
-        # The prefix tells other commands that they can't replay this run without the program.
-        source = f"{EXEC}{subject.source}" if subject.is_program else Path(user.file).name
+        source = subject.trace_source
         run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
             reason = NONDETERMINISTIC[user.is_lab]
@@ -78,7 +82,9 @@ class GraderResult:
                 "text": violation.sentence,
                 "time_s": violation.time,
                 "faults": [{"time_s": time, "text": step} for time, step in run.steps],
-                "place": run.place,
+                "place": run.clues[0].place if run.clues else "",
+                "clues": [{"text": clue.action, "place": clue.place, "code": clue.excerpt.code} for clue in run.clues],
+                "next_step": step._asdict() if (step := next_step(run.missing, self.subject.language)) else None,
                 "traceback": "".join(run.ending.tracebacks[-1:]),
                 "replay": self.subject.replay(self.seed),
                 "page": page,
@@ -101,6 +107,7 @@ class GraderResult:
                 {"rules": [*rules], "needs": [self.subject.enabled_by[fact] for fact in lacks]}
                 for rules, lacks in self.unchecked
             ],
+            "out_of_scope": self.out_of_scope,
         }
 
 

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from raftsim.grader import contract, implementation
 from raftsim.grader.call_limit import CallTooLong
-from raftsim.grader.client_commands import KeyValueStore
+from raftsim.grader.client_commands import KeyValueStore, command_id
 from raftsim.grader.cluster import UserCluster
 from raftsim.grader.contract import Node, Output, Raft
 from raftsim.grader.message_forms import MessageForms, Sent
@@ -70,6 +70,7 @@ class UserHost:
         self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
         self._clients: dict[int, _Request] = {}  # keyed by command ID
         self._requests = 0
+        self.rejected_last_command = False
         self._store = KeyValueStore()
         self.applied = 0  # the last index that this incarnation applied
         self.applied_term = 0  # the term of the last applied entry whose term is known
@@ -97,7 +98,7 @@ class UserHost:
         self._api = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
         self._api.observe(self._note, self._cluster.places.current_location)
         saved = None if self.saved is None else contract.unpacked(self.saved)
-        self._call(self._make, self._api, saved)
+        self._call(contract.START, self._make, self._api, saved)
         if self.life == 1 and self._deadline < inf:
             self.first_timer_s = self._deadline - self.clock.now()
 
@@ -179,7 +180,7 @@ class UserHost:
         self._network.delivered += 1
         content = contract.unpacked(self._cluster.payloads[id(message)][1])
         self._received = message
-        self._call(self.node.receive, message.src, content)
+        self._call(contract.RECEIVE, self.node.receive, message.src, content)
         self._received = None
 
     def turn(self) -> None:
@@ -189,7 +190,7 @@ class UserHost:
     def _timeout(self) -> None:
         if self.node is not None and self._deadline <= self.clock.now():
             self._deadline = inf
-            self._call(self.node.timeout)
+            self._call(contract.TIMEOUT, self.node.timeout)
 
     def ask(self, pending: PendingOutcome) -> None:
         """Handle a client request."""
@@ -207,7 +208,8 @@ class UserHost:
         self._clients[command["id"]] = _Request(number, pending, self.leader_term or 0)
         self._cluster.unanswered += 1
         self.emit(events.REQUEST, (number, request))
-        if self._call(self.node.request, command) is False and self._clients.pop(command["id"], None) is not None:
+        self.rejected_last_command = self._call(contract.REQUEST, self.node.request, command) is False
+        if self.rejected_last_command and self._clients.pop(command["id"], None) is not None:
             self._respond(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
 
     def client_disconnected(self, pending: PendingOutcome) -> None:
@@ -231,7 +233,7 @@ class UserHost:
 
     # Outputs
 
-    def _call(self, method: Callable[..., object], *args: Any) -> object:
+    def _call(self, name: str, method: Callable[..., object], *args: Any) -> object:
         """Call the implementation and process its outputs. An exception crashes the server."""
         cluster = self._cluster
         api = self._api
@@ -239,6 +241,7 @@ class UserHost:
         api.now = self.clock.now()
         api.stall_s = cluster.stall_s
         cluster.running_server = self.name
+        cluster.places.begin_call(self.name, name, args)
         try:
             cluster.limit.begin()
             result = method(*args)
@@ -248,12 +251,14 @@ class UserHost:
             if isinstance(error, CallTooLong):
                 cluster.calls += TIMED_OUT_CALL_COST
             cluster.tracebacks.append(implementation.user_traceback(error, cluster.user.file))
-            self.place = ""  # the traceback already shows the location
-            name = "__init__" if method == self._make else method.__name__
-            self.emit(events.ERROR, implementation.describe_error(error, name))
+            self.emit(
+                events.ERROR, implementation.describe_error(error, "__init__" if name == contract.START else name)
+            )
             self.crash()
             return None
-        self._continue_call(self._process_outputs(api.take_outputs()))
+        outputs = api.take_outputs()
+        cluster.places.end_call(outputs)
+        self._continue_call(self._process_outputs(outputs))
         return result
 
     def _continue_call(self, call: Iterator[None]) -> None:
@@ -277,7 +282,9 @@ class UserHost:
     def _take_snapshot(self, node: Raft) -> None:
         index = self._snapshot = self.applied
         state = self._store.state()
-        self._call(getattr(node, contract.SNAPSHOT), index - self._cluster.user.numbering.apply, state)
+        self._call(
+            contract.SNAPSHOT, getattr(node, contract.SNAPSHOT), index - self._cluster.user.numbering.apply, state
+        )
         if self.node is not None:
             self._state.has_snapshot(index, _digest(state))
 
@@ -381,7 +388,7 @@ class UserHost:
         self.applied = index
         self.applied_term = max(self.applied_term, entry.term)
         self._store.apply(index, command)
-        waiting = self._clients.pop(command.get("id", 0), None) if isinstance(command, dict) else None
+        waiting = self._clients.pop(command_id(command), None)
         if waiting is not None:
             self.applied_term = max(self.applied_term, waiting.term)
             self._respond(waiting.number, waiting.pending, Outcome(OK, self._store.result(index, command)))
@@ -418,4 +425,4 @@ _OUTPUT_HANDLERS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
 
 
 def _digest(state: object) -> str:
-    return blake2b(compact(state).encode(), digest_size=16).hexdigest()
+    return blake2b(compact(state).encode(errors="backslashreplace"), digest_size=16).hexdigest()

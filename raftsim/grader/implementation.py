@@ -8,7 +8,7 @@ import sys
 import traceback
 from collections.abc import Callable, Mapping
 from contextlib import redirect_stdout
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from importlib.util import module_from_spec, spec_from_file_location
 from io import StringIO
 from pathlib import Path
@@ -44,6 +44,7 @@ class Implementation:
     - `file` is the path of the source file, or "" if there isn't one.
     - `limit_s` is the time limit for each call in seconds, or 0 if the limit is enforced elsewhere.
     - `is_lab` is true for an MIT lab solution.
+    - `command` is the command line of a program that was given to `-exec`.
     """
 
     make: Callable[[Node, Any], Raft]
@@ -56,6 +57,14 @@ class Implementation:
     file: str
     limit_s: int
     is_lab: bool = False
+    command: tuple[str, ...] = ()
+
+    @property
+    def directories(self) -> list[str]:
+        """The directories that contain the user's code. A program's sources are near its scripts, or in the cwd."""
+        if self.file:
+            return [os.path.dirname(self.file)]
+        return [os.curdir, *(os.path.dirname(word) for word in self.command if os.path.isfile(word))]
 
     def has_code_in(self, path: str) -> bool:
         """Return whether `path` is part of the user's code, meaning that it's in the same directory as the source."""
@@ -88,10 +97,11 @@ def load_program(command: str) -> Implementation:
     if system.IS_WINDOWS:  # Windows can't poll multiple pipes
         raise BadImplementation(f"{command}: {system.NEEDS_UNIX}")
     try:
-        programs = Programs(shlex.split(command))
+        words = tuple(shlex.split(command))
     except ValueError as error:
         raise BadImplementation(f"{command}: {error}") from None
-    return implementation(programs.start, limit_s=0)  # `Process` enforces its own time limits
+    user = implementation(Programs(words).start, limit_s=0)  # `Process` enforces its own time limits
+    return replace(user, command=words)
 
 
 def implementation(
@@ -134,7 +144,7 @@ def user_traceback(error: BaseException, file: str) -> str:
     For an external program, return the reason for the failure followed by the program's stderr output.
     """
     if isinstance(error, ProgramFailed):
-        return f"{error}\n{error.printed}".rstrip()
+        return _encodable(f"{error}\n{error.printed}".rstrip())
     frames = traceback.extract_tb(error.__traceback__)
     first = next((position for position, frame in enumerate(frames) if frame.filename == file), len(frames))
     while len(frames) > first + 1 and frames[-1].filename.startswith(PACKAGE):
@@ -143,14 +153,23 @@ def user_traceback(error: BaseException, file: str) -> str:
     if lines:
         lines.insert(0, "Traceback (most recent call last):\n")
     *leading_lines, last = traceback.format_exception_only(error)
-    return "".join([*lines, *leading_lines, last.removeprefix(f"{type(error).__module__}.")]).rstrip()
+    return _encodable("".join([*lines, *leading_lines, last.removeprefix(f"{type(error).__module__}.")]).rstrip())
 
 
 def describe_error(error: BaseException, call: str) -> str:
     """Describe an error from a call into the implementation, in one line."""
     if isinstance(error, CallTooLong):
         return f"in {call}(): {error}"
-    return str(error) if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {error}"
+    try:
+        message = _encodable(str(error))
+    except Exception:  # noqa: BLE001 - the user's exception class can have a faulty __str__
+        message = "(no message)"
+    return message if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {message}"
+
+
+def _encodable(text: str) -> str:
+    """Escape any lone surrogates, which can't be encoded as UTF-8."""
+    return text.encode(errors="backslashreplace").decode()
 
 
 def _missing_methods(raft_class: type) -> list[str]:

@@ -15,6 +15,7 @@ from raftsim.grader.client_commands import PROBE_WRITE
 from raftsim.grader.cluster import UserCluster
 from raftsim.grader.host import UserHost
 from raftsim.grader.rules import CATCH_UP, SERVICE
+from raftsim.grader.state_facts import ROLE, TERM
 from raftsim.server.requests import OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.simulation import Simulation
 
@@ -81,7 +82,9 @@ class Recovery:
             world.run(self._unit_s / 2)
         leader = current_leader(world)
         if leader is None:
-            raise self._missed_deadline(SERVICE, "", "the cluster didn't serve a client request")
+            shows_roles = {TERM, ROLE} <= self._cluster.user.facts
+            failure = "didn't elect a stable leader" if shows_roles else "didn't serve a client request"
+            raise self._missed_deadline(SERVICE, "", f"the cluster {failure}")
         failure = "didn't apply a new command" if was_accepted else "didn't accept a command"
         raise self._missed_deadline(SERVICE, leader.name, f"{leader.name} is the leader but {failure}")
 

@@ -131,6 +131,16 @@ def _text(message: Any) -> str:
         return repr(message)
 
 
+def type_name(message: Any) -> str:
+    """Return the name that the implementation gives to a message's type, or "" if it has none."""
+    if not isinstance(message, dict):
+        return ""
+    names = [message[key] for key in _TYPE if key in message]
+    if HIDDEN in message:  # a lab message in its own format has its RPC's name as the only other key
+        names += [key for key in message if key != HIDDEN and len(message) == 2]
+    return next((name for name in names if isinstance(name, str) and name.isidentifier()), "")
+
+
 def _kind(message: Mapping[str, Any]) -> str | None:
     """Return the name of the raftsim class for this message, or None if its type isn't recognized."""
     for key in _TYPE:

@@ -96,6 +96,7 @@ RULES: Final = (
 SAYS: Final[Mapping[str, str]] = {
     **HISTORY_RULES,
     **{rule.invariant.name: rule.invariant.description for rule in RULES},
+    NoException.name: "a server never raises an exception, crashes, or hangs",
     SERVICE: "once all faults have ended, the cluster elects a leader and serves requests",
     CATCH_UP: "once all faults have ended, every server applies every committed entry",
 }

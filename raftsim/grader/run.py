@@ -52,9 +52,13 @@ LAB_TIMEOUT_S: Final = 0.3  # minimum election timeout for the MIT lab, where a 
 CLIENT_DEADLINE: Final = 16.0  # how long a client waits before giving up
 
 ELECTIONS: Final = "elections"  # no commands and no crashes
-REPLICATION: Final = "replication"  # no crashes ("persistence" adds crashes, but not snapshots)
+REPLICATION: Final = "replication"  # no crashes
+PERSISTENCE: Final = "persistence"  # no snapshots
 SNAPSHOTS: Final = "snapshots"
-MIXED: Final = 0  # special server count that alternates between 3 and 5
+# Special server counts. Consecutive seeds cycle through their cluster sizes.
+MIXED: Final = 0  # the MIT lab only has odd sizes
+ANY_SIZE: Final = -1
+CLUSTER_SIZES: Final = {MIXED: (3, 5), ANY_SIZE: (3, 5, 3, 5, 3, 4)}
 SNAPSHOT_ENTRIES: Final = (4, 12)  # possible numbers of entries between snapshots
 
 
@@ -62,12 +66,13 @@ SNAPSHOT_ENTRIES: Final = (4, 12)  # possible numbers of entries between snapsho
 class Options:
     """The user's options. `only` is the part to test, such as ELECTIONS, or "" to test everything."""
 
-    servers: int = 3
+    servers: int = ANY_SIZE
     only: str = ""
 
     def names(self, seed: int) -> tuple[str, ...]:
         """Return the server names for this seed's run."""
-        count = (3, 5)[seed % 2] if self.servers == MIXED else self.servers
+        sizes = CLUSTER_SIZES.get(self.servers, (self.servers,))
+        count = sizes[seed % len(sizes)]
         return tuple(f"n{number + 1}" for number in range(count))
 
     @property
@@ -140,6 +145,7 @@ class Run:
         self._final_checks: frozenset[str] = frozenset()  # the invariants that were checked at the end of the run
         self._started_faults: list[Fault] = []
         self._undecided = ""
+        self.is_livelocked = False
 
     def play(self, output: TextIO | None = None) -> Ending:
         """Run the simulation. Anything that the user's code prints goes to `output`, or is discarded if that's None."""
@@ -150,6 +156,7 @@ class Run:
         except InvariantViolated as error:
             violation = error.violation
         except Livelock:
+            self.is_livelocked = True
             cause = "either because of a 0-second timer or because each message triggers more messages"
             violation = self._service_violation(
                 f"{self.cluster.running_server} is being called nonstop, {cause}"

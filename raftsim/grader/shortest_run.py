@@ -7,28 +7,25 @@ failure, and the corresponding trace event.
 
 from __future__ import annotations
 
-import linecache
-import re
-import sys
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from io import StringIO
-from pathlib import Path
-from typing import Any, Final, TextIO
+from typing import Final, TextIO
 
 from raftsim import __version__
 from raftsim.check.ddmin import ddmin
-from raftsim.grader.cluster import SourceLocator
-from raftsim.grader.contract import Raft
+from raftsim.check.violation import Violation
+from raftsim.grader.call_journal import CallJournal
+from raftsim.grader.clues import Clue, Clues
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import Implementation
-from raftsim.grader.program import ProgramRaft
+from raftsim.grader.next_steps import Missing, missing_part
+from raftsim.grader.program_process import MAX_PRINTED
 from raftsim.grader.rules import invariants
 from raftsim.grader.run import Ending, Options, Run
-from raftsim.grader.state_facts import NAMES
 from raftsim.trace.event_json import plain
-from raftsim.trace.events import FAULT, PAUSE, RESUME, Event
+from raftsim.trace.events import ERROR, FAULT, PAUSE, RESUME, Event
 from raftsim.trace.file import Header, Record, TraceWriter
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import sentence
@@ -38,7 +35,8 @@ MAX_CALLS: Final = 200_000  # maximum calls into the user's code per search; a t
 MAX_LAB_CALLS: Final = 50_000  # calls into a lab solution are slower
 TRIES: Final = 4  # number of variants to try for each smaller plan
 LAST_PRINTED: Final = 10  # number of output lines to keep
-MAX_FRAMES: Final = 3  # maximum number of stack frames in a source location
+LAST_DELAYS: Final = 3
+OWN_NOTE: Final = "(raftsim: "  # starts each line that raftsim's own Go code prints
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,17 +45,18 @@ class Recorded:
 
     `steps` lists the faults with their times in seconds. `event` is the number of the last relevant event.
 
-    `place` is the location in the user's code that caused the violation, including its callers, and `code` is the
-    source of that line. Both are empty if the location is unknown. `printed` holds the last lines that the code
-    printed. It's empty if the output was streamed instead.
+    `clues` are the places in the user's code that explain the violation, with the most relevant one first. `missing` is
+    what the implementation appears to lack. `printed` holds the last lines that the code printed, and `delays` holds
+    raftsim's last notes about goroutines that it delayed. Both are empty if the output was streamed instead.
     """
 
     ending: Ending
     steps: tuple[tuple[float, str], ...]
-    place: str
-    code: str
+    clues: tuple[Clue, ...]
+    missing: Missing | None
     event: int
     printed: tuple[str, ...]
+    delays: tuple[str, ...]
 
 
 class Search:
@@ -119,43 +118,55 @@ def record(
     recorded in the trace header instead of a scenario file. Raises OSError if the trace can't be written.
     """
     names = options.names(seed)
-    observer = _FailureObserver()
-    places = _StackLocator(user)
+    places = CallJournal(user)
+    observer = _FailureObserver(places)
     ids = {name: name for name in names}
     rules = [rule.name for rule in invariants(user.facts)]
     with TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)) as writer:
         run = observer.run = Run(places.user, seed, options, plan, observers=[writer, observer.observe], places=places)
         printed = _PrefixedOutput(output, run)
-        ending = run.play(printed)
+        with places.watching():
+            ending = run.play(printed)
+        clues = observer.clues(ending.violation) if ending.violation else ()
         if ending.violation:
             verdict = "violated"
-            reason = f"invariant {ending.violation}"
+            reason = f"invariant {ending.violation}{_code_note(clues)}"
         else:
             verdict = "unknown" if ending.undecided else "pass"
             reason = ending.undecided
         writer.end(verdict, reason, run.judges.first_checked)
-    line = re.match(r"(.*?):(\d+)", observer.place)
     steps = [(record.time, sentence(record, Names(ids))) for record in highlights(observer.faults)]
     steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]
     return Recorded(
         ending,
         (*steps,),
-        place=observer.place,
-        code=linecache.getline(str(Path(user.file).with_name(line[1])), int(line[2])).strip() if line else "",
+        clues=clues,
+        missing=ending.violation and missing_part(run, options, ending.violation),
         event=observer.event or observer.events,
         printed=() if output else (*printed.last,),
+        delays=() if output else (*printed.delays,),
     )
+
+
+def _code_note(clues: Sequence[Clue]) -> str:
+    """Describe the first clue for the trace's ending, which the web UI shows above the run."""
+    if not clues:
+        return ""
+    clue = clues[0]
+    code = f": {clue.excerpt.code}" if clue.excerpt.code else ""
+    return f". In your code: {clue.place or clue.action}{code}"
 
 
 class _FailureObserver:
     """Observes a run to collect its faults, and the event and source location at which an invariant was violated."""
 
-    def __init__(self) -> None:
+    def __init__(self, journal: CallJournal) -> None:
+        self._journal = journal
         self.run: Run
         self.faults: list[Record] = []
         self.events = 0
         self.event = 0
-        self.place = ""
+        self._event_clues: list[Clue] = []
 
     def observe(self, event: Event) -> None:
         """Handle an event after the checkers have seen it."""
@@ -168,62 +179,45 @@ class _FailureObserver:
         if self.run.judges.violations:
             self.event = self.events
             if event.node:
-                self.place = self.run.world.hosts[event.node].place
+                self._event_clues = Clues(self._journal, self.run.world).for_event(event.node, self._place(event))
 
+    def clues(self, violation: Violation) -> tuple[Clue, ...]:
+        """Return the clues for the violation that ended the run."""
+        clues = Clues(self._journal, self.run.world)
+        if self.run.is_livelocked:
+            return (*clues.for_event(self.run.cluster.running_server, ""),)
+        return (*(self._event_clues or clues.for_ending(violation)),)
 
-class _StackLocator(SourceLocator):
-    """Finds source locations by inspecting the stack.
-
-    `user` is a copy of the implementation whose class is instrumented to record where each fact changes.
-    """
-
-    def __init__(self, user: Implementation) -> None:
-        self._changed: dict[tuple[int, str], str] = {}
-        self.user = replace(user, make=self._instrumented(user.make)) if isinstance(user.make, type) else user
-
-    def current_location(self) -> str:
-        frame: Any = sys._getframe(1)
-        lines = []
-        last = ""
-        while frame is not None:
-            path = frame.f_code.co_filename
-            if self.user.has_code_in(path):
-                file = "line " if path == last else f"{Path(path).name}:"
-                lines.append(f"{file}{frame.f_lineno} in {frame.f_code.co_name}")
-                last = path
-            frame = frame.f_back
-        return ", called from ".join(lines[:MAX_FRAMES])
-
-    def last_change(self, node: Raft | None, fact: str) -> str:
-        return node.places.get(fact, "") if isinstance(node, ProgramRaft) else self._changed.get((id(node), fact), "")
-
-    def _instrumented(self, raft_class: Any) -> Any:
-        fact_by_attribute = {name: fact for fact, names in NAMES.items() for name in names}
-
-        def record_change(raft: object, name: str, value: object) -> None:
-            if name in fact_by_attribute:
-                self._changed[id(raft), fact_by_attribute[name]] = self.current_location()
-            raft_class.__setattr__(raft, name, value)
-
-        names = {name: getattr(raft_class, name) for name in ("__module__", "__qualname__", "__doc__")}
-        return type(raft_class.__name__, (raft_class,), {**names, "__setattr__": record_change})
+    def _place(self, event: Event) -> str:
+        if event.kind == ERROR:
+            return self._journal.files.innermost_frame(self.run.cluster.tracebacks[-1])
+        return self.run.world.hosts[event.node].place
 
 
 class _PrefixedOutput(StringIO):
-    """A stream that prefixes each line with the time and the server name. `last` holds the most recent lines."""
+    """A stream that prefixes each line with the time and the server name.
+
+    `last` holds the user's most recent lines. raftsim's own notes go to `delays`, so that they can't displace those.
+    """
 
     def __init__(self, output: TextIO | None, run: Run) -> None:
         super().__init__()
         self._output = output
         self._run = run
-        self._at_line_start = True
         self.last: deque[str] = deque(maxlen=LAST_PRINTED)
+        self.delays: deque[str] = deque(maxlen=LAST_DELAYS)
+        self._unfinished: deque[str] | None = None  # the queue whose last line has no newline yet
 
     def write(self, text: str) -> int:
-        for line in text.splitlines(keepends=True):
-            prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.running_server}  " if self._at_line_start else ""
-            self.last.append((prefix or self.last.pop()) + line.rstrip("\n").expandtabs(4))
+        for line in text.encode(errors="backslashreplace").decode().splitlines(keepends=True):
+            lines = self._unfinished
+            prefix = ""
+            if lines is None:
+                prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.running_server}  "
+                lines = self.delays if line.startswith(OWN_NOTE) else self.last
+                lines.append(prefix)
+            lines[-1] = (lines[-1] + line.rstrip("\r\n").expandtabs(4))[:MAX_PRINTED]
             if self._output is not None:
                 self._output.write(prefix + line)
-            self._at_line_start = line.endswith("\n")
+            self._unfinished = None if line.endswith("\n") else lines
         return len(text)

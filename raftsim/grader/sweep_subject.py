@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import os
+import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any, ClassVar
 
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS, Result
+from raftsim.grader import next_steps
 from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS
-from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Options, Run
+from raftsim.grader.run import ANY_SIZE, ELECTIONS, MIXED, SNAPSHOTS, Options, Run
 from raftsim.grader.state_facts import ROLE, TERM
 from raftsim.grader.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_quote
-from raftsim.scenario.record_replay import EXEC
+from raftsim.scenario.record_replay import EXEC, LAB
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +49,24 @@ class UserRaft:
             return ENABLED_BY_LABS
         return ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
 
+    @property
+    def language(self) -> str:
+        """The file extension of the template that the implementation is based on, `next_steps.LAB`, or ""."""
+        if not self.is_program:
+            return ".py"
+        if self.lab:
+            return next_steps.LAB
+        words = shlex.split(self.source)
+        sources = [Path(word) for word in words] + [Path(f"{word}.go") for word in words[:1]]  # as in `go build`
+        return next((file.suffix for file in sources if file.suffix in (".js", ".go") and os.path.isfile(file)), "")
+
+    @property
+    def trace_source(self) -> str:
+        """The source for a trace's header. Its form tells other commands that they can't replay the run."""
+        if self.is_program:
+            return f"{LAB if self.lab else EXEC}{self.source}"
+        return Path(self.load().file).name
+
     def load(self) -> Implementation:
         """Load and probe the implementation. Raises BadImplementation."""
         return load_and_probe(self.source, self.is_program, self.lab)
@@ -73,15 +95,18 @@ class UserRaft:
 
     def replay(self, seed: int) -> str:
         """Return the command that reproduces this seed's run."""
-        default_servers = MIXED if self.lab else Options().servers
-        servers = "" if self.options.servers == default_servers else f" -servers={self.options.servers}"
-        source = shell_quote(self.source)
-        if self.lab:
-            source = f"-lab={source}"
-        elif self.is_program:
-            source = f"{EXEC}{source}"
-        only = f" -only={self.options.only}" if self.options.only else ""
-        return f"raftsim test {source}{servers}{only} -seed={seed}"
+        return f"{self.command(self.options.only)} -seed={seed}"
+
+    def command(self, only: str) -> str:
+        """Return the command that tests one part of this implementation, or all parts if `only` is ""."""
+        words = ["raftsim test", shell_quote(self.source)]
+        if self.is_program:
+            words[-1] = f"{LAB if self.lab else EXEC}{words[-1]}"
+        if self.options.servers not in (MIXED, ANY_SIZE):
+            words.append(f"-servers={self.options.servers}")
+        if only:
+            words.append(f"-only={only}")
+        return " ".join(words)
 
     def shrink(self, seed: int) -> str:  # noqa: ARG002
         """Return an empty string, because the replay command already shrinks the run."""

@@ -44,6 +44,20 @@ class Step:
     told: tuple[OutputLine, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class CodePlace:
+    """A place in the code that `raftsim test` ran, and what a server did there.
+
+    `lines[0]` has the number `first`, and `line` is the number of the relevant line. `lines` can be empty.
+    """
+
+    action: str
+    place: str
+    line: int
+    first: int
+    lines: tuple[str, ...]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Facts:
     """The details of a run that are available without a trace.
@@ -70,6 +84,7 @@ class Facts:
     replay: str
     summary: str
     steps: tuple[Step, ...] = ()
+    code: tuple[CodePlace, ...] = field(default=(), metadata=_INTERNAL)  # only set by `raftsim test`
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from raftsim.report import linearizability_section, widgets
+from raftsim.report import code_section, linearizability_section, widgets
 from raftsim.report import sections as parts
 from raftsim.report.embedded_player import link, player
 from raftsim.report.formatting import clock, count
@@ -92,7 +92,16 @@ def _run(run: Run, number: int, *, alone: bool, drawn: bool) -> Html:
     # Scenario names aren't always unique.
     nav = tag("nav", tag("ul", *links), aria_label=f"{run.facts.name}, {id.replace('-', ' ')}")
     play = link(number, run.recording) if drawn and run.trace is not None else None
-    return tag("article", _verdict(run, title_tag), *_overview(run), play, nav, *sections, id=id)
+    return tag(
+        "article",
+        _verdict(run, title_tag),
+        code_section.render(run.facts.code),
+        *_overview(run),
+        play,
+        nav,
+        *sections,
+        id=id,
+    )
 
 
 def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None]]]:
@@ -182,6 +191,7 @@ def _scenario(facts: Facts) -> Iterator[Html]:
         yield tag("p", facts.about)
     if facts.paper:
         yield tag("p", "See: ", facts.paper, class_="aside")
-    yield tag("details", tag("summary", f"Scenario file: {facts.file}"), tag("pre", tag("code", facts.scenario)))
+    title = "Faults and output" if facts.code else f"Scenario file: {facts.file}"
+    yield tag("details", tag("summary", title), tag("pre", tag("code", facts.scenario)))
     if facts.steps:
         yield parts.schedule(facts)

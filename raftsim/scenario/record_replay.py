@@ -18,6 +18,7 @@ from raftsim.trace.file import BadTrace, Header, TraceReader, TraceWriter
 from raftsim.trace.sentences import printable
 
 EXEC: Final = "-exec="  # prefix for the command line of a program tested by `raftsim test`
+LAB: Final = "-lab="  # prefix for the directory of an MIT lab solution
 
 
 def play_traced(
@@ -51,7 +52,7 @@ def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[H
     with TraceReader(path) as trace:
         header = trace.header
         comparison = Comparison(trace)
-        if header.file.endswith(PROGRAM) or header.file.startswith(EXEC):
+        if header.file.endswith(PROGRAM) or header.file.startswith((EXEC, LAB)):
             # The trace may come from an untrusted source, and replaying it would execute code.
             raise BadTrace(
                 f"{path}:1: error: can't replay a trace recorded from a program. Run {header.file} again instead"

@@ -20,7 +20,7 @@ class Digest:
 
     def add(self, time: str, node: str, kind: str, subject: str) -> None:
         """Add an event whose time, node, and subject are already encoded as JSON."""
-        self._hash.update(f'[{time},{node},"{kind}",{subject}]\n'.encode())
+        self._hash.update(f'[{time},{node},"{kind}",{subject}]\n'.encode(errors="backslashreplace"))
 
     def hexdigest(self) -> str:
         return self._hash.hexdigest()

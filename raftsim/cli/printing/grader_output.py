@@ -3,93 +3,164 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
+from typing import Final
 
 from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
+from raftsim.check.violation import Violation
 from raftsim.cli.printing.counts import counted
+from raftsim.cli.printing.terminal import Style, styled, wrapped
+from raftsim.grader.clues import Clue
 from raftsim.grader.failure_page import ReportedRun
 from raftsim.grader.grading import GraderResult
+from raftsim.grader.next_steps import Missing, NextStep, next_step
 from raftsim.grader.rules import SAYS
+from raftsim.grader.run import ELECTIONS, REPLICATION
+from raftsim.grader.shortest_run import Recorded
 from raftsim.trace.sentences import printable
 
+# The part to suggest for an implementation that lacks something, with its name in the MIT lab.
+_EARLIER_PARTS: Final = {
+    Missing.COMMANDS: ("No server ever applied a command. If you haven't written the log yet", ELECTIONS, "3A"),
+    Missing.SAVES: ("No server ever saved its state. If you haven't written persistence yet", REPLICATION, "3B"),
+}
 
-def show(judgement: GraderResult, shown: ReportedRun | None, *, as_json: bool) -> None:
+
+def show(result: GraderResult, reported: ReportedRun | None, *, as_json: bool) -> None:
     """Print the result, as either text or JSON."""
     if as_json:
-        print(json.dumps(judgement.document(*shown or (None,))))
+        print(json.dumps(result.document(*reported or (None,))))
     else:
-        print("\n".join(map(printable, _lines(judgement, shown))))
+        print("\n".join(_lines(result, reported)))
 
 
-def junit(judgement: GraderResult) -> str:
+def junit(result: GraderResult) -> str:
     """Return a JUnit report with one test case per seed."""
-    name = judgement.subject.name
-    results = judgement.results
+    name = result.subject.name
+    results = result.results
     kinds = {PASS: "", FAILED: FAILURE, VACUOUS: ERROR}
-    cases = [Case(name, f"seed {result.seed}", kinds[result.verdict], result.judge, result.text) for result in results]
-    return document(f"raftsim test {name}", cases, sum(result.wall_s for result in results))
+    cases = [Case(name, f"seed {seed.seed}", kinds[seed.verdict], seed.judge, seed.text) for seed in results]
+    return document(f"raftsim test {name}", cases, sum(seed.wall_s for seed in results))
 
 
-def _lines(judgement: GraderResult, shown: ReportedRun | None) -> list[str]:
-    if shown is None or shown.run.ending.violation is None:
-        return [_pass_line(judgement), *_unchecked(judgement, failed=False)]
-    return [*_failure_lines(judgement, shown), *_unchecked(judgement, failed=True)]
+def _lines(result: GraderResult, reported: ReportedRun | None) -> list[str]:
+    violation = reported and reported.run.ending.violation
+    if reported is None or violation is None:
+        omissions = [_prose(omission, indent="    ") for omission in result.out_of_scope]
+        return [_pass_line(result), "", "Not checked:", *_unchecked(result, failed=False), *omissions]
+    if step := next_step(reported.run.missing, result.subject.language):
+        return _next_step_lines(result, reported.run, step)
+    unchecked = _unchecked(result, failed=True)
+    return [*_failure_lines(result, reported, violation), *(["", "Not checked:", *unchecked] if unchecked else [])]
 
 
-def _pass_line(judgement: GraderResult) -> str:
-    name = judgement.subject.name
-    count = counted(len(judgement.results), "seed")
-    if undecided := judgement.undecided:
+def _pass_line(result: GraderResult) -> str:
+    name = result.subject.name
+    count = counted(len(result.results), "seed")
+    if undecided := result.undecided:
         details = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
-        return f"UNKNOWN  {name}: no violations found, but {details}"
-    return f"PASS  {name}: {count}, {counted(len(judgement.checked), 'invariant')} checked"
+        return _verdict("UNKNOWN", Style.WARNING, f"{name}: no violations found, but {details}")
+    return _verdict("PASS", Style.GOOD, f"{name}: {count}, {counted(len(result.checked), 'invariant')} checked")
 
 
-def _failure_lines(judgement: GraderResult, shown: ReportedRun) -> list[str]:
-    subject = judgement.subject
-    run = shown.run
-    violation = run.ending.violation
-    assert violation is not None
-    lines = [
-        f"FAIL  {subject.name}, seed {judgement.seed}: {violation.sentence}",
-        f"      Invariant ({violation.invariant}): {SAYS[violation.invariant]}",
-        "",
-    ]
-    if run.steps:
-        lines.append("Shortest failing run found:")
-        lines += [f"{time:9.3f}s  {step}" for time, step in run.steps]
-        lines += [f"{violation.time:9.3f}s  invariant violated", ""]
-    else:
-        lines += ["This happens even without any faults.", ""]
-    if run.place:
-        lines += [f"In your code: {run.place}", f"    {run.code}", ""]
-    traceback = run.ending.tracebacks[-1].expandtabs(4).splitlines() if run.ending.tracebacks else []
-    if traceback:
-        lines += [*traceback, ""]
+def _next_step_lines(result: GraderResult, run: Recorded, step: NextStep) -> list[str]:
+    subject = result.subject
+    action = "sets a timer on startup" if run.missing is Missing.TIMER else "sends a message"
+    lines = [_verdict("TODO", Style.WARNING, f"{subject.name}: no server {action} yet, so there's no election"), ""]
+    lines.append(_prose(f"Next: {step.text}{':' if step.example else '.'}"))
+    if step.example:
+        lines.append(f"    {step.example}")
+    if run.clues and run.clues[0].place:
+        lines.append(_prose(f"Start at {run.clues[0].place.partition(', ')[0]}."))
     if run.printed:
-        lines += ["Last lines printed by your code:", *run.printed, ""]
-    return [*lines, f"Replay: {subject.replay(judgement.seed)}", f"View:   {shown.page}"]
+        lines += ["", "Last lines printed by your code:", *map(printable, run.printed)]
+    part = "3A" if subject.lab else ELECTIONS
+    return [*lines, "", f"Then run: {_command(subject.command(part))}"]
 
 
-def _unchecked(judgement: GraderResult, *, failed: bool) -> list[str]:
+def _failure_lines(result: GraderResult, reported: ReportedRun, violation: Violation) -> list[str]:
+    subject = result.subject
+    run = reported.run
+    traceback = run.ending.tracebacks[-1].expandtabs(4).splitlines() if run.ending.tracebacks else []
+    paragraphs = [
+        [
+            _verdict("FAIL", Style.BAD, f"{subject.name}, seed {result.seed}: {violation.sentence}"),
+            _prose(f"Invariant ({violation.invariant}): {SAYS[violation.invariant]}", indent="      "),
+        ],
+        _fault_lines(run, violation),
+        _clue_lines(run.clues),
+        [*map(printable, traceback)],
+        _titled("Last delays that raftsim added:", run.delays),
+        _titled("Last lines printed by your code:", run.printed),
+        ["In your code, n1 is peer 0, n2 is peer 1, and so on."] if subject.lab else [],
+        _earlier_part_lines(result, run),
+    ]
+    lines = [line for paragraph in paragraphs if paragraph for line in (*paragraph, "")]
+    return [*lines, f"Replay: {_command(subject.replay(result.seed))}", f"View:   {reported.page}"]
+
+
+def _fault_lines(run: Recorded, violation: Violation) -> list[str]:
+    if not run.steps:
+        return ["This happens even without any faults."]
+    steps = [*run.steps, (violation.time, "invariant violated")]
+    return _titled("Shortest failing run found:", [f"{time:9.3f}s  {step}" for time, step in steps])
+
+
+def _clue_lines(clues: Sequence[Clue]) -> list[str]:
+    """Show each clue's location and source line. The first clue is the one to start from."""
+    lines = []
+    for clue in clues:
+        label = "Related:" if lines else styled("In your code:", Style.BOLD)
+        lines.append(f"{label} {printable(clue.place or clue.action)}")
+        if clue.excerpt.code:
+            lines.append(f"    {printable(clue.excerpt.code)}")
+        if clue.place:
+            lines.append(styled(f"    ({printable(clue.action)})", Style.DIM))
+    return lines
+
+
+def _earlier_part_lines(result: GraderResult, run: Recorded) -> list[str]:
+    if run.missing not in _EARLIER_PARTS:
+        return []
+    condition, part, lab_part = _EARLIER_PARTS[run.missing]
+    command = result.subject.command(lab_part if result.subject.lab else part)
+    return [_prose(f"{condition}, run:"), f"    {_command(command)}"]
+
+
+def _titled(title: str, lines: Sequence[str]) -> list[str]:
+    return [title, *map(printable, lines)] if lines else []
+
+
+def _verdict(word: str, style: Style, text: str) -> str:
+    return wrapped(f"{styled(word, style)}  {printable(text)}", hanging=" " * (len(word) + 2))
+
+
+def _prose(text: str, indent: str = "") -> str:
+    return wrapped(printable(text), indent=indent)
+
+
+def _command(command: str) -> str:
+    return styled(printable(command), Style.COMMAND)
+
+
+def _unchecked(result: GraderResult, *, failed: bool) -> list[str]:
     """List the unchecked invariants and their requirements, omitting requirements that were already listed.
 
     A run that `failed` ended early, so this omits invariants that simply hadn't been exercised yet.
     """
-    groups = [group for group in judgement.unchecked if group.lacks or not failed]
+    groups = [group for group in result.unchecked if group.lacks or not failed]
     lines = []
     missing_facts = {fact for group in groups for fact in group.lacks}
     requirements: list[str] = []
-    for last_fact, text in {"": "", **judgement.subject.enabled_by}.items():
+    for last_fact, text in {"": "", **result.subject.enabled_by}.items():
         if last_fact in missing_facts:
             requirements.append(text)
         invariants = [
             invariant for group in groups for invariant in group.rules if (group.lacks or ("",))[-1] == last_fact
         ]
         if invariants:
-            lines.append(f"    {', '.join(invariants)}")
-            lines.append(
-                f"        requires {' and '.join(requirements)}" if last_fact else "        not exercised by these runs"
-            )
+            reason = f"requires {' and '.join(requirements)}" if last_fact else "not exercised by these runs"
+            lines += [_prose(", ".join(invariants), indent="    "), _prose(reason, indent="        ")]
             requirements = []
-    return ["", "Not checked:", *lines] if lines else []
+    return lines

@@ -16,9 +16,13 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"hash/fnv"
 	"math/rand"
 	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
 )
 
 // Message holds the fields for all of your message types. Add the ones you need, such as those in Figure 2.
@@ -101,7 +105,7 @@ func (node *Node) SetTimer(seconds float64) { node.act("set_timer", seconds) }
 func (node *Node) Restore(index int, state json.RawMessage) { node.act("restore", index, state) }
 
 func (node *Node) act(action ...any) {
-	copied, err := json.Marshal(action) // encode now, in case the caller modifies the message later
+	copied, err := json.Marshal(append(action, callerLocation())) // encode now, in case the caller modifies the message later
 	if err != nil {
 		panic(err)
 	}
@@ -110,6 +114,24 @@ func (node *Node) act(action ...any) {
 
 // The code below communicates with raftsim. It reads one line of JSON for each call and writes one line in response.
 // Standard output is reserved for those responses, so print any debug output to os.Stderr.
+
+// callerLocation describes the line that called a method of Node, and its callers, so that raftsim can show them when a
+// test fails.
+func callerLocation() string {
+	var counters [3]uintptr
+	// Skip runtime.Callers, this function, act, and the method.
+	frames := runtime.CallersFrames(counters[:runtime.Callers(4, counters[:])])
+	var lines []string
+	for more := true; more; {
+		var frame runtime.Frame
+		if frame, more = frames.Next(); frame.Function == "main.main" {
+			break
+		}
+		function := frame.Function[strings.LastIndex(frame.Function, ".")+1:]
+		lines = append(lines, fmt.Sprintf("%s:%d in %s", filepath.Base(frame.File), frame.Line, function))
+	}
+	return strings.Join(lines, ", called from ")
+}
 
 type call struct {
 	Call    string

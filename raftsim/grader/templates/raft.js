@@ -60,10 +60,12 @@ class Raft {
 
 console.log = console.error; // standard output is reserved for responses
 
+const { relative } = require("path");
+
 let node, raft, actions;
 
 function start({ id, peers, now, seed, saved, saved_log: savedLog }) {
-  const act = (...action) => actions.push(JSON.stringify(action));
+  const act = (...action) => actions.push(JSON.stringify([...action, callerLocation()]));
   node = {
     id,
     peers,
@@ -77,6 +79,20 @@ function start({ id, peers, now, seed, saved, saved_log: savedLog }) {
     setTimer: (seconds) => act("set_timer", seconds),
   };
   raft = new Raft(node, saved, savedLog);
+}
+
+// Describe the line that called a method of `node`, and its callers, so that raftsim can show them when a test fails.
+function callerLocation() {
+  const { prepareStackTrace } = Error;
+  Error.prepareStackTrace = (_, frames) => frames;
+  const frames = new Error().stack.slice(3); // skip this function, `act`, and the method
+  Error.prepareStackTrace = prepareStackTrace;
+  const end = frames.findIndex((frame) => ["start", "handle"].includes(frame.getFunctionName()));
+  return frames
+    .filter((frame, position) => frame.getFileName() && (end < 0 || position < end))
+    .slice(0, 3)
+    .map((frame) => `${relative(".", frame.getFileName())}:${frame.getLineNumber()} in ${frame.getFunctionName()}`)
+    .join(", called from ");
 }
 
 function randomNumbers(seed) {

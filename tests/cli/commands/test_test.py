@@ -20,14 +20,14 @@ SOURCE = Path(boss.__file__).read_text()
 
 
 @pytest.mark.parametrize(
-    ("name", "program", "arguments"),
+    ("name", "program", "arguments", "constructor"),
     [
-        pytest.param("mine.py", sys.executable, ["mine.py"], id="mine.py"),
-        ("mine.js", "node", ["-exec=node mine.js"]),
-        pytest.param("mine.go", "go", ["-exec=go run mine.go"], marks=pytest.mark.slow),
+        pytest.param("mine.py", sys.executable, ["mine.py"], "__init__", id="mine.py"),
+        ("mine.js", "node", ["-exec=node mine.js"], "the constructor"),
+        pytest.param("mine.go", "go", ["-exec=go run mine.go"], "NewRaft", marks=pytest.mark.slow),
     ],
 )
-def test_template_can_be_tested(name, program, arguments, tmp_path, monkeypatch, capsys) -> None:
+def test_template_can_be_tested(name, program, arguments, constructor, tmp_path, monkeypatch, capsys) -> None:
     if shutil.which(program) is None:
         pytest.skip(f"{program} is not installed")
     monkeypatch.chdir(tmp_path)
@@ -35,7 +35,10 @@ def test_template_can_be_tested(name, program, arguments, tmp_path, monkeypatch,
     assert main(["test", "-new", name]) == 0
     assert f"Wrote {name}\nTest it: " in capsys.readouterr().out
     assert main(["test", *arguments, "-only=elections", "-seed=0"]) == 1
-    assert "no server set a timer on startup" in capsys.readouterr().out
+    output = capsys.readouterr().out
+    assert f"Next: set an election timer in {constructor}:" in output
+    assert "Not checked" not in output
+    assert len(output.splitlines()) < 10
 
 
 def test_template_does_not_overwrite_a_file(tmp_path, capsys) -> None:

@@ -5,13 +5,13 @@ import { h } from "../page/dom.js";
 /** @typedef {import("../run/run.js").Run} Run */
 
 const PROGRAM = ".py";
-const EXEC = "-exec="; // prefix of the command line of a program tested with `raftsim test`
+const TESTED = /^-(exec|lab)=/; // prefix of a program or lab solution tested with `raftsim test`
 const STOPPED = "stopped"; // the verdict of a cluster that was saved after manual actions
 
 /** Return whether the scenario and seed are enough to reproduce the run. @param {Run} run */
 export function isRepeatable({ served, ending, header: { file } }) {
   if (served || ending?.verdict === STOPPED) return false; // manual actions aren't in the scenario
-  return !file.endsWith(PROGRAM) && !file.startsWith(EXEC); // never let an untrusted trace choose which program to run
+  return !file.endsWith(PROGRAM) && !TESTED.test(file); // never let an untrusted trace choose which program to run
 }
 
 /**

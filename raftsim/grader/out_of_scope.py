@@ -1,0 +1,32 @@
+"""List what a passing test says nothing about, apart from the invariants that `rules.py` reports as unchecked."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from raftsim.grader.contract import SNAPSHOT
+from raftsim.grader.run import ELECTIONS, PERSISTENCE, REPLICATION
+from raftsim.grader.sweep_subject import UserRaft
+
+_LATER_PARTS: Final = {
+    ELECTIONS: "client commands, crashes, and snapshots (run without -only to test them)",
+    REPLICATION: "crashes and snapshots (run without -only to test them)",
+    PERSISTENCE: "snapshots (run without -only to test them)",
+}
+_NEVER_TESTED: Final = ("speed and message counts", "membership changes, and reads that bypass the log")
+_NEVER_TESTED_IN_LABS: Final = ("data races and real-time speed (run the lab's own tests with 'go test -race')",)
+
+
+def out_of_scope(subject: UserRaft, seeds: Sequence[int]) -> list[str]:
+    """Describe the situations that the runs for these seeds didn't include."""
+    omissions = []
+    if subject.options.only in _LATER_PARTS:
+        omissions.append(_LATER_PARTS[subject.options.only])
+    elif SNAPSHOT not in subject.load().facts:
+        omissions.append("snapshots")
+    *smaller, largest = map(str, sorted({len(subject.options.names(seed)) for seed in seeds}))
+    separator = ", or " if len(smaller) > 1 else " or "
+    sizes = f"{', '.join(smaller)}{separator}{largest}" if smaller else largest
+    omissions.append(f"cluster sizes other than {sizes} (use -servers)")
+    return [*omissions, *(_NEVER_TESTED_IN_LABS if subject.lab else _NEVER_TESTED)]
