@@ -42,8 +42,10 @@ _NOT_RUNNING = (
     ' To use another server in that cluster, pass -address or run: eval "$(raftsim cluster env)"'
 )
 _NO_LEADER = (
-    "this request requires a leader, and electing one requires a majority of the voters. Run 'raftsim operator raft "
-    "list-peers -stale' to query a single server, or 'raftsim guide lost-quorum' for recovery steps."
+    "this request requires a leader, and electing one requires a majority of the voters. To query a single server, run:"
+    "\n    raftsim operator raft list-peers -stale"
+    "\nFor recovery steps, run:"
+    "\n    raftsim guide lost-quorum"
 )
 # Matches the header of an error list that has only one error. The header is stripped so that the reason appears on the
 # first line.
@@ -51,7 +53,7 @@ _ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")
 _HINTS = {  # keyed by the error text from Nomad or Go's HTTP server
     "No cluster leader": _NO_LEADER,
     "Client sent an HTTP request to an HTTPS server.": (
-        "the server uses TLS, so its address must start with https://. Run 'raftsim guide turn-on-tls' for details."
+        "the server uses TLS, so its address must start with https://. For details, run:\n    raftsim guide turn-on-tls"
     ),
 }
 

@@ -46,7 +46,11 @@ def run(*args: str, stdin: str = "", **variables: str) -> Ended:
 
 
 def run_on_terminal(*args: str, **variables: str) -> tuple[int, str]:
-    """Run `raftsim ARGS` with a terminal for stdout and stderr; its exit code and all it showed."""
+    """Run `raftsim ARGS` with a terminal for stdout and stderr; its exit code and all it showed.
+
+    By default, the output has no color and isn't wrapped.
+    """
+    variables = {"NO_COLOR": "1", "COLUMNS": "1000", **variables}
     ours, theirs = pty.openpty()
     with subprocess.Popen(
         [*forked.command(), *args], stdin=subprocess.DEVNULL, stdout=theirs, stderr=theirs, env=environment(**variables)

@@ -53,7 +53,7 @@ def test_client_commands_load_nothing_heavy(stub: Stub, args: list[str]) -> None
     modules = imported(*args, NOMAD_ADDR=stub.address)
     assert "raftsim.api_client.http_connection" in modules
     assert not heavy(modules)
-    assert not modules & {"http.client", "email", "ssl", "cryptography"}
+    assert not modules & {"http.client", "email", "ssl", "cryptography", "rich"}
 
 
 def test_help_loads_no_command() -> None:

@@ -160,6 +160,8 @@ class Player:
             "NOMAD_ADDR": f"http://127.0.0.1:{self._base}",
             "LANG": "C.UTF-8",
             "TZ": "UTC",
+            "NO_COLOR": "1",
+            "COLUMNS": "1000",  # Pages show each message on one line, wherever a terminal would wrap it.
         }
 
 

@@ -85,15 +85,11 @@ def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F
             ),
         ),
     ]
-    options += [
-        option(
-            name,
-            general=True,
-            expose_value=False,
-            help="Accepted for compatibility with Nomad. Has no effect, because the output is never colored.",
-        )
-        for name in ("no-color", "force-color")
-    ]
+    color_help = {
+        "no-color": "Turn off colored output. Output that matches Nomad's is never colored.",
+        "force-color": "Use color even if the output isn't a terminal.",
+    }
+    options += [option(name, general=True, expose_value=False, help=help) for name, help in color_help.items()]
     if writes:
         description = (
             "Send the change even if the server isn't raftsim. By default, only raftsim servers can be changed."

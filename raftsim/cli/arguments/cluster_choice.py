@@ -10,6 +10,7 @@ from click.core import ParameterSource
 
 from raftsim.api_client.client import Client
 from raftsim.api_client.connectors import TlsOptions
+from raftsim.cli.printing.terminal import show
 from raftsim.products.find_cluster import GivenOptions, find_cluster
 from raftsim.products.servers import Servers
 
@@ -30,4 +31,4 @@ def given_options() -> GivenOptions:
 
 
 def _print_notice(message: str) -> None:
-    print(message, file=sys.stderr)
+    show(message, stream=sys.stderr)

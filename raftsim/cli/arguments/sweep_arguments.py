@@ -10,6 +10,7 @@ import click
 
 from raftsim.cli.arguments import scenario_arguments
 from raftsim.cli.arguments.scenario_arguments import duration_option
+from raftsim.cli.printing.terminal import show
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
 
@@ -49,7 +50,8 @@ def parse_seeds(text: str) -> range:
     if last - first >= MAX_SEEDS:
         fail(f"-seeds: a sweep is limited to {MAX_SEEDS:,} seeds, got {last - first + 1:,}")
     if match[2] is None and 1 < first <= MAX_SEEDS:
-        print(
-            f"==> Running only seed {first}. To run the first {first} seeds, use -seeds=0..{first - 1}", file=sys.stderr
+        show(
+            f"==> Running only seed {first}. To run the first {first} seeds, use -seeds=0..{first - 1}",
+            stream=sys.stderr,
         )
     return range(first, last + 1)

@@ -10,8 +10,11 @@ from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
+from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
-from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.printing.results import verdict_line
+from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.measure.advice_inputs import (
     Measured,
     NoAdvice,
@@ -125,21 +128,19 @@ def _lines(advice: Advice, source: Measured | None) -> list[str]:
     if source is not None:
         lines.append(f"Measured by {source.server}. The longest latency was {_ms(source.longest_s)}.")
     heading = ("", "Timeouts", "Heartbeat", "Split", "Simulated", "Failover", "Simulated", "99 %", "Pause")
-    table = columnize([heading, *(_row(row, best) for row in advice.rows)])
+    table = fitted_table([_row(row, best) for row in advice.rows], headings=[heading])
     agreement = "agree" if best.agrees else "disagree, so trust the simulation"
     accuracy = (
         f"For the recommended row, the computed failover time and {advice.trials:,} simulated failovers {agreement}."
     )
     keys = [f'  "{key}": "{value}"' for key, value in _config_values(best).items()]
-    recommendation = (
-        f"Recommended: election timeout {_timeout_range(best)}, heartbeat every {_ms(best.heartbeat_s)}.\nReason: "
-        f"{advice.reason}."
-    )
-    return [*lines, "", table, "", recommendation, accuracy, "", '"raftsim": {', *",\n".join(keys).split("\n"), "}"]
+    recommendation = f"Recommended: election timeout {_timeout_range(best)}, heartbeat every {_ms(best.heartbeat_s)}."
+    conclusion = [verdict_line(recommendation, Style.GOOD), wrapped(f"Reason: {advice.reason}."), wrapped(accuracy)]
+    return [wrapped("\n".join(lines)), "", table, "", *conclusion, "", '"raftsim": {', ",\n".join(keys), "}"]
 
 
-def _row(row: Row, best: Row) -> tuple[str, ...]:
-    return (
+def _row(row: Row, best: Row) -> list[Cell]:
+    texts = (
         "*" if row is best else "",
         _timeout_range(row),
         _ms(row.heartbeat_s),
@@ -147,6 +148,7 @@ def _row(row: Row, best: Row) -> tuple[str, ...]:
         f"{row.simulated_split:.1%}",
         *(_ms(time_s) for time_s in (row.failover_s, row.simulated_s, row.p99_s, row.pause_s)),
     )
+    return [Cell(text, Style.GOOD if row is best else None) for text in texts]
 
 
 def _timeout_range(row: Row) -> str:

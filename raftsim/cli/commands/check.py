@@ -7,6 +7,8 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.printing.results import INDENT
+from raftsim.cli.printing.terminal import Style, show, styled
 from raftsim.scenario.load_by_name import bad_input, load_one
 
 
@@ -34,6 +36,6 @@ def check(*, file: tuple[str, ...]) -> None:
         count = len(scenario.steps)
         noun = "step" if count == 1 else "steps"
         contents = f"{count} {noun}" if scenario.program is None else "Python program"
-        print(f"{scenario.file}: ok, {contents}, {modes}", flush=True)
+        show(f"{scenario.file}: {styled('ok', Style.GOOD)}, {contents}, {modes}", hanging=INDENT)
     if problems:
         raise bad_input(problems, "see 'raftsim guide scenario-language' for the syntax")

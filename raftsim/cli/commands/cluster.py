@@ -16,7 +16,10 @@ from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.arguments.scenario_arguments import custom_machine_settings
 from raftsim.cli.printing.cluster_output import export_line
-from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.printing.fitted_table import Cell, fitted_table
+from raftsim.cli.printing.results import command_line, suggestion
+from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import Style, role_style, show, styled
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
@@ -24,6 +27,17 @@ from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_n
 from raftsim.products.programs import adapter_of
 
 _LEADER_WAIT_S = 30.0
+_STATUS_COLUMNS = {
+    "Name": "name",
+    "Pid": "pid",
+    "Process": "process",
+    "HTTP": "http_address",
+    "RPC": "rpc_address",
+    "Role": "role",
+    "Term": "term",
+    "Commit": "commit_index",
+    "Applied": "applied_index",
+}
 
 
 _name_option = option(
@@ -102,19 +116,19 @@ def start(*, name: str | None, **settings: Any) -> None:
         if is_new:
             local.destroy()
         raise
-    print(f"==> Cluster {name}: {len(started)} of {len(local.nodes)} servers started, state in {local.directory}")
+    show(f"==> Cluster {name}: {len(started)} of {len(local.nodes)} servers started, state in {local.directory}")
     for node in local.plan.nodes:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
     leader = local.await_leader(_LEADER_WAIT_S)
     if leader is None:
         raise Failure(
             f"No leader was elected within {_LEADER_WAIT_S:g} s",
-            "run 'raftsim cluster logs NODE' to check a server's log",
+            "check a server's log:\n    raftsim cluster logs NODE",
         )
-    print(f"==> Leader elected: {leader.name}, term {leader.term}")
-    print(export_line(local.environment(leader.http_address)))
+    print(f"==> Leader elected: {styled(leader.name, Style.LEADER)}, term {leader.term}")
+    print(command_line(export_line(local.environment(leader.http_address)), indent=""))
     if is_new and local.plan.spec.acl:
-        print("==> ACLs are enabled. To create the initial token, run: raftsim acl bootstrap")
+        print(suggestion("==> ACLs are enabled. To create the initial token, run", "raftsim acl bootstrap"))
 
 
 @cluster.command("status", ("Get the status in a script", "raftsim cluster status -json"))
@@ -129,12 +143,13 @@ def status(*, name: str | None, as_json: bool) -> None:
     if as_json:
         show_json([status.plain() for status in statuses])
         return
-    rows = [["Name", "Pid", "Process", "HTTP", "RPC", "Role", "Term", "Commit", "Applied"]]
-    keys = ("name", "pid", "process", "http_address", "rpc_address", "role", "term", "commit_index", "applied_index")
-    for server in statuses:
-        values = server.plain()
-        rows.append(["" if values[key] is None else str(values[key]) for key in keys])
-    print(columnize(rows, empty="-"))
+    rows = [[_status_cell(key, server.plain()[key]) for key in _STATUS_COLUMNS.values()] for server in statuses]
+    print(fitted_table(rows, headings=[list(_STATUS_COLUMNS)], empty="-"))
+
+
+def _status_cell(key: str, value: object) -> Cell:
+    text = "" if value is None else str(value)
+    return Cell(text, role_style(text) if key in ("process", "role") else None)
 
 
 @cluster.command("stop")
@@ -156,7 +171,7 @@ def destroy(*, name: str) -> None:
     local = _open(name)
     local.destroy()
     data_note = f" (kept the data in {local.plan.spec.data_dir})" if local.plan.spec.data_dir else ""
-    print(f"Destroyed cluster {local.directory.name}{data_note}")
+    show(f"Destroyed cluster {local.directory.name}{data_note}")
 
 
 @cluster.command("env", ("Point your shell at the cluster", "eval $(raftsim cluster env)"))
@@ -243,7 +258,8 @@ def add(*, name: str | None) -> None:
     node = _open(name).add()
     print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
     id_flag = f" -peer-id={node.id}" if node.id != node.rpc_address else ""
-    print(f"To add it to the cluster, run: raftsim operator raft add-peer -peer-address={node.rpc_address}{id_flag}")
+    add_peer = f"raftsim operator raft add-peer -peer-address={node.rpc_address}{id_flag}"
+    print(suggestion("To add it to the cluster, run", add_peer))
 
 
 @_node_command("wipe", "Simulate losing a server's disk", "n2")
@@ -318,6 +334,6 @@ def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalClu
         flags = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
         raise Failure(
             f"Cluster {directory.name} already exists with different options ({', '.join(flags)})",
-            f"start it without these options, or delete it with 'raftsim cluster destroy -name={directory.name}'",
+            f"start it without these options, or delete it:\n    raftsim cluster destroy -name={directory.name}",
         )
     return local, False

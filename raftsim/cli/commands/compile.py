@@ -11,6 +11,7 @@ from raftsim.bughunt.compare_builds import check_same_digests
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.compiled_form import builds_folder
 from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.terminal import show
 from raftsim.local_cluster.state_dir import unwritable
 
 
@@ -54,5 +55,5 @@ def compile_(*, remove: bool) -> int:
         raise Failure(str(problem)) from None
     except OSError as error:
         raise Failure(unwritable(builds, error)) from None
-    print(f"Compiled in {time.monotonic() - start:.0f} s: {directory}")
+    show(f"Compiled in {time.monotonic() - start:.0f} s: {directory}")
     return 0

@@ -19,6 +19,9 @@ from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.cli.commands.agent import agent, sources
+from raftsim.cli.printing import terminal
+from raftsim.cli.printing.results import INDENT
+from raftsim.cli.printing.terminal import Style, styled, terminal_width, wrapped
 
 _MAX_COLUMN_WIDTH = 60  # maximum width of the settings column; longer settings don't affect alignment
 _AGENT_OPTIONS = [entry for entry in agent.params if entry.name in {"config", "dev", *OPTIONS}]
@@ -76,7 +79,7 @@ def validate(*, paths: tuple[str, ...]) -> int:
     except ConfigError as error:
         raise Failure("\n".join([*_format_warnings(warnings), str(error), "Configuration is invalid"])) from None
     for warning in _format_warnings(warnings):
-        print(warning, file=sys.stderr)
+        terminal.show(warning, hanging=INDENT, stream=sys.stderr)
     print("Configuration is valid!")
     return 0
 
@@ -116,6 +119,16 @@ def _as_json(values: dict[str, SourcedValue], *, origin: bool) -> str:
 def _as_text(values: dict[str, SourcedValue], *, origin: bool) -> str:
     settings = {key: f"{key} = {json.dumps(value.written, default=str)}" for key, value in values.items()}
     if not origin:
-        return "\n".join(settings.values())
+        return wrapped("\n".join(settings.values()), hanging=INDENT)
     width = max(len(line) for line in settings.values() if len(line) <= _MAX_COLUMN_WIDTH)
-    return "\n".join(f"{line:<{width}}  # {values[key].place}" for key, line in settings.items())
+    return "\n".join(_with_origin(line, values[key].place, width) for key, line in settings.items())
+
+
+def _with_origin(setting: str, origin: str, column: int) -> str:
+    """Add the origin as a comment at `column`, or above the setting if the terminal is too narrow for that."""
+    comment = f"# {origin}"
+    padded = f"{setting:<{column}}  "
+    width = terminal_width()
+    if width is not None and len(padded + comment) > width:
+        return f"{styled(comment, Style.DIM)}\n{wrapped(setting, hanging=INDENT)}"
+    return padded + styled(comment, Style.DIM)

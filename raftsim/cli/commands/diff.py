@@ -7,6 +7,8 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.printing.results import result_line, trace_event
+from raftsim.cli.printing.terminal import Style, show, styled
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.comparison import first_difference
 from raftsim.trace.file import Record, TraceReader
@@ -33,7 +35,7 @@ def diff(*, a: str, b: str) -> int:
         with TraceReader(a) as left, TraceReader(b) as right:
             difference = first_difference(left, right)
             if difference is None:
-                print(f"SAME    all {left.ending.events:,} events match")
+                print(result_line("SAME", f"all {left.ending.events:,} events match", margin=8))
                 return SAME
             names = Names.of(a), Names.of(b)
             seeds = left.header.seed, right.header.seed
@@ -46,18 +48,18 @@ def diff(*, a: str, b: str) -> int:
                     break
                 chain.note(record)
                 before = [*before[1 - CONTEXT_EVENTS :], record]
-        print(f"DIFFERS at event {first}. Preceding events in both traces:")
+        print(result_line("DIFFERS", f"at event {first}. Preceding events in both traces:", margin=8))
         for record in before:
-            print(event_line(record, names[0]))
+            print(trace_event(event_line(record, names[0])))
         for path, seed, differing, server_names in zip(
             (a, b), seeds, (difference.left, difference.right), names, strict=True
         ):
-            print(f"In {path} (seed {seed}):")
+            show(styled(f"In {path} (seed {seed}):", Style.BOLD))
             if differing is None:
                 print("(end of trace)")
                 continue
             for event in _with_causes(a, differing, chain):
-                print(event_line(event, server_names))
+                print(trace_event(event_line(event, server_names)))
     return DIFFERENT
 
 

@@ -11,8 +11,11 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.counts import counted
+from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
-from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.printing.results import result_line
+from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.measure.published.charts import svg, text
 from raftsim.measure.published.experiment_result import Figure, Report
 from raftsim.measure.published.run_experiment import run
@@ -69,31 +72,32 @@ def _write(path: Path, report: Report) -> None:
 
 
 def _lines(report: Report, *, draw: bool) -> list[str]:
-    rows: list[tuple[str, ...]] = [("Series", "Metric", "Simulated", "Expected", "Error", "Within")]
-    rows += [_row(report, figure) for figure in report.figures]
-    lines = [columnize(rows), ""]
+    headings = ("Series", "Metric", "Simulated", "Expected", "Error", "Within")
+    lines = [fitted_table([_row(report, figure) for figure in report.figures], headings=[headings]), ""]
     if draw:
         for series in report.simulated:
-            lines += [*text(report, series), ""]
+            title, *plot = text(report, series)
+            lines += [wrapped(title), *plot, ""]
     outside = sum(not figure.holds for figure in report.figures)
     checked = sum(figure.within is not None for figure in report.figures)
     status = "WITHIN" if report.holds else "OUTSIDE"
     trials = counted(report.trials, "trial")
-    return [*lines, f"{status}  {checked - outside} of {checked} results within tolerance, {trials} per series"]
+    totals = f"{checked - outside} of {checked} results within tolerance, {trials} per series"
+    return [*lines, result_line(status, totals)]
 
 
-def _row(report: Report, figure: Figure) -> tuple[str, ...]:
+def _row(report: Report, figure: Figure) -> tuple[str | Cell, ...]:
     numbers = [_number(value, figure.unit) for value in (figure.simulated, figure.expected)]
     if figure.unit and figure.expected:
         error = f"{figure.simulated / figure.expected - 1:+.1%}"
     else:
         error = f"{figure.simulated - figure.expected:+.3f}"
     if figure.within is None:
-        within = "-"
+        within = Cell("-", None)
     elif figure.holds:
-        within = "yes"
+        within = Cell("yes", Style.GOOD)
     else:
-        within = "NO"
+        within = Cell("NO", Style.BAD)
     return (report.label(figure.series), report.label(figure.name), *numbers, error, within)
 
 

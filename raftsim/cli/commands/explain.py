@@ -12,6 +12,9 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.log_files import are_logs, explain_logs
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat
+from raftsim.cli.printing.results import label_style, trace_event
+from raftsim.cli.printing.terminal import styled, wrapped
+from raftsim.scenario.verdicts import LABELS
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
@@ -87,6 +90,7 @@ def _explain_logs(
     report: str | None,
     form: OutputFormat | None,
 ) -> None:
+    from raftsim.cli.printing.log_layout import TerminalLayout
     from raftsim.ops.logs import timeline_page
     from raftsim.ops.logs.diagnosis import incident_scenario, json_output, text_output
 
@@ -102,7 +106,7 @@ def _explain_logs(
     if form:
         form.show(json_output.document(logs, conclusions))
     else:
-        print(text_output.text(logs, conclusions))
+        print(text_output.text(logs, conclusions, TerminalLayout()))
     if scenario and not conclusions:
         raise Failure("-scenario: the logs contain no incidents")
     if scenario and not scenario_text:
@@ -117,9 +121,10 @@ def _key_events(file: str) -> Iterator[str]:
         records = list(highlights(names.learning(trace)))
         yield f"{printable(trace.header.file)} (seed {trace.header.seed})"
         for record in records:
-            yield event_line(record, names)
+            yield trace_event(event_line(record, names))
         reason = f": {trace.ending.reason}" if trace.ending.reason else ""
-        yield f"{trace.ending.events:,} events; {printable(trace.ending.verdict + reason)}"
+        verdict = styled(printable(trace.ending.verdict), label_style(LABELS.get(trace.ending.verdict, "")))
+        yield wrapped(f"{trace.ending.events:,} events; {verdict}{printable(reason)}")
 
 
 def _causes(file: str, event: int) -> Iterator[str]:
@@ -134,5 +139,5 @@ def _causes(file: str, event: int) -> Iterator[str]:
     event_numbers = chain.back_from(event)
     records = read_records(file, set(event_numbers))
     for number in event_numbers:
-        yield event_line(records[number], names)
-    yield f"{'':17} {root_cause_text(records[event_numbers[-1]])}"
+        yield trace_event(event_line(records[number], names))
+    yield wrapped(f"{'':17} {root_cause_text(records[event_numbers[-1]])}")

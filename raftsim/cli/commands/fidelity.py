@@ -13,8 +13,10 @@ from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import program_of
+from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
-from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.cli.signals import unwind_on_signals
 from raftsim.products.registry import program_names
 from raftsim.scenario.load_by_name import load_all
@@ -78,16 +80,18 @@ def fidelity(
         show_json([_to_json(comparison) for comparison in comparisons])
     else:
         headings = [heading for title in FIGURES.values() for heading in (title, "live", "ratio")]
-        print(columnize([("Scenario", "Runs", *headings), *map(_row, comparisons)]))
+        print(fitted_table([*map(_row, comparisons)], headings=[("Scenario", "Runs", *headings)]))
     return int(any(comparison.ratio("outage_s") > MAX_RATIO for comparison in comparisons))
 
 
-def _row(comparison: Comparison) -> tuple[str, ...]:
-    cells = [comparison.name, f"{len(comparison.simulated)}+{len(comparison.live)}"]
+def _row(comparison: Comparison) -> tuple[str | Cell, ...]:
+    cells: list[str | Cell] = [comparison.name, f"{len(comparison.simulated)}+{len(comparison.live)}"]
     for figure in FIGURES:
         simulated, live = comparison.medians(figure)
         medians = (f"{value * 1000:.0f} ms" if figure == "outage_s" else f"{value:.3g}" for value in (simulated, live))
-        cells += [*medians, f"{comparison.ratio(figure):.2f}"]
+        ratio = comparison.ratio(figure)
+        ratio_style = Style.BAD if ratio > MAX_RATIO else Style.GOOD
+        cells += [*medians, Cell(f"{ratio:.2f}", ratio_style if figure == "outage_s" else None)]
     return tuple(cells)
 
 
@@ -134,9 +138,8 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     if as_json:
         show_json(documents)
     else:
-        print(
-            "\n".join([columnize([("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Lost"), *rows]), *notes])
-        )
+        table = fitted_table(rows, headings=[("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Lost")])
+        print("\n".join([table, *map(wrapped, notes)]))
     return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > MAX_RATIO)
 
 

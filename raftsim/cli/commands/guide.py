@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Mapping
 from typing import Final
 
 import click
@@ -11,8 +12,11 @@ from raftsim.base.errors import Failure
 from raftsim.base.manual import current_reference, scenarios_of, search, section, sections, topics, visible_text
 from raftsim.cli.arguments.go_style_options import closest, command
 from raftsim.cli.arguments.shell_completion import starting_with
+from raftsim.cli.printing.fitted_table import Cell, described_list
 from raftsim.cli.printing.markdown_text import render
-from raftsim.cli.printing.tables import columnize
+from raftsim.cli.printing.pager import page
+from raftsim.cli.printing.results import suggestion
+from raftsim.cli.printing.terminal import Style, styled, wrapped
 
 _WIDTH: Final = (40, 100)
 
@@ -29,15 +33,16 @@ def guide(*, topic: tuple[str, ...]) -> None:
 
     TOPIC can be a page name, a heading, or search terms. If more than one page matches, the matching pages are listed.
     To read a single section, use PAGE#HEADING.
+
+    On a terminal, a long page opens in $PAGER, which defaults to less. To turn that off, set PAGER to an empty string.
     """
 
     if not topic:
-        for heading, rows in sections().items():
-            print(f"{heading}\n{columnize([('', *row) for row in rows.items()])}\n")
+        page("".join(f"{_listing(heading, rows)}\n\n" for heading, rows in sections().items()))
         return
     query = " ".join(topic)
-    page, title = current_reference(query)
-    pages = search(page)
+    name_or_terms, title = current_reference(query)
+    pages = search(name_or_terms)
     if title and not any(section(visible_text(topics()[name]), title) for name in pages):
         pages = search(title) or pages  # The section may have moved to another page.
     if not pages:
@@ -47,13 +52,17 @@ def guide(*, topic: tuple[str, ...]) -> None:
             + (f" (did you mean {guess}?)" if guess else ". Run 'raftsim guide' to list all pages.")
         )
     if len(pages) > 1:
-        print(f"Pages matching {query!r}:\n{columnize([('', *row) for row in pages.items()])}")
+        page(_listing(f"Pages matching {query!r}:", pages) + "\n")
         return
     all_topics = topics()
     path = all_topics[next(iter(pages))]
     text = visible_text(path)
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
     excerpt = section(text, title or query) or text
-    print(render(excerpt, all_topics, columns), end="")
-    if scenarios := scenarios_of(path):
-        print("\n" + "\n".join(f"Try it: raftsim run {scenario} -watch" for scenario in scenarios))
+    rehearsals = [suggestion("Try it", f"raftsim run {scenario} -watch") + "\n" for scenario in scenarios_of(path)]
+    page("\n".join(filter(None, (render(excerpt, all_topics, columns), "".join(rehearsals)))))
+
+
+def _listing(heading: str, descriptions: Mapping[str, str]) -> str:
+    rows = [(Cell(name, Style.COMMAND), description) for name, description in descriptions.items()]
+    return f"{wrapped(styled(heading, Style.BOLD))}\n{described_list(rows)}"

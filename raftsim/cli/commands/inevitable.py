@@ -15,6 +15,8 @@ from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import check_mutant, mutant_option
 from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.results import trace_event
+from raftsim.cli.printing.terminal import Style, show, styled, wrapped
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
 
@@ -72,9 +74,9 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
         print(json.dumps(_to_json(search, moments)))
     else:
         with_mutant = f", mutant {mutant}" if mutant else ""
-        print(f"{loaded.name} (seed {seed}{with_mutant}): {search.failed.reason}")
-        print("\n".join(_describe(loaded, seed, mutant, *moments) if moments else [_NEVER_AVOIDABLE]))
-        print(f"Based on {search.runs} runs. This isn't a proof: the search may have missed an unlikely way to pass.")
+        show(f"{styled(loaded.name, Style.BOLD)} (seed {seed}{with_mutant}): {search.failed.reason}")
+        print("\n".join(_describe(loaded, seed, mutant, *moments) if moments else [wrapped(_NEVER_AVOIDABLE)]))
+        show(f"Based on {search.runs} runs. This isn't a proof: the search may have missed an unlikely way to pass.")
     return FOUND
 
 
@@ -105,15 +107,15 @@ def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: 
         play_traced(scenario, seed, lambda _: None, trace, player(mutant), mutant)
         names = Names.of(trace)
         records = read_records(trace, range(last.events, doomed.events + 1))
-    before, *after = (event_line(record, names) for record in records.values())
+    before, *after = (trace_event(event_line(record, names)) for record in records.values())
     condition = (
         "if the remaining steps are skipped"
         if last.way == NOTHING_MORE
         else "with the same steps but different random numbers"
     )
     yield before
-    yield f"{_INDENT}The run can still pass from here {condition}."
+    yield wrapped(styled(f"The run can still pass from here {condition}.", Style.GOOD), indent=_INDENT)
     yield from after[:_MAX_EVENTS]
     if len(after) > _MAX_EVENTS:
         yield f"{_INDENT}… and {len(after) - _MAX_EVENTS} more at the same time"
-    yield f"{_INDENT}From this point on, every continuation failed."
+    yield wrapped(styled("From this point on, every continuation failed.", Style.BAD), indent=_INDENT)

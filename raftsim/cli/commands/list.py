@@ -8,7 +8,10 @@ from itertools import chain
 from raftsim.base.data_files import bundled_directory
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.printing.fitted_table import described_list
+from raftsim.cli.printing.results import suggestion
+from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import Style, styled
 from raftsim.scenario.titles import TITLES, checksum, summarize
 
 
@@ -51,11 +54,8 @@ def list_(*, as_json: bool) -> None:
         sections.append((f"Group '{group}'", [row for row in bundled if row["name"] in members]))
     for heading, rows in sections:
         if rows:
-            print(f"{heading}:")
-            lines = columnize([(str(row["name"]), "live" if row["live"] else "", str(row["title"])) for row in rows])
-            print("\n".join(f"  {line}".rstrip() for line in lines.split("\n")))
+            print(styled(f"{heading}:", Style.BOLD))
+            print(described_list([(row["name"], "live" if row["live"] else "", row["title"]) for row in rows]))
             print()
-    print(
-        "Scenarios marked 'live' also run on real processes, with 'raftsim run NAME -live'.\nRun 'raftsim show "
-        "NAME' to see a scenario's timeline."
-    )
+    print(suggestion("To run a scenario that's marked 'live' on real processes", "raftsim run NAME -live"))
+    print(suggestion("To see a scenario's timeline", "raftsim show NAME"))

@@ -15,8 +15,11 @@ from raftsim.cli.arguments.scenario_arguments import check_mutant, duration_opti
 from raftsim.cli.arguments.sweep_arguments import MAX_STORM_S, parse_seeds
 from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing import help_text
+from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
-from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.printing.results import result_line
+from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import Style, styled, wrapped
 
 if TYPE_CHECKING:
     from raftsim.bughunt.mutants.mutant import Mutant
@@ -207,10 +210,15 @@ def _run_parallel(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, 
 
 
 def _table(rows: Sequence[Row]) -> list[str]:
-    lines = [columnize(_cells(rows))]
+    headings, *cell_rows = _cells(rows)
+    colored_rows = [
+        [Cell(name, None if row.get(GOOD, True) else Style.BAD), *cells]
+        for row, (name, *cells) in zip(rows, cell_rows, strict=True)
+    ]
+    lines = [fitted_table(colored_rows, headings=[headings], captions="Title" in headings)]
     if rows and GOOD in rows[0]:
         passed = sum(row[GOOD] for row in rows)
-        lines += ["", f"{'PASS' if passed == len(rows) else 'FAIL'}  {passed} of {len(rows)}"]
+        lines += ["", result_line("PASS" if passed == len(rows) else "FAIL", f"{passed} of {len(rows)}")]
     return lines
 
 
@@ -239,5 +247,6 @@ def _cell(value: object) -> str:
 
 
 def _describe(mutant: Mutant) -> str:
-    title = f"{mutant.id} ({mutant.number}): {mutant.title}"
-    return f"{title}\n\n{help_text.prose(mutant.description)}\n\n  Source: {mutant.source}\n"
+    title = wrapped(f"{styled(mutant.id, Style.BOLD)} ({mutant.number}): {mutant.title}")
+    source = wrapped(f"  Source: {mutant.source}")
+    return f"{title}\n\n{help_text.prose(mutant.description)}\n\n{source}\n"

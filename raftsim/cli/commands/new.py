@@ -10,6 +10,7 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.printing.results import suggestion
 
 _TEMPLATE: Final = """\
 # Describe what happens in this scenario and which failure it tests for.
@@ -68,4 +69,4 @@ def new(*, name: str) -> None:
     path = Path(DIRECTORY if Path(DIRECTORY).is_dir() else "", f"{name}.yaml")
     write_new(path, _TEMPLATE.format(name=name))
     print(f"Wrote {path}")
-    print(f"Run it: raftsim run {path}")
+    print(suggestion("Run it", f"raftsim run {path}"))

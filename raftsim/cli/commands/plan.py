@@ -16,7 +16,9 @@ from raftsim.cli.arguments.file_arguments import check_report_file, check_writab
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.arguments.scenario_arguments import do_option
 from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.results import command_line
 from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import show
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN
 
 if TYPE_CHECKING:
@@ -137,7 +139,8 @@ def plan(
         if runbook:
             print(f"\n{runbook_output.text(assessment, suggestion)}")
         if file:
-            print(f"\nTo reproduce this failure, run:\n    raftsim run {shlex.quote(file)} -seed={seed}")
+            print("\nTo reproduce this failure, run:")
+            print(command_line(f"raftsim run {shlex.quote(file)} -seed={seed}"))
     if report is not None:
         plan_report.write_report(report, assessment, suggestion.order if suggestion else None, failure)
         if not as_json:
@@ -158,6 +161,6 @@ def _write(example: Example, out: str) -> str:
             path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(example.text, encoding="utf-8")
     except OSError as error:
-        print(f"Can't save the replay to {path}: {error.strerror}", file=sys.stderr)
+        show(f"Can't save the replay to {path}: {error.strerror}", stream=sys.stderr)
         return ""
     return str(path)

@@ -19,7 +19,6 @@ from raftsim.ops.plan.safe_order import Suggestion
 
 _WORSE_EXIT_CODE: Final = 1
 _UNKNOWN_EXIT_CODE: Final = 3
-_MAX_PROGRESS_CHARS: Final = 78  # a line that wraps can't be erased
 
 
 def programs_for(on: str, plan: Plan) -> Programs:
@@ -43,7 +42,7 @@ def run(programs: Programs, assessment: Assessment, suggestion: Suggestion | Non
     with Progress() as progress:
 
         def show(activity: str) -> None:
-            progress.show(escaped(f"rehearsing: {activity}")[:_MAX_PROGRESS_CHARS], always=True)
+            progress.show(escaped(f"rehearsing: {activity}"), always=True)
 
         rehearsal = rehearse(safe_order or assessment, programs, show)
     return replace(rehearsal, is_safe_order=safe_order is not None)

@@ -11,6 +11,7 @@ from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.printing.results import suggestion
 
 if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_spec import Plan
@@ -63,7 +64,7 @@ def record(*, name: str | None, file: str) -> None:
     if not recording.action_count:
         raise Failure(
             f"nothing to record: no actions have been taken on cluster {directory.name}",
-            "try 'raftsim cluster node kill leader' first",
+            "inject a fault first, for example:\n    raftsim cluster node kill leader",
             code=NO_ACTIONS,
         )
     text = _text(recording, plan, Path(file).stem if file else directory.name)
@@ -72,7 +73,7 @@ def record(*, name: str | None, file: str) -> None:
         return
     write_new(file, text)
     noun = "actions" if recording.action_count > 1 else "action"
-    print(f"Wrote {file} ({recording.action_count} {noun}). Run it: raftsim run {shlex.quote(file)}")
+    print(suggestion(f"Wrote {file} ({recording.action_count} {noun}). Run it", f"raftsim run {shlex.quote(file)}"))
 
 
 def _text(recording: ScenarioFromLog, plan: Plan, name: str) -> str:

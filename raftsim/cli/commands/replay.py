@@ -6,6 +6,8 @@ import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.printing.results import result_line
+from raftsim.cli.printing.terminal import show
 
 SAME, DIFFERENT = 0, 1
 
@@ -45,10 +47,10 @@ def replay(*, file: str, machine: str) -> int:
     with_mutant = f", mutant {mutant}" if mutant else ""
     title = f"{report.name} (seed {report.seed}{with_mutant})"
     if difference is None:
-        print(f"SAME    {title}: {report.verdict}, digest {report.digest}")
+        print(result_line("SAME", f"{title}: {report.verdict}, digest {report.digest}", margin=8))
         return SAME
-    print(f"DIFFERS {title}, starting at this event:")
+    print(result_line("DIFFERS", f"{title}, starting at this event:", margin=8))
     for label, record in (("recorded", difference.left), ("replayed", difference.right)):
-        print(f"{label:9}{'(end of run)' if record is None else event_line(record, names)}")
+        show(f"{label:9}{'(end of run)' if record is None else event_line(record, names)}", hanging=" " * 28)
     print(f"The trace was recorded by raftsim {printable(header.version)}.")
     return DIFFERENT

@@ -12,7 +12,9 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option
-from raftsim.cli.printing import run_output, text_timeline
+from raftsim.cli.printing import run_output, terminal, text_timeline
+from raftsim.cli.printing.results import suggestion
+from raftsim.cli.printing.terminal import Style, styled
 from raftsim.scenario import verdicts
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
@@ -41,13 +43,13 @@ def show(*, scenario: str, seed: int) -> int:
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
     timeline = text_timeline.TextTimeline(loaded)
     report = play_simulated(loaded, seed, lambda _: None, (), timeline.look)
-    print(f"{loaded.name}  ({loaded.file}, seed {seed})")
+    terminal.show(f"{styled(loaded.name, Style.BOLD)}  ({loaded.file}, seed {seed})")
     if loaded.about:
-        print("\n" + fill(loaded.about, columns))
+        print("\n" + fill(loaded.about, columns, break_long_words=False, break_on_hyphens=False))
     if loaded.paper:
-        print(fill(loaded.paper, columns))
-    print("\n" + "\n".join(timeline.lines(columns)) + f"\n\n{text_timeline.LEGEND}\n")
+        print(fill(loaded.paper, columns, break_long_words=False, break_on_hyphens=False))
+    print("\n" + "\n".join(timeline.lines(columns)) + f"\n\n{text_timeline.legend()}\n")
     print("\n".join(run_output.verdict_lines(report, f"raftsim run {shell_quote(loaded.file)} -seed={seed}")))
     if topic := guide_to(Path(loaded.file).stem):
-        print(f"Read more: raftsim guide {topic}")
+        print(suggestion("Read more", f"raftsim guide {topic}"))
     return verdicts.EXIT_CODES[report.verdict]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TextIO
 
 import click
 
@@ -18,6 +18,8 @@ from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.results import result_line, suggestion
+from raftsim.cli.printing.terminal import wrapped
 from raftsim.scenario.run_options import MAX_SEED
 
 if TYPE_CHECKING:
@@ -103,11 +105,13 @@ def shrink(
     result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing_seeds)
     complete = not (interrupted or runs.exhausted)
     document = {**result.plain(), "runs": runs.done, "complete": complete} if as_json else None
-    _show(result, _summary(result, len(shrinker.start["steps"]), runs, interrupted=interrupted), document, file)
+    summary_stream = sys.stdout if file else sys.stderr
+    summary = _summary(result, len(shrinker.start["steps"]), runs, summary_stream, interrupted=interrupted)
+    _show(result, summary, document, file)
     return INTERRUPTED if interrupted else SHRUNK
 
 
-def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> str:
+def _summary(result: Result, steps: int, runs: Budget, stream: TextIO, *, interrupted: bool) -> str:
     if interrupted:
         status = "STOPPED"
     elif runs.exhausted:
@@ -118,15 +122,14 @@ def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> 
 
     names_check = result.reason.startswith(violation_message(result.judge, ""))
     failure = result.reason if names_check else f"{result.judge}: {result.reason}"
-    lines = [
-        f"{status}  from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}",
-        f"{'':{len(status)}}  {failure}",
-    ]
+    margin = " " * (len(status) + 2)
+    reduction = f"from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}"
+    lines = [result_line(status, reduction, stream=stream), wrapped(margin + failure, stream=stream)]
     if result.failing is not None:
         from raftsim.bughunt.shrink.shrunk_file import SEEDS
 
-        lines.append(f"{'':{len(status)}}  {result.failing} of {SEEDS} seeds fail the same way")
-    return "\n".join([*lines, f"Replay: {result.replay}"])
+        lines.append(f"{margin}{result.failing} of {SEEDS} seeds fail the same way")
+    return "\n".join([*lines, suggestion("Replay", result.replay, stream=stream)])
 
 
 def _show(result: Result, summary: str, document: dict[str, Any] | None, file: str) -> None:

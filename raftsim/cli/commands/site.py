@@ -11,6 +11,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.printing.results import suggestion
 
 
 @command(
@@ -52,7 +53,7 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
             (staging / name).write_bytes(body)
         _write_runs(staging, progress.show)
     print(f"Wrote a static site to {folder}")
-    print(f"To preview it, run: python3 -m http.server 0 -b 127.0.0.1 -d {shlex.quote(str(folder))}")
+    print(suggestion("To preview it, run", f"python3 -m http.server 0 -b 127.0.0.1 -d {shlex.quote(str(folder))}"))
 
 
 def _write_runs(site: Path, show_progress: Callable[[str], None]) -> None:

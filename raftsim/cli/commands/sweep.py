@@ -19,6 +19,7 @@ from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.tables import show_json
+from raftsim.cli.printing.terminal import show
 
 if TYPE_CHECKING:
     from raftsim.bughunt.sweep.sweep_job import SweepJob
@@ -29,7 +30,7 @@ VACUOUS: Final = 3
 WORKERS_FAILED: Final = 4
 INTERRUPTED: Final = 130
 COMPILE_HINT_AFTER_S: Final = 60.0  # how long a sweep runs before it suggests `raftsim compile`
-COMPILE_HINT: Final = "run 'raftsim compile' to make simulations several times faster"
+COMPILE_HINT: Final = "to make simulations several times faster, run:\n    raftsim compile"
 KEEP: Final = ("failures", "all", "none")
 
 
@@ -183,7 +184,7 @@ def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) 
     except KeyboardInterrupt:
         code = INTERRUPTED
     except BrokenExecutor as error:
-        print(f"the workers failed: {error}", file=sys.stderr)
+        show(f"the workers failed: {error}", stream=sys.stderr)
         code = WORKERS_FAILED
     job.save()
     return code

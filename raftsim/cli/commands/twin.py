@@ -19,6 +19,8 @@ from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.printing.results import command_line
+from raftsim.cli.printing.terminal import show
 from raftsim.ops.twin.cluster_model import build_model
 from raftsim.ops.twin.measured_delay import with_measured_delay
 from raftsim.ops.twin.model_summary import describe_size, summary
@@ -85,12 +87,13 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str, product:
     first = parse(text, "").cluster.names[0]  # Parsing also ensures that an invalid scenario is never written.
     if not out:
         print(text, end="")
-        print(*summary(model), sep="\n", file=sys.stderr)
+        show("\n".join(summary(model)), stream=sys.stderr)
         return
     write_new(out, text)
-    print(f"Wrote {out}: {describe_size(model)}", *summary(model), sep="\n")
+    show("\n".join([f"Wrote {out}: {describe_size(model)}", *summary(model)]))
     if not model.doubt:
-        print(f"Check a maintenance plan:\n    raftsim plan {shlex.quote(out)} -do='stop {first}; start {first}'")
+        print("Check a maintenance plan:")
+        print(command_line(f"raftsim plan {shlex.quote(out)} -do='stop {first}; start {first}'"))
 
 
 def _name(file: str) -> str:

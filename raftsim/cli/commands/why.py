@@ -115,5 +115,5 @@ def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None)
         return diagnosis
     show_response(document, form, format_diagnosis(diagnosis))
     if diagnosis.findings and not form and is_terminal(sys.stdout):
-        show_hint("Run 'raftsim guide something-is-wrong' for more about each repair.")
+        show_hint("read more about each repair:\n    raftsim guide something-is-wrong")
     return diagnosis

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Mapping
 
 from raftsim.base import system
+from raftsim.cli.printing.results import command_line
 
 
 def export_line(environment: Mapping[str, str]) -> str:
@@ -16,14 +17,15 @@ def export_line(environment: Mapping[str, str]) -> str:
 
 
 LIST_PEERS = "raftsim operator raft list-peers"
+_COMMAND_INDENT = " " * 6
 
 
 def show_next_steps(ui_url: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
     print(f"==> Web UI: {ui_url}")
     print("==> In another terminal, run:")
-    print(f"      {export_line(environment)}")
+    print(command_line(export_line(environment), _COMMAND_INDENT))
     if acl:
-        print("      raftsim acl bootstrap   # then: export NOMAD_TOKEN=<Secret ID>")
+        print(command_line("raftsim acl bootstrap   # then: export NOMAD_TOKEN=<Secret ID>", _COMMAND_INDENT))
     for line in commands:
-        print(f"      {line}")
+        print(command_line(line, _COMMAND_INDENT))
     print("==> Press Ctrl-C to stop.", flush=True)

@@ -1,74 +1,113 @@
-"""Render a Markdown page of the manual as plain text for the terminal."""
+"""Renders a Markdown page of the manual for the terminal."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from itertools import takewhile
 from pathlib import Path
-from textwrap import fill
 from typing import Final
 
-_LINK: Final = re.compile(r"\[([^]]+)\]\(([^)]+)\)")
-_FENCE: Final = re.compile(r"(`{3,})(.*)")
-_LIST_MARKER: Final = re.compile(r"- |\d+\. ")
+from raftsim.cli.printing.code_blocks import code_lines, output_lines
+from raftsim.cli.printing.fitted_table import table_lines
+from raftsim.cli.printing.results import INDENT
+from raftsim.cli.printing.terminal import Style, styled, uses_color
+from raftsim.cli.printing.word_wrap import GLUE, visible_width, wrap_line
+
+_INLINE: Final = re.compile(
+    r"`(?P<code>[^`]+)`"
+    r"|!?\[(?P<label>(?:`[^`]*`|[^]`])+)\]\((?P<target>[^)]+)\)"
+    r"|\*\*(?P<strong>.+?)\*\*"
+    r"|(?<![\w*])\*(?P<emphasis>\w[^*]*)\*"
+    r"|\\(?P<literal>[*_<>|])"
+)
+_FENCE: Final = re.compile(r"(?P<marker>`{3,})(?P<language>\w*)(?P<options>.*)")
+_LIST_MARKER: Final = re.compile(r" *(?:- |\d+\. )")
+_CELL_BORDER: Final = re.compile(r"(?<!\\)\|")
 _QUOTE_MARKER: Final = "> "
-_INDENT: Final = "    "
 
 
 def render(markdown: str, topics: Mapping[str, Path], width: int) -> str:
-    """Convert a page to plain text. Code is indented, and links to other topics become `raftsim guide` commands."""
-    return "\n".join(_render_lines(markdown, topics, width)).strip() + "\n"
+    """Lay out a page in `width` columns. Links to other topics become `raftsim guide` commands."""
+    renderer = _Renderer(topics, width)
+    lines = markdown.splitlines()
+    rendered: list[str] = []
+    while lines:
+        count, block = renderer.first_block(lines)
+        rendered += block
+        del lines[:count]
+    return "\n".join(rendered).strip() + "\n"
 
 
-def _render_lines(markdown: str, topics: Mapping[str, Path], width: int) -> Iterator[str]:
-    paragraph: list[str] = []
-    open_fence = ""
-    for line in [*markdown.splitlines(), ""]:
-        if open_fence:
-            if line == open_fence:
-                open_fence = ""
-            else:
-                yield _INDENT + line if line else ""
-            continue
-        if line.startswith(_INDENT) and not paragraph:  # indented code, such as the flags in the command reference
-            yield line
-            continue
-        starts_next_item = bool(paragraph and _LIST_MARKER.match(line))
-        if line and not line.startswith(("#", "|", "```")) and not starts_next_item:
-            paragraph.append(line)
-            continue
-        if paragraph:
-            yield _wrap_paragraph(paragraph, topics, width)
-            paragraph = []
-        if fence := _FENCE.fullmatch(line):
-            open_fence = fence[1]
-            if file := re.search(r"file=(\S+)", fence[2]):
-                yield f"{file[1]}:"
-        elif line.startswith("#"):
-            title = line.lstrip("# ")
-            yield from (title, ("=" if line.startswith("# ") else "-") * len(title))
-        elif starts_next_item:
-            paragraph.append(line)
-        else:
-            yield _strip_markup(line, topics)
+class _Renderer:
+    def __init__(self, topics: Mapping[str, Path], width: int) -> None:
+        self._topics = topics
+        self._width = width
 
+    def first_block(self, lines: list[str]) -> tuple[int, list[str]]:
+        """Render the block that `lines` start with. Return the number of lines that it used, and the result."""
+        first, *rest = lines
+        if fence := _FENCE.fullmatch(first):
+            code = list(takewhile(lambda line: line != fence["marker"], rest))
+            file_names = [styled(f"{name}:", Style.BOLD) for name in re.findall(r"file=(\S+)", fence["options"])]
+            return len(code) + 2, [*file_names, *code_lines(code, fence["language"], self._width)]
+        if not first or first.startswith(INDENT):
+            return 1, output_lines(first.removeprefix(INDENT), self._width)
+        if first.startswith("#"):
+            return 1, self._heading(first)
+        if first.startswith("|"):
+            rows = list(takewhile(lambda line: line.startswith("|"), lines))
+            return len(rows), self._table(rows)
+        paragraph = [first, *takewhile(_continues_paragraph, rest)]
+        return len(paragraph), list(self._paragraph(paragraph))
 
-def _wrap_paragraph(lines: list[str], topics: Mapping[str, Path], width: int) -> str:
-    first, *rest = (line.strip() for line in lines)
-    if first.startswith(_QUOTE_MARKER):
-        indent = _QUOTE_MARKER
-        rest = [line.removeprefix(_QUOTE_MARKER) for line in rest]
-    else:
-        marker = _LIST_MARKER.match(first)
-        indent = " " * len(marker[0]) if marker else ""
-    text = _strip_markup(" ".join([first, *rest]), topics)
-    return fill(text, width, subsequent_indent=indent, break_on_hyphens=False, break_long_words=False)
+    def _heading(self, line: str) -> list[str]:
+        title = wrap_line(styled(self._inline(line.lstrip("# ")), Style.BOLD), self._width, "")
+        underline = ("=" if line.startswith("# ") else "-") * max(map(visible_width, title))
+        return [*title, styled(underline, Style.DIM)]
 
+    def _table(self, lines: list[str]) -> list[str]:
+        heading, _, *rows = ([self._cell(cell) for cell in _CELL_BORDER.split(line)[1:-1]] for line in lines)
+        return table_lines([heading], rows, self._width, ruled=True)
 
-def _strip_markup(text: str, topics: Mapping[str, Path]) -> str:
-    def link_text(link: re.Match[str]) -> str:
-        page, separator, heading = link[2].partition("#")
+    def _cell(self, text: str) -> str:
+        return self._inline(text.strip().replace("\\|", "|"))
+
+    def _paragraph(self, lines: list[str]) -> Iterator[str]:
+        if not lines[0].startswith(_QUOTE_MARKER):
+            text = " ".join([lines[0], *(line.strip() for line in lines[1:])])
+            yield from wrap_line(self._inline(text), self._width)
+            return
+        text = " ".join(line.removeprefix(_QUOTE_MARKER) for line in lines)
+        for line in wrap_line(self._inline(text), self._width - len(_QUOTE_MARKER)):
+            yield styled(_QUOTE_MARKER, Style.WARNING) + line
+
+    def _inline(self, text: str) -> str:
+        def replacement(match: re.Match[str]) -> str:
+            if match["code"]:
+                return _code(match["code"])
+            if match["label"]:
+                return self._inline(match["label"]) + self._destination(match["target"])
+            if match["literal"]:
+                return match["literal"]
+            return styled(self._inline(match["strong"] or match["emphasis"]), Style.BOLD)
+
+        return _INLINE.sub(replacement, text)
+
+    def _destination(self, target: str) -> str:
+        """Return how to follow a link from a terminal, or "" if there's no way."""
+        if target.startswith(("https://", "http://")):
+            return f" ({target})"
+        page, separator, heading = target.partition("#")
         topic = Path(page).stem
-        return f"{link[1]} (raftsim guide {topic}{separator}{heading})" if topic in topics else link[1]
+        command = f"raftsim guide {topic}{separator}{heading}".replace(" ", GLUE)
+        return f" ({styled(command, Style.COMMAND)})" if topic in self._topics else ""
 
-    return re.sub(r"\*\*(.+?)\*\*", r"\1", _LINK.sub(link_text, text))
+
+def _continues_paragraph(line: str) -> bool:
+    return bool(line) and not line.startswith(("#", "|", "```")) and not _LIST_MARKER.match(line)
+
+
+def _code(code: str) -> str:
+    """Mark inline code with color, or with backticks if there's no color. Either way, it stays on one line."""
+    return styled(code.replace(" ", GLUE), Style.COMMAND) if uses_color() else f"`{code}`"

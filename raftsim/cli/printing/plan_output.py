@@ -8,14 +8,17 @@ from statistics import median
 from typing import Any, Final
 
 from raftsim.cli.printing.counts import counted
-from raftsim.cli.printing.tables import columnize
+from raftsim.cli.printing.fitted_table import Cell, fitted_table
+from raftsim.cli.printing.results import command_line, verdict_line
+from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.ops.plan.assessment import Assessment
-from raftsim.ops.plan.outcomes import SAFE
+from raftsim.ops.plan.outcomes import IMPOSSIBLE, OUTAGE, SAFE
 from raftsim.ops.plan.plan import words
 from raftsim.ops.plan.safe_order import Suggestion
 from raftsim.ops.plan.step_safety import Row
 from raftsim.ops.plan.verdict_text import details, rounded, span, verdict
 
+_OUTCOME_STYLES: Final = {SAFE: Style.GOOD, OUTAGE: Style.BAD, IMPOSSIBLE: Style.BAD}
 _HEADINGS: Final = (
     ("", "", "", "", "Failures", "Write", "Write downtime after"),
     ("", "Step", "Voters", "Up", "tolerated", "downtime", "one more failure"),
@@ -28,12 +31,12 @@ def text(assessment: Assessment, suggestion: Suggestion | None, *, detailed: boo
     If `detailed` is true, also include the table for the suggested order, or the reason that there isn't one.
     """
     paragraphs = [
-        verdict(assessment),
+        verdict_line(verdict(assessment), _OUTCOME_STYLES.get(assessment.outcome, Style.WARNING)),
         "\n".join(_unknowns(assessment)),
-        "\n".join(details(assessment)),
+        wrapped("\n".join(details(assessment))),
         table(assessment),
         "" if suggestion is None else _suggested(suggestion, detailed=detailed),
-        "\n    ".join(("Assumptions:", *assessment.assumptions)) if assessment.assumptions else "",
+        wrapped("\n    ".join(("Assumptions:", *assessment.assumptions))) if assessment.assumptions else "",
     ]
     return "\n\n".join(filter(None, paragraphs))
 
@@ -41,19 +44,19 @@ def text(assessment: Assessment, suggestion: Suggestion | None, *, detailed: boo
 def _unknowns(assessment: Assessment) -> Iterator[str]:
     for number, unknown in enumerate(assessment.unknowns):
         if number:  # the verdict has the first reason
-            yield f"Also, {unknown.reason}."
-        yield unknown.advice
+            yield wrapped(f"Also, {unknown.reason}.")
+        yield wrapped(unknown.advice)
         if unknown.command:
-            yield f"    {unknown.command}"
+            yield command_line(unknown.command)
 
 
 def _suggested(suggestion: Suggestion, *, detailed: bool) -> str:
     if suggestion.order is None:
-        return suggestion.reason if detailed else ""
+        return wrapped(suggestion.reason) if detailed else ""
     introduction = "Safe order:"
     if suggestion.added:
         introduction = f"{suggestion.reason} With {counted(suggestion.added, 'more server')}, this order is safe:"
-    order = f"{introduction}\n    {'; '.join(_typed_steps(suggestion.order))}"
+    order = f"{wrapped(introduction)}\n{command_line('; '.join(_typed_steps(suggestion.order)))}"
     return f"{order}\n\n{table(suggestion.order)}" if detailed else order
 
 
@@ -63,16 +66,18 @@ def _typed_steps(assessment: Assessment) -> list[str]:
 
 def table(assessment: Assessment) -> str:
     """Return a table with each step's voters, tolerated failures, and write downtime."""
-    return columnize([*_HEADINGS, *(_cells(number, row) for number, row in enumerate(assessment.rows))])
+    return fitted_table([_cells(number, row) for number, row in enumerate(assessment.rows)], headings=_HEADINGS)
 
 
-def _cells(number: int, row: Row) -> tuple[str, ...]:
+def _cells(number: int, row: Row) -> tuple[str | Cell, ...]:
     name = row.step or "(start)"
     if row.problem is not None and row.problem.refused:
-        return str(number), name, "fails"
+        return str(number), name, Cell("fails", Style.BAD)
     members = row.members
-    counts = (str(len(members.voters)), str(len(members.working)), str(max(0, row.tolerance)))
-    return (str(number), name, *counts, span(row.pause), "" if row.ends_plan else span(row.with_failure))
+    tolerance = Cell(str(max(0, row.tolerance)), Style.WARNING if row.tolerance <= 0 else None)
+    counts = (str(len(members.voters)), str(len(members.working)), tolerance)
+    downtime = Cell(span(row.pause), Style.BAD if row.ends_plan else None)
+    return (str(number), name, *counts, downtime, "" if row.ends_plan else span(row.with_failure))
 
 
 def plain(assessment: Assessment, suggestion: Suggestion | None) -> dict[str, Any]:

@@ -6,16 +6,21 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict
 from typing import Any, Final
 
+from raftsim.cli.printing.fitted_table import fitted_table
+from raftsim.cli.printing.results import INDENT, command_line, verdict_line
 from raftsim.cli.printing.tables import columnize, escaped
+from raftsim.cli.printing.terminal import Style, terminal_width, wrapped
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.live.results import CONFIRMED, WORSE, Difference, Expected, Measurement, Rehearsal
 from raftsim.ops.plan.outcomes import SAFE
 from raftsim.ops.plan.verdict_text import span
 
+_RESULT_STYLES: Final = {CONFIRMED: Style.GOOD, WORSE: Style.BAD}
 _HEADING: Final = (
     ("", "", "Voters", "", "Voters up", "", "Write downtime"),
     ("", "Step", *("predicted", "measured") * 3, "Leader"),
 )
+_PAIRED_HEADING: Final = ("", "Step", "Voters", "Voters up", "Write downtime", "Leader")
 
 
 def with_prediction(rehearsal: Rehearsal, prediction: str, assessment: Assessment) -> str:
@@ -28,12 +33,13 @@ def with_prediction(rehearsal: Rehearsal, prediction: str, assessment: Assessmen
 def text(rehearsal: Rehearsal) -> str:
     """Return the result, the differences with the worse ones first, and the table."""
     differences = sorted(rehearsal.differences, key=lambda difference: not difference.is_worse)
-    paragraphs = [_headline(rehearsal), *(_difference(rehearsal, difference) for difference in differences)]
+    headline = verdict_line(_headline(rehearsal), _RESULT_STYLES.get(rehearsal.result, Style.WARNING))
+    paragraphs = [headline, *(_difference(rehearsal, difference) for difference in differences)]
     if rehearsal.obstacle:
-        paragraphs.append(escaped(f"{rehearsal.obstacle[:1].upper()}{rehearsal.obstacle[1:].rstrip('.')}."))
+        paragraphs.append(wrapped(escaped(f"{rehearsal.obstacle[:1].upper()}{rehearsal.obstacle[1:].rstrip('.')}.")))
     if rehearsal.measurements:
-        paragraphs.append(columnize([*_HEADING, *_rows(rehearsal)]))
-    paragraphs.append("\n".join(rehearsal.notes))
+        paragraphs.append(_table(rehearsal))
+    paragraphs.append(wrapped("\n".join(rehearsal.notes)))
     return "\n\n".join(filter(None, paragraphs))
 
 
@@ -53,11 +59,26 @@ def _difference(rehearsal: Rehearsal, difference: Difference) -> str:
     place = f"Step {difference.step} ({title})" if difference.step else "The start"
     predicted, measured = escaped(difference.predicted), escaped(difference.measured)
     if difference.kind == "command":
-        return f"{place}: a command failed.\n    {predicted}\n  Error: {measured}"
+        error = wrapped(f"  Error: {measured}", hanging=INDENT)
+        return "\n".join((wrapped(f"{place}: a command failed."), command_line(predicted), error))
     if difference.kind == "effect":
-        return f"{place} didn't have its stated effect.\n  Expected: {predicted}\n  Measured: {measured}"
+        return wrapped(f"{place} didn't have its stated effect.\n  Expected: {predicted}\n  Measured: {measured}")
     finding = "went worse than predicted" if difference.is_worse else "differed from the prediction"
-    return f"{place} {finding}.\n  Predicted: {predicted}\n  Measured:  {measured}"
+    return wrapped(f"{place} {finding}.\n  Predicted: {predicted}\n  Measured:  {measured}")
+
+
+def _table(rehearsal: Rehearsal) -> str:
+    """Return the table. If it's too wide for the terminal, each prediction shares a cell with its measurement."""
+    rows = list(_rows(rehearsal))
+    table = columnize([*_HEADING, *rows])
+    width = terminal_width()
+    if width is None or max(map(len, table.split("\n"))) <= width:
+        return fitted_table(rows, headings=_HEADING)
+    paired_rows = [
+        (number, step, *map(" / ".join, zip(values[::2], values[1::2], strict=True)), leader)
+        for number, step, *values, leader in rows
+    ]
+    return f"Each value is shown as predicted / measured.\n{fitted_table(paired_rows, headings=[_PAIRED_HEADING])}"
 
 
 def _rows(rehearsal: Rehearsal) -> Iterator[tuple[str, ...]]:

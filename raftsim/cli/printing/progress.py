@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager
 from typing import Final
 
 from raftsim.cli.printing.tables import show_hint
-from raftsim.cli.printing.terminal import is_terminal
+from raftsim.cli.printing.terminal import DEFAULT_WIDTH, is_terminal, terminal_width
 
 _ERASE: Final = "\r\x1b[K"
 _INTERVAL_S: Final = 0.1
@@ -36,4 +36,6 @@ class Progress(AbstractContextManager["Progress"]):
         now = time.monotonic()
         if self._enabled and (always or now >= self._next):
             self._next = now + _INTERVAL_S
-            print(_ERASE + text, end="", file=sys.stderr, flush=True)
+            columns = terminal_width(sys.stderr) or DEFAULT_WIDTH
+            # A line that wraps can't be erased.
+            print(_ERASE + text[: columns - 1], end="", file=sys.stderr, flush=True)

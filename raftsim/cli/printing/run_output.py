@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+from raftsim.cli.printing.results import label_style, result_line, suggestion
+from raftsim.cli.printing.terminal import Style, role_style, styled, wrapped
 from raftsim.scenario.titles import title
 from raftsim.scenario.verdicts import LABELS, WORST_FIRST, statistics
 
@@ -12,6 +14,9 @@ if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
     from raftsim.scenario.steps.run_context import Line
     from raftsim.scenario.steps.run_report import Report
+
+_TIME_MARGIN: Final = " " * 12
+_BRIEF_MARGIN: Final = 9
 
 
 def heading(scenario: Scenario, seed: int, *, live: bool) -> str:
@@ -21,18 +26,21 @@ def heading(scenario: Scenario, seed: int, *, live: bool) -> str:
         mode = "live servers"
     else:
         mode = "virtual time"
-    return "  ".join(filter(None, (scenario.name, title(scenario), f"(seed {seed}, {mode})")))
+    parts = (styled(scenario.name, Style.BOLD), title(scenario), f"(seed {seed}, {mode})")
+    return wrapped("  ".join(filter(None, parts)))
 
 
 def line_text(line: Line) -> str:
-    return f"{line.time_s:9.3f}s  {line.text}"
+    text = styled(line.text, role_style(line.role)) if line.role else line.text
+    return wrapped(f"{styled(f'{line.time_s:9.3f}s', Style.DIM)}  {text}", hanging=_TIME_MARGIN)
 
 
 def verdict_lines(report: Report, replay: str) -> list[str]:
     """Return the verdict and its reason, the statistics, and the command that reproduces the run."""
     label = LABELS[report.verdict]
     first, *rest = _details(report)
-    return [f"{label}  {first}", *(f"{' ' * len(label)}  {line}" for line in rest), f"Replay: {replay}"]
+    margin = " " * (len(label) + 2)
+    return [result_line(label, first), *(wrapped(margin + line) for line in rest), suggestion("Replay", replay)]
 
 
 def _details(report: Report) -> list[str]:
@@ -47,7 +55,7 @@ def _details(report: Report) -> list[str]:
 
 def ending(report: Report, replay: str) -> list[str]:
     """Return a one-sentence summary of the run, followed by the verdict lines."""
-    return [*filter(None, [report.story]), *verdict_lines(report, replay)]
+    return [*filter(None, [wrapped(report.story)]), *verdict_lines(report, replay)]
 
 
 def brief_verdict_lines(report: Report, replay: str) -> list[str]:
@@ -57,19 +65,20 @@ def brief_verdict_lines(report: Report, replay: str) -> list[str]:
     command.
     """
     first, *rest = _details(report)
-    lines = [f"{LABELS[report.verdict]:7}  {report.name}: {first.strip()}"]
+    lines = [result_line(LABELS[report.verdict], f"{report.name}: {first.strip()}", margin=_BRIEF_MARGIN)]
     if report.verdict != "pass":
-        lines += [f"{'':9}{line.strip()}" for line in (*rest, f"Replay: {replay}")]
+        margin = " " * _BRIEF_MARGIN
+        lines += [*(wrapped(margin + line.strip()) for line in rest), suggestion("Replay", replay, indent=margin)]
     return lines
 
 
 def summary(reports: Sequence[Report]) -> list[str]:
     """Return one line per run, with its verdict and file."""
-    return [f"{LABELS[report.verdict]:8}{report.file}" for report in reports]
+    return [result_line(LABELS[report.verdict], report.file, margin=8) for report in reports]
 
 
 def totals(reports: Sequence[Report], wall_s: float) -> str:
     """Return a line that counts the runs with each verdict."""
-    counts = {verdict: sum(report.verdict == verdict for report in reports) for verdict in WORST_FIRST}
-    parts = [f"{number} {LABELS[verdict]}" for verdict, number in counts.items() if number]
-    return f"{len(reports)} scenarios in {wall_s:.1f} s: {', '.join(parts)}"
+    counts = {LABELS[verdict]: sum(report.verdict == verdict for report in reports) for verdict in WORST_FIRST}
+    parts = [styled(f"{number} {label}", label_style(label)) for label, number in counts.items() if number]
+    return wrapped(f"{len(reports)} scenarios in {wall_s:.1f} s: {', '.join(parts)}")

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import asdict
-from typing import Any
+from typing import Any, Final
 
+from raftsim.cli.printing.results import INDENT, command_line
+from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.runbook import NoRunbook, RunbookStep, Section, runbook
 from raftsim.ops.plan.safe_order import Suggestion
 from raftsim.trace.sentences import printable
+
+_MARGIN: Final = "   "
 
 
 def text(assessment: Assessment, suggestion: Suggestion | None) -> str:
@@ -18,7 +22,7 @@ def text(assessment: Assessment, suggestion: Suggestion | None) -> str:
     try:
         sections = _sections(chosen)
     except NoRunbook as reason:
-        return f"There's no runbook, because {reason}."
+        return wrapped(f"There's no runbook, because {reason}.")
     if chosen is not assessment:
         lines = ["Runbook for the safe order:"]
     elif assessment.unknowns:
@@ -26,17 +30,18 @@ def text(assessment: Assessment, suggestion: Suggestion | None) -> str:
     else:
         lines = ["Runbook:"]
     for section in sections:
-        lines += ["", f"{section.number}. {section.title or 'Before you start'}"]
-        lines += [f"   {line}" for step in section.steps for line in _lines(step)]
-        lines += [f"   Note: {note}" for note in section.notes]
-    return "\n".join(map(printable, lines))
+        title = printable(f"{section.number}. {section.title or 'Before you start'}")
+        lines += ["", wrapped(styled(title, Style.BOLD))]
+        lines += [line for step in section.steps for line in _lines(step)]
+        lines += [wrapped(printable(f"Note: {note}"), indent=_MARGIN) for note in section.notes]
+    return "\n".join(lines)
 
 
 def _lines(step: RunbookStep) -> Iterator[str]:
-    phrase = _phrase(step)
-    yield phrase[0].upper() + phrase[1:] + (":" if step.command else ".")
+    phrase = printable(_phrase(step))
+    yield wrapped(phrase[0].upper() + phrase[1:] + (":" if step.command else "."), indent=_MARGIN)
     if step.command:
-        yield f"    {step.command}"
+        yield command_line(printable(step.command), _MARGIN + INDENT)
 
 
 def _phrase(step: RunbookStep) -> str:

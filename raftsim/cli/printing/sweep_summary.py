@@ -12,7 +12,9 @@ from raftsim.bughunt.sweep.seed_result import BLOCKED
 from raftsim.bughunt.sweep.subjects import EXCEPTION
 from raftsim.bughunt.sweep.sweep_job import SweepJob
 from raftsim.cli.printing.counts import counted
-from raftsim.cli.printing.tables import columnize
+from raftsim.cli.printing.fitted_table import described_list
+from raftsim.cli.printing.results import INDENT, result_line, suggestion
+from raftsim.cli.printing.terminal import wrapped
 
 MAX_FAILURES_SHOWN: Final = 20  # maximum distinct failures to print (the JSON output has them all)
 
@@ -21,7 +23,11 @@ def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
     """Return the lines that summarize a finished or interrupted sweep."""
     lines = [*_failure_lines(job), *_blocked_lines(job)]
     if job.single_result is not None and job.single_result.drawn:
-        lines += [f"Random choices: {json.dumps(job.single_result.drawn)}", f"Digest: {job.single_result.digest}", ""]
+        lines += [
+            wrapped(f"Random choices: {json.dumps(job.single_result.drawn)}", hanging=INDENT),
+            f"Digest: {job.single_result.digest}",
+            "",
+        ]
     return [*lines, *_coverage_lines(job), *_total_lines(job, wall_s)]
 
 
@@ -31,13 +37,13 @@ def _failure_lines(job: SweepJob) -> list[str]:
     for name, group in groups[:MAX_FAILURES_SHOWN]:
         label = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
         first_seed = min(group.seeds)
-        lines += [f"{label}  {counted(len(group.seeds), 'seed')}: {name}"]
-        details = group.text.splitlines()
-        lines += [f"    seed {first_seed}, {line}" for line in details[:1]] + [f"    {line}" for line in details[1:]]
-        lines += [f"    Replay: {job.replay(first_seed)}"]
+        lines += [result_line(label, f"{counted(len(group.seeds), 'seed')}: {name}")]
+        if group.text:
+            lines += [wrapped(f"    seed {first_seed}, " + "\n    ".join(group.text.splitlines()))]
+        lines += [suggestion("Replay", job.replay(first_seed), indent=INDENT)]
         shrink = job.subject.shrink(first_seed)
         if shrink and group.verdict == seed_result.FAILED and group.judge not in (EXCEPTION, *OF_CLIENTS):
-            lines += [f"    Shrink: {shrink}"]
+            lines += [suggestion("Shrink", shrink, indent=INDENT)]
         lines += [""]
     if len(groups) > MAX_FAILURES_SHOWN:
         lines += [
@@ -53,7 +59,7 @@ def _coverage_lines(job: SweepJob) -> list[str]:
         (f"in {counted(tally.seen[fact][0], 'seed')}", LABELS[fact]) for fact in job.subject.facts if fact in tally.seen
     ]
     rows += [("never seen", LABELS[fact]) for fact in sweep_output.never_seen(job.subject, tally)]
-    return [*(f"  {line}" for line in columnize(rows).split("\n")), ""]
+    return [described_list(rows), ""]
 
 
 def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
@@ -73,12 +79,11 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
     counts = f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} vacuous"
     if blocked := tally.count(seed_result.BLOCKED):
         counts += f", {blocked:,} unavoidably blocked"
-    lines = [f"{label}  {job.subject.name}: {counts}"]
+    lines = [result_line(label, f"{job.subject.name}: {counts}")]
     lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} s of virtual time in {wall_s:.1f} s")
     if job.remaining_seeds:
-        lines.append(
-            f"      {counted(job.remaining_seeds, 'seed')} remaining. To continue, rerun the command with -resume."
-        )
+        remaining = counted(job.remaining_seeds, "seed")
+        lines.append(wrapped(f"      {remaining} remaining. To continue, rerun the command with -resume."))
     return lines
 
 
@@ -88,9 +93,10 @@ def _blocked_lines(job: SweepJob) -> list[str]:
         return []
     example = min(groups, key=lambda group: min(group.seeds))
     seed = min(example.seeds)
+    seeds = counted(job.tally.count(BLOCKED), "seed")
     return [
-        f"BLOCKED  {counted(job.tally.count(BLOCKED), 'seed')}: a membership change raced with a failure (not a bug)",
-        f"    seed {seed}, {example.text}",
-        f"    Replay: {job.replay(seed)}",
+        result_line("BLOCKED", f"{seeds}: a membership change raced with a failure (not a bug)"),
+        wrapped(f"    seed {seed}, {example.text}"),
+        suggestion("Replay", job.replay(seed), indent=INDENT),
         "",
     ]

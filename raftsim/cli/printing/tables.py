@@ -7,7 +7,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from raftsim.cli.printing.terminal import is_terminal, show
+from raftsim.cli.printing.terminal import Style, is_terminal, styled
 
 
 def columnize(rows: Sequence[Sequence[str]], *, glue: str = "  ", empty: str = "") -> str:
@@ -69,7 +69,12 @@ def show_json(document: Any, indent: int = 4) -> None:
 
 
 def show_hint(text: str, *, even_if_piped: bool = False) -> None:
-    """Print a hint if stderr is a terminal, unless hints are disabled with NOMAD_CLI_SHOW_HINTS=0."""
+    """Print a hint if stderr is a terminal, unless hints are disabled with NOMAD_CLI_SHOW_HINTS=0.
+
+    Put each suggested command on its own line, indented by four spaces.
+    """
     is_disabled = os.environ.get("NOMAD_CLI_SHOW_HINTS") in {"0", "f", "false", "False", "FALSE"}
     if (even_if_piped or is_terminal(sys.stderr)) and not is_disabled:
-        show(f"Hint: {text}", stream=sys.stderr)
+        from raftsim.cli.printing.results import with_commands
+
+        print(with_commands(f"{styled('Hint:', Style.BOLD, sys.stderr)} {text}", sys.stderr), file=sys.stderr)

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 COLOR_FLAGS: Final = ("no-color", "force-color")
 DEFAULT_WIDTH: Final = 80
+RESET: Final = "\x1b[0m"
 _MIN_WIDTH: Final = 20
 _SGR_CODES: Final = {
     "bold": 1,
@@ -24,7 +25,6 @@ _SGR_CODES: Final = {
     "yellow": 33,
     "magenta": 35,
     "cyan": 36,
-    "default": 39,
 }
 _color_flags: set[str] = set()
 
@@ -50,11 +50,10 @@ _ROLE_STYLES: Final = {
     "leader": Style.LEADER,
     "candidate": Style.CANDIDATE,
     "pre-candidate": Style.CANDIDATE,
-    "precandidate": Style.CANDIDATE,
-    "pre_candidate": Style.CANDIDATE,
     "down": Style.BAD,
     "dead": Style.BAD,
     "paused": Style.WARNING,
+    "isolated": Style.WARNING,
     "unreachable": Style.WARNING,
     "stopped": Style.DIM,
     "removed": Style.DIM,
@@ -98,10 +97,10 @@ def uses_color(stream: TextIO | None = None) -> bool:
 
 def styled(text: str, style: Style, stream: TextIO | None = None) -> str:
     """Return `text` with the escape codes for `style`, or unchanged if `stream` isn't colored."""
-    if not text or not uses_color(stream):
+    if not text or style is Style.FOLLOWER or not uses_color(stream):
         return text
-    codes = ";".join(str(_SGR_CODES[word]) for word in style.split())
-    return f"\x1b[{codes}m{text}\x1b[0m"
+    start = f"\x1b[{';'.join(str(_SGR_CODES[word]) for word in style.split())}m"
+    return start + text.replace(RESET, RESET + start) + RESET  # A nested style ends by resetting this one too.
 
 
 def terminal_width(stream: TextIO | None = None) -> int | None:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from itertools import pairwise
+from itertools import groupby, pairwise
 from typing import TYPE_CHECKING, Final
+
+from raftsim.cli.printing.terminal import role_style, styled
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.observed_state import ObservedState
@@ -16,9 +18,14 @@ CANDIDATE: Final = "?"
 CRASHED: Final = "x"
 ISOLATED: Final = "/"
 PAUSED: Final = "z"
-LEGEND: Final = (
-    f"{LEADER} leader  {FOLLOWER} follower  {CANDIDATE} candidate  {CRASHED} down  {ISOLATED} isolated  {PAUSED} paused"
-)
+_MEANINGS: Final = {
+    LEADER: "leader",
+    FOLLOWER: "follower",
+    CANDIDATE: "candidate",
+    CRASHED: "down",
+    ISOLATED: "isolated",
+    PAUSED: "paused",
+}
 _ROLES: Final = {"leader": LEADER, "follower": FOLLOWER}
 _MARK_EVERY: Final = 14  # characters between labels on the time axis
 
@@ -51,9 +58,8 @@ class TextTimeline:
             ends = [start for start, _ in row[1:]] + [self._end_s]
             # The row can be empty, because a run that fails before its first step never calls `look`.
             spans = [(start, end, symbol) for (start, symbol), end in zip(row, ends, strict=False)]
-            lines.append(
-                f"{name:{margin}}" + "".join(_dominant_symbol(spans, cell * cell_s, cell_s) for cell in range(columns))
-            )
+            symbols = "".join(_dominant_symbol(spans, cell * cell_s, cell_s) for cell in range(columns))
+            lines.append(f"{name:{margin}}{_colored(symbols)}")
         lines.append("")
         for text, (start, end) in zip(texts, self._times(), strict=True):
             first, last = (min(int(time / cell_s), columns - 1) for time in (start, end))
@@ -67,6 +73,15 @@ class TextTimeline:
         for line, _ in reversed(self._steps):
             starts.append(self._started_at.get(line, starts[-1]))
         return pairwise(reversed(starts))
+
+
+def legend() -> str:
+    return "  ".join(f"{_colored(symbol)} {meaning}" for symbol, meaning in _MEANINGS.items())
+
+
+def _colored(symbols: str) -> str:
+    runs = ((symbol, "".join(run)) for symbol, run in groupby(symbols))
+    return "".join(styled(run, role_style(_MEANINGS[symbol])) if symbol in _MEANINGS else run for symbol, run in runs)
 
 
 def steps(scenario: Scenario) -> list[tuple[int, str]]:

@@ -9,10 +9,11 @@ from contextlib import AbstractContextManager
 from math import inf
 from typing import TYPE_CHECKING, Final
 
+from raftsim.cli.printing.fitted_table import Cell, Row, described_list
 from raftsim.cli.printing.run_output import line_text
-from raftsim.cli.printing.tables import columnize
-from raftsim.cli.printing.terminal import is_terminal
+from raftsim.cli.printing.terminal import Style, is_terminal, role_style, styled
 from raftsim.cli.printing.text_timeline import steps
+from raftsim.cli.printing.word_wrap import clipped
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.observed_state import ObservedState
@@ -68,14 +69,14 @@ class WatchView(AbstractContextManager["WatchView"]):
         current = max((position for position, (number, _) in enumerate(self._steps) if number <= line), default=0)
         first = max(0, min(current - _STEPS_SHOWN // 2, len(self._steps) - _STEPS_SHOWN))
         for position, (_, text) in enumerate(self._steps[first : first + _STEPS_SHOWN], first):
-            yield f"  {'>' if position == current else ' '} {text}"
+            yield styled(f"  > {text}", Style.BOLD) if position == current else f"    {text}"
 
     def _draw(self, lines: list[str]) -> None:
         if lines:
             from shutil import get_terminal_size
 
             columns, rows = get_terminal_size()
-            self._drawn = [line[: columns - 1] for line in lines[: rows - 1]]
+            self._drawn = [clipped(line, columns - 1) for line in lines[: rows - 1]]
             print("\n".join(self._drawn), flush=True)
 
     def _erase(self) -> None:
@@ -85,13 +86,14 @@ class WatchView(AbstractContextManager["WatchView"]):
 
 
 def _servers(view: ObservedState) -> list[str]:
-    rows = []
+    rows: list[Row] = []
     for name, status in view.statuses.items():
-        cells = ["-", "", ""]
+        cells: Row = ["-", "", ""]
         if status is not None:
-            cells = [status["role"].upper(), f"term {status['term']}", f"commit {status['commit_index']}"]
-        rows.append(["", name, *cells, _faults(name, view)])
-    return [line.rstrip() for line in columnize(rows).split("\n")]
+            role = Cell(status["role"].upper(), role_style(status["role"]))
+            cells = [role, f"term {status['term']}", f"commit {status['commit_index']}"]
+        rows.append([name, *cells, Cell(_faults(name, view), Style.BAD)])
+    return described_list(rows).split("\n")
 
 
 def _faults(name: str, view: ObservedState) -> str:

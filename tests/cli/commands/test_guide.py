@@ -59,6 +59,7 @@ long enough.
 
 | a | b |
 |---|---|
+| `x \\| y` | This cell is too long to fit on a single line. |
 
 ```yaml file=my.yaml
 name: [x](y.md)
@@ -71,20 +72,22 @@ name: [x](y.md)
     assert (
         markdown_text.render(text, {"other": Path("other.md")}, 40)
         == """\
-Turn *it* on
-============
+Turn it on
+==========
 
-Read the other page (raftsim guide
-other#part) and a file, now. This line
-is long enough.
+Read the other page
+(raftsim guide other#part) and a file,
+now. This line is long enough.
 
 - one
 - two, which goes on
 
 1. first
 
-| a | b |
-|---|---|
+a        b
+----------------------------------------
+`x | y`  This cell is too long to fit on
+         a single line.
 
 my.yaml:
     name: [x](y.md)
@@ -102,8 +105,10 @@ def test_every_topic_can_be_read(topic: str, capsys: pytest.CaptureFixture[str])
     assert main(["guide", topic]) == 0
     title, line, *rest = capsys.readouterr().out.splitlines()
     assert line == "=" * len(title)
-    prose = [part for part in rest if not part.startswith(("    ", "|"))]
-    assert not [part for part in prose if "](" in part or len(part) > 100]
+    assert not [part for part in rest if part.startswith("|") or "<!--" in part]
+    source = TOPICS[topic].read_text()
+    too_wide = [part.strip().strip("`") for part in rest if len(part) > 80]
+    assert not [part for part in too_wide if " " in part and part not in source], "only code can be too wide"
 
 
 def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:
@@ -224,3 +229,34 @@ def test_every_moved_topic_points_to_an_existing_section(old_name: str, referenc
     page, _, heading = reference.partition("#")
     assert list(manual.search(old_name)) == [page]
     assert not heading or manual.section(manual.visible_text(TOPICS[page]), heading)
+
+
+def test_the_repair_guide_starts_with_the_repair(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["guide", "lost-quorum"]) == 0
+    assert "    raftsim cluster node restart NODE" in capsys.readouterr().out.splitlines()[:12]
+
+
+def test_commands_and_python_can_be_copied() -> None:
+    command = "raftsim run leader-crash -seed=1 -trace=a-long-name.jsonl \\"
+    page = f"```console\n$ {command}\n>   -json\n```\n\n```python\nif x:\n    y()\n```\n"
+    rule = "-" * 40
+    assert markdown_text.render(f"Run:\n{page}", {}, 40).splitlines() == [
+        "Run:",
+        f"    $ {command}",
+        "        -json",
+        "",
+        rule,
+        "if x:",
+        "    y()",
+        rule,
+    ]
+
+
+def test_color_keeps_the_code_intact(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["guide", "write-your-own-raft", "-force-color"]) == 0
+    colored = capsys.readouterr().out
+    assert "\x1b[35mclass\x1b[0m" in colored
+    plain = re.sub(r"\x1b\[[\d;]*m", "", colored)
+    blocks = re.findall(r"```python.*?\n(.*?)```", manual.visible_text(TOPICS["write-your-own-raft"]), re.DOTALL)
+    assert blocks
+    assert all(block in plain for block in blocks)

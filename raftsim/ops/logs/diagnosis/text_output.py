@@ -26,16 +26,32 @@ _LABELS: Final = {
 }
 
 
-def text(logs: Logs, conclusions: Sequence[Conclusion]) -> str:
+class Layout:
+    """Lays out each kind of line as plain text. A subclass can add color and wrapping."""
+
+    def headline(self, conclusion: Conclusion, summary: str) -> str:
+        return f"{label(conclusion)}: {summary}"
+
+    def prose(self, text: str) -> str:
+        return text
+
+    def command(self, command: str, indent: str) -> str:
+        return indent + command
+
+
+_PLAIN: Final = Layout()
+
+
+def text(logs: Logs, conclusions: Sequence[Conclusion], layout: Layout = _PLAIN) -> str:
     """Format the whole output. Control characters from the logs are escaped."""
     shown = conclusions[:MAX_SHOWN]
-    paragraphs = [no_cause_lines(logs, conclusions), *(list(conclusion_lines(conclusion)) for conclusion in shown)]
-    texts = ["\n".join(map(_printable, lines)) for lines in paragraphs]
+    texts = [_prose(no_cause_lines(logs, conclusions), layout)]
+    texts += ["\n".join(_conclusion_lines(conclusion, layout)) for conclusion in shown]
     locations = {(quote.file, quote.number) for conclusion in shown for quote in conclusion.evidence}
-    texts.append(digest_text(logs.digest, locations))
+    texts.append(layout.prose(digest_text(logs.digest, locations)))
     for heading, lines in context_sections(logs, conclusions):
-        texts.append("\n".join([f"{heading}:", *(_printable(f"    {quoted(line)}") for line in lines)]))
-    texts.append("\n".join(map(_printable, notes(logs, conclusions))))
+        texts.append(_prose([f"{heading}:", *(f"    {quoted(line)}" for line in lines)], layout))
+    texts.append(_prose(notes(logs, conclusions), layout))
     return "\n\n".join(filter(None, texts))
 
 
@@ -77,21 +93,19 @@ def period(conclusion: Conclusion) -> str:
     return f"{times}, ended" if conclusion.has_recovered else times
 
 
-def conclusion_lines(conclusion: Conclusion) -> Iterator[str]:
-    yield f"{label(conclusion)}: {summary(conclusion)}"
+def _conclusion_lines(conclusion: Conclusion, layout: Layout) -> Iterator[str]:
+    yield layout.headline(conclusion, _printable(summary(conclusion)))
     if when := period(conclusion):
-        yield f"  When: {when}"
+        yield _prose([f"  When: {when}"], layout)
     for remark in (*history_remarks(conclusion), *related_remarks(conclusion)[:_SHOWN_REMARKS]):
-        yield f"  {remark}"
+        yield _prose([f"  {remark}"], layout)
     # A fault that has ended needs no repair, but the steps for an election help to find out why it happened.
     is_repaired = conclusion.has_recovered and not conclusion.is_ongoing and conclusion.incident is None
     for number, step in enumerate(() if is_repaired else steps_for(conclusion), 1):
-        yield f"  {number}. {step.instruction}{':' if step.command else '.'}"
+        yield _prose([f"  {number}. {step.instruction}{':' if step.command else '.'}"], layout)
         if step.command:
-            yield f"       {step.command}"
-    yield "  Evidence:"
-    for quote in conclusion.evidence:
-        yield f"    {quoted(quote)}"
+            yield layout.command(_printable(step.command), indent="       ")
+    yield _prose(["  Evidence:", *(f"    {quoted(quote)}" for quote in conclusion.evidence)], layout)
 
 
 def no_cause_lines(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
@@ -117,6 +131,10 @@ def notes(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
         *logs.notes,
         f"Showing the first {MAX_SHOWN} of {len(conclusions):,} conclusions. Use -json to see them all.",
     ]
+
+
+def _prose(lines: Sequence[str], layout: Layout) -> str:
+    return layout.prose("\n".join(map(_printable, lines)))
 
 
 def _printable(line: str) -> str:
