@@ -11,7 +11,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, UnknownCommand
 from raftsim.cli.printing import help_text
 from raftsim.cli.printing.tables import escaped, show_hint
-from raftsim.cli.printing.terminal import Style, reset_color_flags, styled, wrapped
+from raftsim.cli.printing.terminal import Style, reset_color_flags, styled
 
 COMMANDS = {
     "Run a cluster:": {
@@ -83,19 +83,6 @@ OVERVIEW = {  # the commands in `raftsim -help`, which must fit on an 80x24 scre
     "Simulate, test, and analyze:": ("run", "plan", "test", "explain"),
 }
 # The commands that have subcommands. Listing them here lets suggestions search the tree without importing the rest.
-_MATCH_NOMAD = (
-    "acl",
-    "agent",
-    "agent-info",
-    "monitor",
-    "namespace",
-    "operator",
-    "server",
-    "status",
-    "system",
-    "tls",
-    "var",
-)
 GROUPS = ("acl", "cluster", "config", "namespace", "operator", "server", "system", "tls", "var")
 _MORE_HELP = """\
 List all commands:   raftsim help -all
@@ -182,8 +169,9 @@ def _is_job_command(args: list[str]) -> bool:
 
 def _show_failure(error: Failure, args: list[str]) -> None:
     from raftsim.cli.guidance.no_server import hint_for
+    from raftsim.cli.printing.error_output import show_error
 
-    _show_error(error.message, args)
+    show_error(error.message, args)
     if _is_job_command(args) or args[:1] == ["node"]:
         _suggest(args)
     if hint := hint_for(error, args):
@@ -193,18 +181,13 @@ def _show_failure(error: Failure, args: list[str]) -> None:
 
 
 def _show_usage_error(error: click.UsageError, args: list[str]) -> None:
+    from raftsim.cli.printing.error_output import show_error
+
     path = error.ctx.command_path if error.ctx else "raftsim"
-    _show_error(error.format_message(), args)
+    show_error(error.format_message(), args)
     # A command that exists is only second-guessed if its arguments point to another one, as in `list peers`.
     _suggest(args, known_words=len(path.split()) - 1)
     print(f"For additional help try '{path} -help'", file=sys.stderr)
-
-
-def _show_error(message: str, args: list[str]) -> None:
-    """Print an error. It's wrapped on a terminal, unless the command's output has to match Nomad's."""
-    name = next((word for word in args if not word.startswith("-")), "")
-    text = escaped(message, keep="\n\t")
-    print(text if name in _MATCH_NOMAD else wrapped(text, hanging="  ", stream=sys.stderr), file=sys.stderr)
 
 
 def _suggest(args: list[str], *, known_words: int = 0, search_tree: bool = True) -> None:

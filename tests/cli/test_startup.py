@@ -56,6 +56,12 @@ def test_client_commands_load_nothing_heavy(stub: Stub, args: list[str]) -> None
     assert not modules & {"http.client", "email", "ssl", "cryptography", "rich"}
 
 
+def test_commands_that_match_nomad_load_no_terminal_layout(stub: Stub) -> None:
+    stub.on("GET", "/v1/operator/raft/configuration", {"Servers": []})
+    modules = imported("operator", "raft", "list-peers", NOMAD_ADDR=stub.address)
+    assert not modules & {"rich", "raftsim.cli.printing.word_wrap", "raftsim.cli.printing.fitted_table"}
+
+
 def test_help_loads_no_command() -> None:
     modules = imported("-help")
     assert "raftsim.cli.arguments.go_style_options" in modules

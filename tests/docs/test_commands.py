@@ -32,7 +32,9 @@ def test_the_environment_is_what_the_commands_read(monkeypatch: pytest.MonkeyPat
     read = {
         name
         for source in sources
-        for name in re.findall(r'"((?:NOMAD|RAFTSIM)_[A-Z_]+|[A-Z]+_PROXY)"', source.read_text())
+        for name in re.findall(
+            r'"((?:NOMAD|RAFTSIM)_[A-Z_]+|[A-Z]+_PROXY|NO_COLOR|COLUMNS|PAGER|LESS)"', source.read_text()
+        )
     }
     assert set(table(PAGE, "Environment variables").column("Description")) == read
     monkeypatch.delenv("RAFTSIM_HOME", raising=False)

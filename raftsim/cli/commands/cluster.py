@@ -137,14 +137,15 @@ def start(*, name: str | None, **settings: Any) -> None:
 def status(*, name: str | None, as_json: bool) -> None:
     """Show the status of every server.
 
-    The table lists each server's process, addresses, role, and log indexes.
+    The table lists each server's process, addresses, role, and log indexes. If it doesn't fit the terminal, the
+    Applied and Pid columns are omitted. Piped output always has every column.
     """
     statuses = _open(name).status()
     if as_json:
         show_json([status.plain() for status in statuses])
         return
     rows = [[_status_cell(key, server.plain()[key]) for key in _STATUS_COLUMNS.values()] for server in statuses]
-    print(fitted_table(rows, headings=[list(_STATUS_COLUMNS)], empty="-"))
+    print(fitted_table(rows, headings=[list(_STATUS_COLUMNS)], empty="-", optional=("Applied", "Pid")))
 
 
 def _status_cell(key: str, value: object) -> Cell:

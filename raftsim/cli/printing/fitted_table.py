@@ -27,18 +27,30 @@ Row = Sequence[str | Cell]
 
 
 def fitted_table(
-    rows: Sequence[Row], *, headings: Sequence[Sequence[str]] = (), empty: str = "", captions: bool = False
+    rows: Sequence[Row],
+    *,
+    headings: Sequence[Sequence[str]] = (),
+    empty: str = "",
+    captions: bool = False,
+    optional: Sequence[str] = (),
 ) -> str:
     """Format the rows below any rows of `headings`. Control characters in the cells are escaped.
 
-    See `table_lines` for what happens if the terminal is too narrow.
+    If the terminal is too narrow, the columns with the `optional` headings are omitted in that order. See `table_lines`
+    for what happens after that.
     """
     width = terminal_width()
     if width is None:
         texts = [[cell.text if isinstance(cell, Cell) else cell for cell in row] for row in rows]
         return columnize([*headings, *texts], empty=empty)
     grid = [[_display_text(cell) or empty for cell in row] for row in rows]
-    return "\n".join(table_lines([list(row) for row in headings], grid, width, captions=captions))
+    titles = [list(row) for row in headings]
+    for title in optional:
+        if _fitting_widths(titles, grid, width, gap=1) is None:
+            column = titles[-1].index(title)
+            for row in (*titles, *grid):
+                del row[column]
+    return "\n".join(table_lines(titles, grid, width, captions=captions))
 
 
 def described_list(rows: Sequence[Row]) -> str:

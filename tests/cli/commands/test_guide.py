@@ -106,9 +106,9 @@ def test_every_topic_can_be_read(topic: str, capsys: pytest.CaptureFixture[str])
     title, line, *rest = capsys.readouterr().out.splitlines()
     assert line == "=" * len(title)
     assert not [part for part in rest if part.startswith("|") or "<!--" in part]
-    source = TOPICS[topic].read_text()
-    too_wide = [part.strip().strip("`") for part in rest if len(part) > 80]
-    assert not [part for part in too_wide if " " in part and part not in source], "only code can be too wide"
+    source = " ".join(TOPICS[topic].read_text().split())
+    too_wide = [" ".join(part.split()) for part in rest if len(part) > 80]
+    assert not [part for part in too_wide if part not in source], "only code can be too wide"
 
 
 def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:

@@ -1,0 +1,108 @@
+"""Color, wrapping, and tables on a terminal, and their absence in a pipe."""
+
+from __future__ import annotations
+
+import io
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from raftsim.cli.printing.error_output import show_error
+from raftsim.cli.printing.fitted_table import Cell, fitted_table
+from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.results import suggestion
+from raftsim.cli.printing.terminal import Style, reset_color_flags, styled, wrapped
+from raftsim.cli.printing.word_wrap import clipped, wrap_line
+
+LONG_ERROR = "the cluster wasn't found in the state directory. Run 'raftsim cluster start' to create it."
+
+
+class Terminal(io.StringIO):
+    def isatty(self) -> bool:
+        return True
+
+
+@pytest.fixture(autouse=True)
+def _narrow_and_plain(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    monkeypatch.setenv("COLUMNS", "30")
+    monkeypatch.setenv("NO_COLOR", "1")
+    reset_color_flags()
+    yield
+    reset_color_flags()
+
+
+def use_terminal(monkeypatch: pytest.MonkeyPatch) -> Terminal:
+    terminal = Terminal()
+    monkeypatch.setattr(sys, "stdout", terminal)
+    monkeypatch.setattr(sys, "stderr", terminal)
+    return terminal
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("one two three four five six", ["one two three four", "five six"]),
+        ("  - one two three four five", ["  - one two three", "    four five"]),
+        ("see /a/path/that-is/much/too/long now", ["see", "/a/path/that-is/much/too/long", "now"]),
+        ("then try 'raftsim guide tls' first", ["then try", "'raftsim guide tls'", "first"]),
+        ("    raftsim run leader-crash -seed=1", ["    raftsim run leader-crash -seed=1"]),
+        ("the election took 15 ms", ["the election took", "15 ms"]),
+        ("日本語の名前 日本語の名前", ["日本語の名前", "日本語の名前"]),
+        ("\x1b[31mone two three four five\x1b[0m", ["\x1b[31mone two three four\x1b[0m", "\x1b[31mfive\x1b[0m"]),
+    ],
+)
+def test_lines_wrap_between_words(line: str, expected: list[str]) -> None:
+    assert wrap_line(line, 20) == expected
+
+
+def test_clipping_ignores_style_codes_and_ends_the_style() -> None:
+    assert clipped("\x1b[31mabcdef\x1b[0m", 3) == "\x1b[31mabc\x1b[0m"
+
+
+def test_piped_output_keeps_its_lines(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("NO_COLOR")
+    assert wrapped(styled(LONG_ERROR, Style.BAD)) == LONG_ERROR
+    assert suggestion("Replay", "raftsim run x") == "Replay: raftsim run x"
+    assert fitted_table([("n1", Cell(LONG_ERROR, Style.BAD))], headings=[("A", "B")]) == f"A   B\nn1  {LONG_ERROR}"
+
+
+def test_a_table_wraps_its_widest_column(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_terminal(monkeypatch)
+    table = fitted_table([("n1", "a description that needs two lines")], headings=[("Name", "About")])
+    assert table.split("\n") == ["Name  About", "n1    a description that needs", "      two lines"]
+
+
+def test_a_table_that_cannot_fit_lists_its_fields(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_terminal(monkeypatch)
+    rows, headings = [("n1", "127.0.0.1:4646", "127.0.0.1:4647")], [("Name", "HTTP", "RPC")]
+    assert fitted_table(rows, headings=headings) == "n1\n  HTTP: 127.0.0.1:4646\n  RPC: 127.0.0.1:4647"
+    assert fitted_table(rows, headings=headings, optional=("RPC", "HTTP")) == "Name  HTTP\nn1    127.0.0.1:4646"
+
+
+def test_cells_cannot_control_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_terminal(monkeypatch)
+    assert fitted_table([("\x1b[2J", Cell("\x07", Style.BAD))]) == "\\x1b[2J  \\x07"
+
+
+def test_an_error_ends_with_its_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    terminal = use_terminal(monkeypatch)
+    show_error(LONG_ERROR, ["cluster", "status"])
+    assert terminal.getvalue().splitlines() == [
+        "the cluster wasn't found in",
+        "the state directory. Run this",
+        "to create it:",
+        "    raftsim cluster start",
+    ]
+
+
+def test_errors_that_match_nomad_are_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
+    terminal = use_terminal(monkeypatch)
+    show_error(LONG_ERROR, ["-no-color", "operator", "raft"])
+    assert terminal.getvalue() == LONG_ERROR + "\n"
+
+
+def test_progress_stays_on_one_line(monkeypatch: pytest.MonkeyPatch) -> None:
+    terminal = use_terminal(monkeypatch)
+    Progress().show("x" * 50, always=True)
+    assert terminal.getvalue().count("x") == 29
