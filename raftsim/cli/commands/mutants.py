@@ -211,7 +211,7 @@ def _run_parallel(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, 
 
 def _table(rows: Sequence[Row]) -> list[str]:
     headings, *cell_rows = _cells(rows)
-    colored_rows = [
+    colored_rows: list[list[str | Cell]] = [
         [Cell(name, None if row.get(GOOD, True) else Style.BAD), *cells]
         for row, (name, *cells) in zip(rows, cell_rows, strict=True)
     ]

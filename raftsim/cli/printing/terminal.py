@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 COLOR_FLAGS: Final = ("no-color", "force-color")
 DEFAULT_WIDTH: Final = 80
-RESET: Final = "\x1b[0m"
+_RESET: Final = "\x1b[0m"
 _MIN_WIDTH: Final = 20
 _SGR_CODES: Final = {
     "bold": 1,
@@ -100,7 +100,7 @@ def styled(text: str, style: Style, stream: TextIO | None = None) -> str:
     if not text or style is Style.FOLLOWER or not uses_color(stream):
         return text
     start = f"\x1b[{';'.join(str(_SGR_CODES[word]) for word in style.split())}m"
-    return start + text.replace(RESET, RESET + start) + RESET  # A nested style ends by resetting this one too.
+    return start + text.replace(_RESET, _RESET + start) + _RESET  # A nested style ends by resetting this one too.
 
 
 def terminal_width(stream: TextIO | None = None) -> int | None:

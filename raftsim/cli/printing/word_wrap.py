@@ -6,9 +6,8 @@ import re
 import unicodedata
 from typing import Final
 
-from raftsim.cli.printing.terminal import RESET
-
 GLUE: Final = "\x1f"  # a space that `wrap_line` never breaks a line at
+_RESET: Final = "\x1b[0m"
 _STYLE_CODE: Final = re.compile(r"\x1b\[[\d;]*m")
 _PROGRAM: Final = r"(?:raftsim|nomad|consul|vault|bao|etcdctl|curl|export|pip|pytest|python3?|go) "
 _COMMAND_LINE: Final = re.compile(rf"(?:\$ | +(?:\w+=\S+ )*{_PROGRAM})")
@@ -68,5 +67,5 @@ def clipped(line: str, width: int) -> str:
 
 def _close_style(line: str) -> tuple[str, str]:
     """End any style that's still in effect, and return the line and the codes that resume the style."""
-    style = "".join(_STYLE_CODE.findall(line.rpartition(RESET)[2]))
-    return line + RESET if style else line, style
+    style = "".join(_STYLE_CODE.findall(line.rpartition(_RESET)[2]))
+    return line + _RESET if style else line, style
