@@ -1,14 +1,16 @@
 """Identify a process by its PID and start time, signal it, and wait for it to exit.
 
-The kernel reuses PIDs, so a PID alone could end up referring to a different process.
+The kernel reuses PIDs, so a PID alone could end up referring to a different process. On Linux, the start
+time counts from boot and PID files outlive a reboot, so the boot ID is also part of a process's identity.
 """
 
 from __future__ import annotations
 
+import re
 import signal
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from raftsim.base import system
@@ -17,29 +19,29 @@ RUNNING = "running"
 PAUSED = "paused"
 DEAD = "dead"
 _POLL_S: Final = 0.005
+_TEXT: Final = re.compile(r"([0-9]+)\s+([0-9]+)(?:\s+([0-9a-f-]{36}))?")
 
 
 @dataclass(frozen=True, slots=True)
 class ProcessId:
     pid: int
     started: int  # see `system.ProcessInfo`
+    boot: str = field(default="", compare=False)  # "" if unknown, as in the PID files of earlier releases
 
     @classmethod
     def of(cls, pid: int) -> ProcessId | None:
         """Return the process that currently has this PID, or None."""
         info = system.process_info(pid)
-        return cls(pid, info.started) if info else None
+        return cls(pid, info.started, system.boot_id()) if info else None
 
     @classmethod
     def parse(cls, text: str) -> ProcessId | None:
         """Parse the output of `str(process)`. Return None if it's malformed."""
-        parts = text.split()
-        if len(parts) != 2 or not all(part.isascii() and part.isdigit() for part in parts):
-            return None
-        return cls(int(parts[0]), int(parts[1]))
+        match = _TEXT.fullmatch(text.strip())
+        return None if match is None else cls(int(match[1]), int(match[2]), match[3] or "")
 
     def __str__(self) -> str:
-        return f"{self.pid} {self.started}"
+        return f"{self.pid} {self.started} {self.boot}".rstrip()
 
     def state(self) -> str:
         """Return RUNNING, PAUSED (by SIGSTOP), or DEAD.
@@ -48,6 +50,8 @@ class ProcessId:
         """
         info = system.process_info(self.pid)
         if info is None or info.started != self.started or info.has_ended:
+            return DEAD
+        if self.boot and system.boot_id() not in (self.boot, ""):
             return DEAD
         return PAUSED if info.is_paused else RUNNING
 

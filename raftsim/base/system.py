@@ -104,6 +104,14 @@ def process_info(pid: int) -> ProcessInfo | None:
     return ProcessInfo(int(fields[19]), is_paused=state in b"Tt", has_ended=state in b"ZX" and threads <= 1)
 
 
+def boot_id() -> str:
+    """Return the ID of the current boot on Linux, where process start times restart at every boot, or "" elsewhere."""
+    if IS_LINUX:
+        with suppress(OSError), open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
+            return file.read().strip()
+    return ""
+
+
 def send_signal(pid: int, number: int, is_target: Callable[[], bool]) -> bool:
     """Signal a process if `is_target()` confirms that `pid` still refers to it, and return whether it was signaled.
 

@@ -7,6 +7,7 @@
 - `recorded_events.py` runs the same checks on a trace file.
 - `violation.py` defines what a failed check reports.
 - `client_history/` contains the checks that see only client operations.
+- `history_files/` reads the histories that other tools write.
 - `ddmin.py` minimizes a failing input.
 
 This package doesn't import the server code. A checker that shared code with the servers would share their bugs.

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import Final
 
 HELD: Final = ""  # the event exercised the invariant without violating it
+_MESSAGE: Final = re.compile(r"invariant ([^,]+), (?:at ([0-9]{1,12}\.[0-9]+) s: )?(.*)", re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +36,12 @@ class Violation:
 def violation_message(invariant: str, detail: str) -> str:
     """Return the failure message for a run that violated an invariant. Failure signatures rely on this format."""
     return f"invariant {invariant}, {detail}"
+
+
+def violation_in(message: str, default_time: float) -> Violation | None:
+    """Parse the output of `violation_message`, which a trace stores. Return None for any other message."""
+    match = _MESSAGE.fullmatch(message)
+    return None if match is None else Violation(match[1], float(match[2] or default_time), "", match[3])
 
 
 class InvariantViolated(AssertionError):

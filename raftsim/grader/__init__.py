@@ -28,5 +28,5 @@ Producing a result:
 - `failure_page.py`: writes the HTML report for the failure
 - `browser_editor.py`: does all of this for the web UI's editor
 
-`check_file.py` implements `raftsim judge`, which checks a recorded trace or history.
+`check_file.py` implements `raftsim judge`, using `check_trace.py` for a trace and `check_history.py` for a history.
 """

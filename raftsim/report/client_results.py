@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from raftsim.check import Judgement, Map, Operation, linearizable
+from raftsim.check import VIOLATED, Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.minimal_violation import minimal_violation
 from raftsim.report import report_model
 from raftsim.report.client_waits import OK, UNKNOWN, TimedRequest, latencies, longest_waits, longest_write_stall
 from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 
+NO_VALUE: Final = "nothing"
 MAX_ILLEGAL: Final = 30  # maximum number of operations to show, starting from the last
 
 
@@ -54,9 +55,16 @@ def summarize_result(
     """
     if judgement.counterexample is None:
         return judgement.verdict, count(judgement.operations, "operation"), ()
-    illegal = minimal_violation(judgement.counterexample, Map())
+    return summarize_violation(minimal_violation(judgement.counterexample, Map()), times)
+
+
+def summarize_violation(
+    illegal: Sequence[Operation], times: Mapping[float, float] | None
+) -> tuple[str, str, tuple[report_model.Operation, ...]]:
+    """Like `summarize_result`, for operations that no order explains."""
     displayed = tuple(_displayed_operation(operation, times) for operation in illegal[-MAX_ILLEGAL:])
-    return judgement.verdict, count(len(illegal), "operation"), displayed
+    suffix = f" (showing the last {MAX_ILLEGAL})" if len(illegal) > MAX_ILLEGAL else ""
+    return VIOLATED, count(len(illegal), "operation") + suffix, displayed
 
 
 def _displayed_operation(operation: Operation, times: Mapping[float, float] | None) -> report_model.Operation:
@@ -73,4 +81,4 @@ def _displayed_operation(operation: Operation, times: Mapping[float, float] | No
 
 
 def _value_text(value: object) -> str:
-    return "nothing" if value is None else str(value)
+    return NO_VALUE if value is None else str(value)

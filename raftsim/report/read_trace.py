@@ -18,10 +18,13 @@ from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.server_names import Names
 
 
-def read_trace(path: str, violation: CheckerViolation | None, decode: Decode) -> tuple[Trace, Clients | None]:
+def read_trace(
+    path: str, violation: CheckerViolation | None, decode: Decode, end_s: float = 0.0
+) -> tuple[Trace, Clients | None]:
     """Read the trace at `path`, and return the report's trace data and client results. Raises BadTrace.
 
-    `violation` is the run's first violation. `decode` splits a command into its parts.
+    `violation` is the run's first violation. `decode` splits a command into its parts. `end_s` is when the run
+    ended, which can be long after its last event.
     """
     roles = Roles()
     faults = Faults()
@@ -31,14 +34,13 @@ def read_trace(path: str, violation: CheckerViolation | None, decode: Decode) ->
     requests = Requests()
     scenes = Scenes()
     collectors = (roles, faults, traffic, configurations, evidence, requests, scenes)
-    end_s = 0.0
     with TraceReader(path) as trace:
         names = Names(trace.header.servers)
         for record in trace:
             names.learn(record)
             for collector in collectors:
                 collector.note(record)
-            end_s = record.time
+            end_s = max(end_s, record.time)
     roles.finish()
     faults.finish()
     selected_scenes, omitted = scenes.finish(names)

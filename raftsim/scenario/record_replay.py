@@ -75,6 +75,17 @@ def header_of(scenario: Scenario, seed: int, mutant: str = "") -> Header:
     """Build the trace header for a run."""
     members = Members(seed, scenario.cluster.raft_protocol, identities=scenario.cluster.identities)
     servers = {name: members.add(name).id for name in scenario.cluster.names}
-    settings = resolve_vary(scenario, seed).cluster.settings
-    lease_s = settings.lease_s if settings.lease_reads else 0.0
-    return Header(scenario.file, scenario.text, seed, servers, __version__, mutant, lease_s)
+    cluster = resolve_vary(scenario, seed).cluster
+    settings = cluster.settings
+    return Header(
+        file=scenario.file,
+        scenario=scenario.text,
+        seed=seed,
+        servers=servers,
+        version=__version__,
+        mutant=mutant,
+        lease_s=settings.lease_s if settings.lease_reads else 0.0,
+        uncommitted_bytes=settings.max_uncommitted_bytes,
+        command_bytes=cluster.node_settings.max_command_bytes,
+        pending_requests=cluster.node_settings.max_pending_requests,
+    )

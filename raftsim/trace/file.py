@@ -20,8 +20,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, field
 from io import BufferedReader, BufferedWriter, RawIOBase
-from math import isfinite
 from operator import itemgetter
+from sys import float_info
 from types import MappingProxyType
 from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
 
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 
 SCHEMA: Final = "raftsim.trace/2"
 MAX_LINE_BYTES: Final = 64 << 20
+MAX_LINE_VALUES: Final = 4_000_000  # parsing needs up to 100 bytes of memory for each one
 GZIP: Final = b"\x1f\x8b"  # the gzip magic number
 _BUFFER_BYTES: Final = 1 << 16  # Lines are batched, because a call into the gzip module costs more than writing a line.
 
@@ -51,7 +52,13 @@ _HEADER: Final = {
     "servers": dict,
     "mutant": str,
 }
-_OPTIONAL_HEADER: Final = {"lease_s": float, "uncommitted_bytes": int, "rules": list}  # optional header keys
+_OPTIONAL_HEADER: Final = {
+    "lease_s": float,
+    "uncommitted_bytes": int,
+    "command_bytes": int,
+    "pending_requests": int,
+    "rules": list,
+}
 _ENDING: Final = {"events": int, "digest": str, "verdict": str, "reason": str, "judged": dict}
 _RECORD: Final = ("time", "seq", "node", "kind", "cause", "fields")
 _values: Final = itemgetter(*_RECORD)
@@ -67,7 +74,8 @@ class Header:
     - `version` is the raftsim version. Other versions may run the same scenario differently.
     - `mutant` is the injected mutant, or "".
     - `lease_s` is the duration of a leader's lease on its own clock, or 0 if leases are disabled.
-    - `uncommitted_bytes` limits a leader's uncommitted entries. 0 means the default limit.
+    - `uncommitted_bytes`, `command_bytes`, and `pending_requests` are the servers' limits on uncommitted entries, on
+      the size of a command, and on requests without an outcome. 0 means that the limit wasn't recorded.
     - `rules` lists the invariants that a user's Raft exposes enough state to check.
     """
 
@@ -80,6 +88,8 @@ class Header:
     lease_s: float = 0.0
     uncommitted_bytes: int = 0
     rules: list[str] = field(default_factory=list)
+    command_bytes: int = 0
+    pending_requests: int = 0
 
     def plain(self) -> dict[str, Any]:
         values = {"schema": SCHEMA, **{key: getattr(self, key) for key in _HEADER if key != "schema"}}
@@ -183,7 +193,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
 @contextmanager
 def open_decompressed(path: str | int) -> Iterator[IO[bytes]]:
     """Open a file for reading, decompressing it if necessary. UTF-16 is converted to UTF-8. Raises OSError."""
-    with open(path, "rb") as file:
+    with open(path, "rb", closefd=isinstance(path, str)) as file:
         start = file.peek(len(GZIP))
         if start.startswith(GZIP):
             with gzip.GzipFile(fileobj=file) as content:
@@ -217,18 +227,19 @@ class _AsUtf8(RawIOBase):
 class TraceReader(AbstractContextManager["TraceReader"]):
     """A single-pass iterator over the records in a trace file. Raises BadTrace.
 
-    `header` is available immediately, and `ending` is available after the last record has been read.
+    `header` is available immediately, and `ending` is available after the last record has been read. If
+    `content` is given, it's read instead of the file at `path`.
     """
 
     header: Header
     ending: Ending
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, content: IO[bytes] | None = None) -> None:
         self.path = path
         self._line = 0
         self._open = ExitStack()
         try:
-            self._file = self._open.enter_context(open_decompressed(path))
+            self._file = content or self._open.enter_context(open_decompressed(path))
             self.header = self._header()
         except OSError as error:
             self._open.close()
@@ -268,6 +279,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             not _matches(document, _HEADER)
             or not _matches(optional, _OPTIONAL_HEADER)
             or not all(type(id) is str for id in document["servers"].values())
+            or not all(type(name) is str for name in optional["rules"])
         ):
             self._fail("not a valid trace header")
         return Header(**{key: document[key] for key in _HEADER if key != "schema"}, **optional)
@@ -277,7 +289,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             time, seq, node, kind, cause, fields = _values(document)
         except KeyError:
             self._fail("not a valid event")
-        is_time = (type(time) is float or type(time) is int) and isfinite(time)
+        is_time = (type(time) is float or type(time) is int) and abs(time) <= float_info.max
         if len(document) != len(_RECORD) or not is_time or type(seq) is not int or type(node) is not str:
             self._fail("not a valid event")
         if type(kind) is not str or kind not in _FITS:
@@ -293,6 +305,8 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         text = self._read()
         if len(text) > MAX_LINE_BYTES:
             self._fail(f"the line is longer than {MAX_LINE_BYTES >> 20} MiB")
+        if len(text) > MAX_LINE_VALUES and sum(map(text.count, (b",", b"[", b"{"))) > MAX_LINE_VALUES:
+            self._fail(f"the line has more than {MAX_LINE_VALUES:,} values")
         try:
             document = _loads(text)
         except (ValueError, RecursionError):

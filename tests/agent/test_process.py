@@ -119,3 +119,15 @@ def test_it_is_kept_as_text() -> None:
     assert ProcessId.parse(f"{process}\n") == process
     for text in ("", "1", "a b", "1 2 3", "-1 2", "² 1"):
         assert ProcessId.parse(text) is None
+
+
+def test_a_process_from_an_earlier_boot_is_dead(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("raftsim.base.system.boot_id", lambda: "a" * 36)
+    stored = ProcessId.parse(str(ProcessId.of(os.getpid())))
+    assert stored is not None
+    assert stored.state() == RUNNING
+    monkeypatch.setattr("raftsim.base.system.boot_id", lambda: "b" * 36)
+    assert stored.state() == DEAD
+    without_boot_id = ProcessId.parse(f"{stored.pid} {stored.started}\n")
+    assert without_boot_id is not None
+    assert without_boot_id.state() == RUNNING

@@ -73,6 +73,7 @@ class RunSummarizer:
 
     def summarize(self, report: Report) -> str:
         """Return the summary. Call this after the run has ended."""
+        self._now = max(self._now, report.virtual_s or 0.0)  # the run can end long after its last event
         self._roles.finish()
         self._faults.finish()
         leader_spans = [

@@ -24,7 +24,7 @@ def build_report(scenario: Scenario, report: Report, options: RunOptions, lines:
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
         return Run(facts, clients(report.histories, report.judgement, lines[-1].time_s), None)
-    trace, traced_clients = read_trace(options.trace, report.violation, decode_command)
+    trace, traced_clients = read_trace(options.trace, report.violation, decode_command, report.virtual_s or 0.0)
     recorded_clients = clients(report.histories, report.judgement, trace.end_s)
     recorded = recording(options.trace)
     if recorded is not None and is_lecture(scenario):

@@ -107,6 +107,8 @@ def play_traced(
         mutant=mutant,
         lease_s=settings.lease_s if settings.lease_reads else 0.0,
         uncommitted_bytes=settings.max_uncommitted_bytes,
+        command_bytes=storm.weather.node_settings.max_command_bytes,
+        pending_requests=storm.weather.node_settings.max_pending_requests,
     )
     with TraceWriter(path, header) as trace:
         run = Run(seed, [trace], machine=machine)

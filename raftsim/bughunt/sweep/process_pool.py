@@ -19,6 +19,7 @@ from raftsim.bughunt.sweep.subjects import Subject, run_seeds
 
 BATCH: Final = 4  # seeds per job
 AHEAD: Final = 4  # batches queued per worker: enough to keep it busy, but few enough to stop quickly
+_WINDOWS_WORKERS: Final = 61  # the most that ProcessPoolExecutor accepts on Windows
 
 
 class Inline(Executor):
@@ -73,7 +74,7 @@ class _Processes(ProcessPoolExecutor):
 
 def processes(count: int) -> ProcessPoolExecutor:
     """Return a pool of `count` workers that ignore Ctrl-C and exit with this process, even if it's killed."""
-    return _Processes(count, initializer=_init_worker)
+    return _Processes(min(count, _WINDOWS_WORKERS) if system.IS_WINDOWS else count, initializer=_init_worker)
 
 
 def _init_worker() -> None:

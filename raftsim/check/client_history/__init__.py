@@ -6,7 +6,7 @@
   `depth_first_search.py`, in that order.
 - `evidence.py` and `minimal_violation.py` explain a violation.
 - `client_guarantees.py` checks weaker guarantees that don't require a search.
-- `jepsen_reader.py` and `porcupine_reader.py` read history files, using `edn_parser.py` and `history_files.py`.
+- `appends.py` checks histories of strings with an `append` operation.
 
 If no stage reaches a decision, the result is unknown. All limits are counts rather than timeouts, so the result is the
 same on every machine.

@@ -3,13 +3,22 @@
 from __future__ import annotations
 
 import json
+import sys
+from contextlib import suppress
 
 import click
 
-from raftsim.base.errors import BAD_INPUT
+from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.check.history_files.edn_parser import edn_values
+from raftsim.check.history_files.forms import NIL, Form, quoted
+from raftsim.check.history_files.history import BadHistory, Reading
+from raftsim.check.history_files.jepsen_reader import ORDERS, PAIRS
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.grader.check_file import Rules, check_file
+from raftsim.grader.check_file import check_file
+from raftsim.grader.check_trace import LACKS_LIMITS, Rules
+from raftsim.report.client_results import NO_VALUE
 from raftsim.report.linearizability_section import plain_verdict
+from raftsim.report.report_model import Clients
 from raftsim.trace.sentences import printable
 
 PASS = 0
@@ -22,11 +31,36 @@ EXIT_CODES = {"ok": PASS, "nobody": PASS, "violated": VIOLATED, "unknown": UNCHE
     "judge",
     ("Check a trace for stale reads and lost writes", "raftsim judge crash.jsonl.gz"),
     ("Check a Jepsen history", "raftsim judge history.edn"),
+    ("Check a history whose registers start at 0", "raftsim judge -initial=0 history.txt"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file")
 @option("json", dest="as_json", help="Output the result as JSON.")
-def judge(*, file: str, as_json: bool) -> int:
+@option("initial", value="VALUE", default=NIL, help="The initial value of every key in a history, in EDN.")
+@option("ignore", value="FIELDS", multiple=True, help="Comma-separated fields that don't affect a history's meaning.")
+@option("skip-nil-reads", help="Let a read of nil match any value, as Knossos does.")
+@option(
+    "pairs",
+    value="keys|values",
+    type=click.Choice(PAIRS),
+    help="Whether a pair in a Jepsen history is [key value] or a plain value. Default: inferred from the reads.",
+)
+@option(
+    "order",
+    value="file|time",
+    type=click.Choice(ORDERS),
+    help="Whether a Jepsen history is ordered by position or by :time. Default: both must give the same result.",
+)
+def judge(
+    *,
+    file: str,
+    as_json: bool,
+    initial: str,
+    ignore: tuple[str, ...],
+    skip_nil_reads: bool,
+    pairs: str | None,
+    order: str | None,
+) -> int:
     """Check Raft invariants and the client history in a trace.
 
     The trace can come from any Raft implementation, as long as it's in raftsim's format. See 'raftsim guide
@@ -41,12 +75,15 @@ def judge(*, file: str, as_json: bool) -> int:
     A trace from live servers may start after they've been running for a while. In that case, the history check allows
     for any earlier write, and only invariants that don't depend on earlier events are checked.
 
-    FILE can also be a register history in Jepsen's EDN format, or the output of 'raftsim export porcupine'.
+    FILE can also be a register or key-value history from Jepsen, Knossos, Maelstrom, or Porcupine, in EDN, JSON, or
+    Jepsen's text format. Unknown fields and operations are rejected. Use - to read from stdin.
 
     The exit code is 0 if the history is linearizable and all invariants hold, 1 if either check fails, 2 if the file is
     incomplete or corrupt, and 3 if the history is too complex to decide or an invariant couldn't be fully checked.
     """
-    clients, invariants = check_file(file)
+    ignored = frozenset(name.strip().removeprefix(":") for names in ignore for name in names.split(","))
+    reading = Reading(_initial_value(initial), pairs or "", order or "", ignored, skip_nil_reads)
+    clients, invariants = check_file(file, reading)
     result = plain_verdict(clients)
     if as_json:
         print(json.dumps(result | ({} if invariants is None else {"rules": invariants})))
@@ -56,16 +93,40 @@ def judge(*, file: str, as_json: bool) -> int:
             print(f"{operation['called_s']:9.3f}s  {printable(operation['says'])}")
         if invariants is not None:
             print(_describe_invariants(invariants))
+        elif clients and (hint := _hint(clients, reading)):
+            print(hint, file=sys.stderr)
     code = EXIT_CODES[result["verdict"]]
     if invariants and invariants["broken"]:
         return VIOLATED
-    return code or (UNCHECKED if invariants and invariants["unchecked"] else PASS)
+    # A run checks its own limits, and its trace reports any violation. So a trace without them can still pass.
+    is_incomplete = invariants and invariants["unchecked"] not in ("", LACKS_LIMITS)
+    return code or (UNCHECKED if is_incomplete else PASS)
+
+
+def _initial_value(text: str) -> Form:
+    with suppress(BadHistory):
+        match edn_values(text):
+            case [str(word)] if word.isidentifier() and word not in (NIL, "true", "false"):
+                return quoted(word)  # the shell has removed the quotes
+            case [value]:
+                return value
+    raise Failure(f"-initial must be one EDN value, such as 0 or [1 2], got {text!r:.40}", code=BAD_INPUT)
+
+
+def _hint(clients: Clients, reading: Reading) -> str:
+    """Point out the assumption that a violation may depend on."""
+    if len(clients.illegal) == 1 and reading.initial == NIL:
+        return "Every key was assumed to start empty. If it had an initial value, pass -initial=VALUE."
+    if clients.illegal and (clients.illegal[-1].function, clients.illegal[-1].value) == ("get", NO_VALUE):
+        return "A read of nil means that the key was empty. To let it match any value, pass -skip-nil-reads."
+    return ""
 
 
 def _describe_invariants(invariants: Rules) -> str:
     violation = invariants["broken"]
     if violation:
-        return f"Invariant violated at {violation['time']:.3f} s: {violation['rule']}. {printable(violation['says'])}."
+        says = printable(violation["says"])
+        return f"Invariant violated at {violation['time']:.3f} s: {printable(violation['rule'])}. {says}."
     summary = f"Raft invariants: {len(invariants['held'])} held, {len(invariants['untested'])} not exercised."
     if not invariants["unchecked"]:
         return summary

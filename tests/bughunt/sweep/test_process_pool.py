@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent.process import ProcessId
+from raftsim.bughunt.sweep import process_pool
 from raftsim.bughunt.sweep.named_executors import create_executor
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.seed_result import FAILED
@@ -122,3 +123,11 @@ def test_ctrl_c_kills_running_jobs() -> None:
     finally:
         signal.signal(signal.SIGTERM, before)
     assert isinstance(jobs[0].exception(), BrokenProcessPool)
+
+
+def test_windows_gets_no_more_workers_than_it_supports(monkeypatch: pytest.MonkeyPatch) -> None:
+    counts = []
+    monkeypatch.setattr("raftsim.base.system.IS_WINDOWS", True)
+    monkeypatch.setattr(process_pool, "_Processes", lambda count, **_: counts.append(count))
+    process_pool.processes(128)
+    assert counts == [61]

@@ -1,7 +1,10 @@
 """`raftsim judge` with traces, exported histories, and other files."""
 
 import gzip
+import json
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -9,6 +12,7 @@ import pytest
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import trap_file
 from raftsim.cli.main import main
+from raftsim.trace.file import open_decompressed
 
 
 def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -42,15 +46,15 @@ def test_judge_reads_the_histories_that_export_writes(
     history.write_text(text, encoding="utf-16")  # as PowerShell redirects it
     assert main(["judge", str(history)]) == 0
     assert capsys.readouterr().out == verdict
-    history.write_bytes(gzip.compress(text.replace('"1-0"', '"lost"', 1).encode()))
+    history.write_bytes(gzip.compress(text.replace('"1-0"', '"lost"', 1 if form == "porcupine" else 2).encode()))
     assert main(["judge", str(history)]) == 1
 
 
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("process,type,f,value\n0,invoke,write,1\n", ":1: error: not a raftsim trace, an EDN history"),
-        ('{"process": 0, "type": "invoke"}\n', ":1: error: not a raftsim trace, an EDN history"),
+        ("process,type,f,value\n0,invoke,write,1\n", ":1: error: not a raftsim trace, a Jepsen history"),
+        ('{"process": 0, "type": "invoke"}\n', ":1: error: expected an operation with :type"),
         ("\n", ": the file is empty"),
     ],
 )
@@ -61,3 +65,72 @@ def test_judge_rejects_a_file_that_is_not_a_history(
     file.write_text(text)
     assert main(["judge", str(file)]) == 2
     assert capsys.readouterr().err.startswith(f"{file}{message}")
+
+
+READ_OF_ZERO = "{:process 0 :type :invoke :f :read :shard 1}\r\n{:process 0 :type :ok :f :read :value 0}\r\n"
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+@pytest.mark.parametrize("pack", [bytes, gzip.compress])
+def test_encodings_and_options(encoding, pack, tmp_path, capsys):
+    file = tmp_path / "history"
+    file.write_bytes(pack(READ_OF_ZERO.encode(encoding)))
+    assert main(["judge", str(file)]) == 2
+    assert "-ignore=shard" in capsys.readouterr().err
+    assert main(["judge", "-ignore=other,:shard", str(file)]) == 1
+    assert "-initial=VALUE" in capsys.readouterr().err
+    assert main(["judge", "-ignore=shard", "-initial=0", str(file)]) == 0
+    assert main(["judge", "-ignore=shard", "-initial=[", str(file)]) == 2
+
+
+@pytest.mark.parametrize(
+    ("data", "message"),
+    [
+        (gzip.compress(b"[]" * 99)[:10] + b"\xff" * 20, "the compressed data is corrupt"),
+        (gzip.compress(b"[]" * 99)[:-9], "the compressed data is incomplete"),
+        (b"\x89PNG\r\n", ":1: error: the file isn't UTF-8 or UTF-16 text"),
+    ],
+    ids=["corrupt", "truncated", "binary"],
+)
+def test_unreadable_data(data, message, tmp_path, capsys):
+    (tmp_path / "history").write_bytes(data)
+    assert main(["judge", str(tmp_path / "history")]) == 2
+    assert message in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_stdin(crash):
+    command = [sys.executable, "-m", "raftsim", "judge", "-"]
+    for data, code in ((Path(crash).read_bytes(), 0), (READ_OF_ZERO.replace(":shard 1", "").encode(), 1)):
+        run = subprocess.run(command, input=data, capture_output=True, check=False)
+        assert (run.returncode, b"inearizable" in run.stdout) == (code, True)
+
+
+@pytest.mark.parametrize("mutant", ["log-without-limit", "command-too-large"])
+def test_a_trace_is_checked_against_the_limits_of_its_run(mutant, tmp_path, capsys):
+    trace = tmp_path / "run.jsonl"
+    assert main(["run", str(trap_file(CATALOGUE[mutant])), "-seed=1", f"-mutant={mutant}", f"-trace={trace}"]) == 1
+    header, *events, ending = map(json.loads, trace.read_text().splitlines())
+    limits = ("uncommitted_bytes", "command_bytes", "pending_requests")
+    old_header = {key: value for key, value in header.items() if key not in limits}
+    passed = ending | {"verdict": "pass", "reason": ""}
+
+    def check(first, last):
+        trace.write_text("".join(json.dumps(line) + "\n" for line in (first, *events, last)))
+        capsys.readouterr()
+        code = main(["judge", "-json", str(trace)])
+        rules = json.loads(capsys.readouterr().out)["rules"]
+        assert "bounded queues" not in rules["held"]
+        return code, rules["broken"] and rules["broken"]["rule"], rules["unchecked_rules"]
+
+    assert check(header, passed) == check(old_header, ending) == (1, "bounded queues", [])
+    assert check(old_header, passed) == (0, None, ["bounded queues"])
+
+
+def test_durability_is_not_listed_as_held_if_the_run_lost_a_write(crash, tmp_path, capsys):
+    with open_decompressed(crash) as file:
+        *lines, ending = file.read().decode().splitlines()
+    failed = json.loads(ending) | {"verdict": "violated", "reason": "acknowledged command 'x' was lost"}
+    (tmp_path / "run.jsonl").write_text("\n".join([*lines, json.dumps(failed)]))
+    assert main(["judge", str(tmp_path / "run.jsonl")]) == 3
+    assert capsys.readouterr().out.endswith("'x' was lost.\nUnchecked: durability.\n")

@@ -84,3 +84,13 @@ def test_reports_that_cannot_be_written(
     out, err = capsys.readouterr()
     assert message in err
     assert not out
+
+
+def test_the_summary_counts_an_outage_after_the_last_event(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    scenario = tmp_path / "stop.yaml"
+    scenario.write_text(
+        "name: stop\ncluster: {nodes: 3, election: [5s, 10s]}\nsettings: {fast_failover: false}\n"
+        "steps: [{until: {leader: one}, within: 30s}, {run: 1s}, {stop: leader}, {run: 4s}]\n"
+    )
+    assert main(["run", str(scenario), "-seed=1"]) == 0
+    assert "No leader for 4" in capsys.readouterr().out

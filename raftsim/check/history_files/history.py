@@ -1,0 +1,157 @@
+"""Types shared by the history readers, and the conversion of their calls to `Map` operations."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from raftsim.check.client_history.operation import Operation
+from raftsim.check.history_files.forms import EMPTY_STRING, NIL, Form, is_string, shown
+
+REGISTER: Final = "the register"  # the key of a history that has no keys
+SETUP: Final = "setup"  # the process that writes the initial values
+READ: Final = "read"
+GET: Final = "get"  # a read in a key-value store, where a missing key may read as ""
+WRITE: Final = "write"
+CAS: Final = "cas"
+APPEND: Final = "append"
+DELETE: Final = "delete"
+READS: Final = (READ, GET)
+FUNCTIONS: Final = {
+    **{name: name for name in (READ, GET, WRITE, CAS, APPEND, DELETE)},
+    "r": READ,
+    "w": WRITE,
+    "put": WRITE,
+}
+
+
+class BadHistory(ValueError):
+    """The input isn't a history that can be checked. `line` starts at 1."""
+
+    def __init__(self, line: int, message: str) -> None:
+        super().__init__(message)
+        self.line = line
+
+
+class AmbiguousHistory(BadHistory):
+    """The history has several meanings. Each of `choices` is a value for the field `option` of `Reading`."""
+
+    def __init__(self, line: int, message: str, option: str, choices: Sequence[str]) -> None:
+        super().__init__(line, message)
+        self.option = option
+        self.choices = choices
+
+
+class TooManyOperations(Exception):
+    """The history is too long to check, so the rest of it wasn't read."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """What the user knows about a history that the file doesn't say.
+
+    - `initial` is the initial value of every key.
+    - `pairs` is "keys" if a pair is `[key value]`, "values" if it's a plain value, or "" to infer that.
+    - `order` is "file" or "time", or "" if both must agree.
+    - `ignored` has the names of harmless fields.
+    - `skips_nil_reads` lets a read of nil match any value, as in Knossos.
+    """
+
+    initial: Form = NIL
+    pairs: str = ""
+    order: str = ""
+    ignored: frozenset[str] = frozenset()
+    skips_nil_reads: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """An operation that took effect, or that may have if `returned` is None.
+
+    `value` is the value that was read, written, or appended. A check-and-set also has `expected` and `swapped`.
+    """
+
+    line: int
+    process: str
+    function: str
+    key: str
+    value: Form
+    called: float
+    returned: float | None
+    expected: Form = NIL
+    swapped: bool = True
+
+
+class History(NamedTuple):
+    """A parsed history. `times` maps each timestamp in the operations to seconds."""
+
+    operations: list[Operation]
+    times: Mapping[float, float]
+
+
+def unknown_field(line: int, name: str) -> BadHistory:
+    return BadHistory(
+        line,
+        f"unknown field '{name:.40}', which could change the meaning of the operation. If it doesn't, pass "
+        f"-ignore={name:.40}",
+    )
+
+
+def history_of(calls: Sequence[Call], times: Mapping[float, float], reading: Reading) -> History:
+    """Convert calls to operations. An initial value becomes a write that precedes them all. Raises BadHistory."""
+    absent = {NIL, EMPTY_STRING} if _is_string_store(calls) else {NIL}
+    _check_keys(calls)
+    _check_appends(calls, reading.initial)
+    if reading.skips_nil_reads:
+        calls = [call for call in calls if call.function not in READS or call.value != NIL]
+    if calls and reading.initial != NIL:
+        start = min(times)
+        before = start - max(1, abs(start))  # subtracting 1 from a large float wouldn't change it
+        times = {**times, before: times[start]}
+        keys = dict.fromkeys(call.key for call in calls)
+        calls = [*(Call(1, SETUP, WRITE, key, reading.initial, before, before) for key in keys), *calls]
+    return History([_operation(call, absent) for call in calls], times)
+
+
+def _is_string_store(calls: Sequence[Call]) -> bool:
+    """Return whether a missing key reads as "", as in Porcupine's key-value model."""
+    if any(call.function == APPEND for call in calls):
+        return True
+    results = [call.value for call in calls if call.function == GET and call.returned is not None]
+    return EMPTY_STRING in results and NIL not in results
+
+
+def _check_keys(calls: Sequence[Call]) -> None:
+    keyed = next((call for call in calls if call.key != REGISTER), None)
+    unkeyed = next((call for call in calls if call.key == REGISTER), None)
+    if keyed and unkeyed:
+        raise BadHistory(unkeyed.line, f"the operation has no key, but the one on line {keyed.line} does")
+
+
+def _check_appends(calls: Sequence[Call], initial: Form) -> None:
+    appended_keys = {call.key for call in calls if call.function == APPEND}
+    for call in calls:
+        if call.key not in appended_keys:
+            continue
+        if call.function == CAS:
+            raise BadHistory(call.line, f"cas and append on the same key ({call.key:.40}) aren't supported")
+        for value in (call.value, initial):
+            if value != NIL and not is_string(value):
+                raise BadHistory(call.line, f"append is supported only for strings, got {shown(value):.60}")
+
+
+def _operation(call: Call, absent: set[str]) -> Operation:
+    value, expected = (None if text in absent else text for text in (shown(call.value), shown(call.expected)))
+    is_open = call.returned is None
+    argument: object = value
+    output: object = None
+    if call.function in READS:
+        function, argument, output = "get", None, None if is_open else value
+    elif call.function == CAS:
+        function, argument, output = "cas", (expected, value), None if is_open else call.swapped
+    elif call.function == APPEND:
+        function = "append"
+    else:
+        function = "delete" if value is None else "put"
+    return Operation(call.process, function, call.key, argument, output, call.called, call.returned)

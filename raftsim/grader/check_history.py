@@ -1,0 +1,56 @@
+"""Check a history from another tool for linearizability."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from raftsim.check.client_history.appends import check_appends
+from raftsim.check.client_history.linearizable import linearizable
+from raftsim.check.client_history.models import Map
+from raftsim.check.client_history.verdict import OK, VIOLATED
+from raftsim.check.history_files.history import SETUP, AmbiguousHistory, BadHistory, History, Reading, TooManyOperations
+from raftsim.check.history_files.read_history import read_history
+from raftsim.report.client_results import summarize_result, summarize_violation
+from raftsim.report.formatting import count
+from raftsim.report.report_model import Clients
+from raftsim.report.requests import MAX_CHECKED_OPERATIONS
+
+
+def check_history(text: str, reading: Reading) -> Clients | None:
+    """Return the result, or None if the history is empty. Raises BadHistory."""
+    try:
+        history = read_history(text, reading, MAX_CHECKED_OPERATIONS)
+    except TooManyOperations:
+        return Clients("", f"not checked: more than {MAX_CHECKED_OPERATIONS:,} operations", (), (), ())
+    except AmbiguousHistory as error:
+        ambiguity = error.with_traceback(None)  # the traceback would keep the parsed history in memory
+    else:
+        return None if history is None else _check(history)
+    return _check_every_meaning(text, reading, ambiguity)
+
+
+def _check_every_meaning(text: str, reading: Reading, ambiguity: AmbiguousHistory) -> Clients | None:
+    """Return the result if it's the same for every meaning. Otherwise, the user has to choose one."""
+    changes: list[dict[str, Any]] = [{ambiguity.option: choice} for choice in ambiguity.choices]
+    results = [check_history(text, replace(reading, **change)) for change in changes]
+    if len({result and result.verdict for result in results}) == 1:
+        return results[0]
+    flags = " or ".join(f"-{ambiguity.option}={choice}" for choice in ambiguity.choices)
+    raise BadHistory(ambiguity.line, f"{ambiguity}, and the result depends on it. Pass {flags}")
+
+
+def _check(history: History) -> Clients:
+    appended_keys = {operation.key for operation in history.operations if operation.function == "append"}
+    strings = [operation for operation in history.operations if operation.key in appended_keys]
+    registers = [operation for operation in history.operations if operation.key not in appended_keys]
+    judgement = linearizable(registers, Map())
+    if judgement.verdict == VIOLATED:
+        return Clients(*summarize_result(judgement, history.times), (), ())
+    verdict, illegal = check_appends(strings)
+    if verdict == VIOLATED:
+        return Clients(*summarize_violation(illegal, history.times), (), ())
+    calls = [operation for operation in history.operations if operation.process != SETUP]
+    has_succeeded = any(call.returned is not None for call in calls)
+    reason = count(len(calls), "operation") if has_succeeded else "but no operation succeeded"
+    return Clients(judgement.verdict if verdict == OK else verdict, reason, (), (), ())
