@@ -79,6 +79,7 @@ def check_trace(trace: TraceReader) -> tuple[Clients | None, Rules]:
 
 def _limits(header: Header) -> Limits | None:
     """Return the limits that the header records, or None if the trace isn't from raftsim's own servers."""
-    if not header.scenario and not header.uncommitted_bytes:
+    is_swarm_trace = header.uncommitted_bytes and header.version and header.file
+    if not header.scenario and not is_swarm_trace:
         return None
     return Limits(header.uncommitted_bytes or inf, header.command_bytes or inf, header.pending_requests or inf)
