@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Final
 
 from raftsim import __version__
+from raftsim.agent.config_schema import SCHEDULER_ALGORITHM
+from raftsim.http.endpoints.operator_scheduler import render_config
 from raftsim.network.addresses import endpoint, join_address
 
 if TYPE_CHECKING:
@@ -44,6 +47,7 @@ def document(config: AgentConfig) -> dict[str, object]:
         "Region": config.region,
         "Server": {
             "BootstrapExpect": config.bootstrap_expect,
+            "DefaultSchedulerConfig": _default_scheduler_config(config),
             "Enabled": True,
             "RaftMultiplier": config.raft_multiplier,
             "RaftProtocol": config.raft_protocol,
@@ -69,5 +73,12 @@ def document(config: AgentConfig) -> dict[str, object]:
             "CollectionInterval": f"{COLLECTION_INTERVAL_S:g}s",
             "PrometheusMetrics": config.prometheus_metrics,
         },
+        "UI": {"Enabled": config.values["ui.enabled"]},
         "Version": {"Revision": "", "Version": __version__, "VersionMetadata": "", "VersionPrerelease": ""},
     }
+
+
+def _default_scheduler_config(config: AgentConfig) -> dict[str, object] | None:
+    if SCHEDULER_ALGORITHM not in config.values:
+        return None
+    return render_config(asdict(config.node_settings.first_scheduler) | {"create_index": 0, "modify_index": 0})

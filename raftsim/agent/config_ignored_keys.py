@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
-_UNUSED_BY_REASON: Final = {  # the warning gives no reason for the keys listed under ""
+ENTERPRISE: Final = "it's a Nomad Enterprise feature"
+NO_GOSSIP: Final = "there's no gossip protocol"
+_UNUSED_BY_REASON: Final = {
     "there's no scheduler": """
         server.batch_eval_gc_threshold server.csi_plugin_gc_threshold server.csi_volume_claim_gc_interval
         server.csi_volume_claim_gc_threshold server.default_scheduler_config server.deployment_gc_threshold
@@ -17,34 +19,46 @@ _UNUSED_BY_REASON: Final = {  # the warning gives no reason for the keys listed 
         server.node_gc_threshold server.node_threshold server.num_schedulers server.plan_apply_pipeline
         server.plan_rejection_tracker server.search
     """,
-    "": """
-        acl log_include_location tls server.enable_event_broker server.event_buffer_size server.log_file
-        server.retry_interval server.retry_max server.server_join telemetry
+    # These blocks also have supported keys, so the warning suggests a similar key instead of giving a reason.
+    "": "acl tls server.server_join telemetry ui",
+    "tokens and policies are read from Raft on every request, not cached": "acl.policy_ttl acl.role_ttl acl.token_ttl",
+    "log lines don't include their source location": "log_include_location",
+    "set log_file outside the server block": "server.log_file",
+    "the event stream is always on, and its buffer has a fixed size": """
+        server.enable_event_broker server.event_buffer_size
     """,
-    "it's a Nomad Enterprise feature": """
+    "metrics have fixed names and intervals, and are only served at /v1/metrics": """
+        telemetry.collection_interval telemetry.datadog_address telemetry.datadog_tags telemetry.disable_hostname
+        telemetry.filter_default telemetry.in_memory_collection_interval telemetry.in_memory_retention_period
+        telemetry.prefix_filter telemetry.statsd_address telemetry.statsite_address telemetry.use_node_name
+    """,
+    "TLS and plaintext connections can't be mixed": "tls.rpc_upgrade_mode",
+    ENTERPRISE: """
         audit license sentinel server.license_env server.license_path server.non_production server.non_voting_server
         server.redundancy_zone server.upgrade_version
     """,
     "client nodes aren't supported": """
         client plugin plugin_dir server.client_introduction server.failover_heartbeat_ttl server.heartbeat_grace
-        server.max_heartbeats_per_second server.min_heartbeat_ttl
+        server.max_heartbeats_per_second server.min_heartbeat_ttl telemetry.publish_allocation_metrics
+        telemetry.publish_node_metrics
     """,
-    "data isn't encrypted at rest": """
-        keyring server.root_key_gc_interval server.root_key_gc_threshold server.root_key_rotation_threshold
+    "data is not encrypted at rest": "keyring",
+    "root keys are rotated and removed on request, and a prepublished key becomes active at its publish time": """
+        server.root_key_gc_interval server.root_key_gc_threshold server.root_key_rotation_threshold
     """,
     "logs go only to standard output and log_file": "enable_syslog eventlog syslog_facility",
     "no usage data is reported": "disable_anonymous_signature reporting",
     "servers use a different RPC protocol": "rpc limits.rpc_max_streams",
-    "there's no gossip protocol": "server.protocol_version server.rejoin_after_leave",
+    NO_GOSSIP: "server.protocol_version server.rejoin_after_leave",
     "the Raft log uses a different storage format": "server.raft_boltdb server.raft_logstore",
     "there's no Atlas integration": "atlas",
     "there's no Consul integration": "consul",
     "use bind_addr or addresses instead": "interfaces",
     "log files are only rotated by size (log_rotate_bytes)": "log_rotate_duration",
-    "the agent has no web UI": "ui",
+    "the page at /ui/ can't be customized": "ui.consul ui.content_security_policy ui.label ui.show_cli_hints ui.vault",
     "there's no Vault integration": "vault",
-    "expired tokens are removed whenever a token is created": "server.acl_token_gc_threshold",
-    "each region has its own tokens and policies": "server.authoritative_region",
+    "expired tokens are always deleted after an hour": "server.acl_token_gc_threshold",
+    "each region has its own tokens and policies": "acl.replication_token server.authoritative_region",
     "no workload identities are issued": "server.oidc_issuer",
     "snapshots are taken as soon as raft_snapshot_threshold is reached": "server.raft_snapshot_interval",
     "there's no keyring to wait for": "server.start_timeout",

@@ -12,6 +12,7 @@ from typing import Any, Final
 from raftsim.agent import ConfigError
 from raftsim.agent import config_values as checks
 from raftsim.agent.address_templates import expand_templates
+from raftsim.agent.config_ignored_keys import ENTERPRISE, NO_GOSSIP
 from raftsim.network.addresses import HTTP_PORT, MAX_PORT, RPC_PORT
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 
@@ -24,13 +25,15 @@ class Key:
     would be in a file. It's None if the key has no default or the default is derived from other keys.
 
     A `live` key can be reloaded with SIGHUP. The value of a `secret` key is never displayed, either in configuration
-    output or in errors from `check`.
+    output or in errors from `check`. `no_effect` is the reason why the key changes nothing, if that's the case. Setting
+    such a key to anything but its default causes a warning.
     """
 
     check: Callable[[object], Any]
     default: object = None
     live: bool = False
     secret: bool = False
+    no_effect: str = ""
 
 
 def check_value(source: str, key: str, value: object, *, anywhere: bool = False) -> Any:
@@ -41,6 +44,9 @@ def check_value(source: str, key: str, value: object, *, anywhere: bool = False)
         raise ConfigError(f"{source}: {key}: {error}") from error
 
 
+SCHEDULER_BLOCK: Final = "server.default_scheduler_config"
+SCHEDULER_ALGORITHM: Final = f"{SCHEDULER_BLOCK}.scheduler_algorithm"
+_ENTERPRISE_FLAG: Final = Key(checks.boolean, default=False, no_effect=ENTERPRISE)
 _port = checks.integer(0, MAX_PORT)
 KEYS: Final[dict[str, Key]] = {
     "name": Key(checks.word),
@@ -56,7 +62,7 @@ KEYS: Final[dict[str, Key]] = {
     "addresses.serf": Key(checks.host),
     "advertise.http": Key(checks.advertised),
     "advertise.rpc": Key(checks.advertised),
-    "advertise.serf": Key(checks.advertised),
+    "advertise.serf": Key(checks.advertised, no_effect=NO_GOSSIP),
     "server.enabled": Key(checks.boolean, default=False),
     "server.data_dir": Key(checks.path),
     "server.bootstrap_expect": Key(checks.integer(0, checks.MAX_SERVERS), default=0),
@@ -69,6 +75,14 @@ KEYS: Final[dict[str, Key]] = {
     "server.server_join.retry_interval": Key(checks.retry_interval, default=checks.RETRY_INTERVAL),
     "server.server_join.retry_max": Key(checks.integer(0, 1 << 31), default=0),
     "server.server_join.start_join": Key(checks.join_addresses, default=()),
+    SCHEDULER_ALGORITHM: Key(checks.scheduler_algorithm),
+    f"{SCHEDULER_BLOCK}.memory_oversubscription_enabled": Key(checks.boolean),
+    f"{SCHEDULER_BLOCK}.reject_job_registration": Key(checks.boolean),
+    f"{SCHEDULER_BLOCK}.pause_eval_broker": Key(checks.boolean),
+    f"{SCHEDULER_BLOCK}.preemption_config.batch_scheduler_enabled": Key(checks.boolean),
+    f"{SCHEDULER_BLOCK}.preemption_config.service_scheduler_enabled": Key(checks.boolean),
+    f"{SCHEDULER_BLOCK}.preemption_config.sysbatch_scheduler_enabled": Key(checks.boolean),
+    f"{SCHEDULER_BLOCK}.preemption_config.system_scheduler_enabled": Key(checks.boolean),
     "client.enabled": Key(checks.boolean, default=False),
     "limits.http_max_conns_per_client": Key(checks.conns, default=100, live=True),
     "limits.https_handshake_timeout": Key(checks.handshake_timeout, default="5s", live=True),
@@ -88,9 +102,9 @@ KEYS: Final[dict[str, Key]] = {
     "autopilot.max_trailing_logs": Key(checks.integer(0, 1 << 31), default=250),
     "autopilot.min_quorum": Key(checks.integer(0, checks.MAX_SERVERS), default=0),
     "autopilot.server_stabilization_time": Key(checks.duration, default="10s"),
-    "autopilot.enable_redundancy_zones": Key(checks.boolean, default=False),
-    "autopilot.disable_upgrade_migration": Key(checks.boolean, default=False),
-    "autopilot.enable_custom_upgrades": Key(checks.boolean, default=False),
+    "autopilot.enable_redundancy_zones": _ENTERPRISE_FLAG,
+    "autopilot.disable_upgrade_migration": _ENTERPRISE_FLAG,
+    "autopilot.enable_custom_upgrades": _ENTERPRISE_FLAG,
     "telemetry.prometheus_metrics": Key(checks.boolean, default=False),
     "acl.enabled": Key(checks.boolean, default=False),
     "acl.token_min_expiration_ttl": Key(checks.duration, default="1m"),
@@ -100,7 +114,8 @@ KEYS: Final[dict[str, Key]] = {
     "log_file": Key(checks.path),
     "log_rotate_bytes": Key(checks.integer(0, 1 << 40), default=0),
     "log_rotate_max_files": Key(checks.integer(0, 1000), default=0),
-    "enable_debug": Key(checks.boolean, default=False),
+    "enable_debug": Key(checks.boolean, default=False, no_effect="there are no Go profiling endpoints"),
+    "ui.enabled": Key(checks.boolean, default=True),
     "http_api_response_headers": Key(checks.headers, default={}, live=True),
     "leave_on_interrupt": Key(checks.boolean, default=False, live=True),
     "leave_on_terminate": Key(checks.boolean, default=False, live=True),

@@ -14,10 +14,19 @@ from typing import Any, Final
 from raftsim.agent import ConfigError
 from raftsim.agent.address_templates import AddressNotFound
 from raftsim.agent.config_ignored_keys import UNUSED
-from raftsim.agent.config_schema import ALIASES, APPENDED_KEYS, BLOCKS, KEYS, check_value
+from raftsim.agent.config_schema import (
+    ALIASES,
+    APPENDED_KEYS,
+    BLOCKS,
+    KEYS,
+    SCHEDULER_ALGORITHM,
+    SCHEDULER_BLOCK,
+    check_value,
+)
 from raftsim.agent.config_values import format_duration, show
 from raftsim.agent.formats.config_files import files_of, read_document
-from raftsim.agent.formats.document import Unreadable
+from raftsim.agent.formats.document import Unreadable, joined
+from raftsim.machine.scheduler_config import ALGORITHMS
 from raftsim.network.tls.settings import OLD_VERSIONS, WEAK_SUITES
 
 FLAGS: Final = "command line"
@@ -99,6 +108,8 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
         raise ConfigError(problems[0])
     merged: dict[str, SourcedValue] = {}
     for layer in layers:
+        if SCHEDULER_ALGORITHM in layer.values:  # as in Nomad, this block replaces an earlier one as a whole
+            merged = {key: setting for key, setting in merged.items() if not key.startswith(SCHEDULER_BLOCK)}
         for key, setting in layer.values.items():
             previous = merged.get(key)
             if previous is not None and isinstance(setting.value, dict):
@@ -112,12 +123,19 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
     warnings = [warning for layer in layers for warning in layer.warnings]
     if "client.enabled" in merged and merged["client.enabled"].value:
         warnings.append("client.enabled: raftsim doesn't support client nodes, so only the server will start")
+    warnings += _no_effect_warnings(merged)
     warnings += _weak_tls_warnings(merged)
     return Resolved(
         _defaults(merged) | merged,
         tuple(layer.source for layer in layers if layer.source not in {FLAGS, NOMAD}),
         tuple(warnings),
     )
+
+
+def _no_effect_warnings(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
+    for key, setting in merged.items():
+        if KEYS[key].no_effect and setting.value != KEYS[key].default:
+            yield f"{setting.place}: {key} is not used by raftsim: {KEYS[key].no_effect}"
 
 
 def _weak_tls_warnings(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
@@ -180,7 +198,32 @@ def _read_file(path: Path, *, lenient: bool) -> Layer:
         line = document.line_of(key)
         return f"{path}:{line}" if line else str(path)
 
-    return check_layer(str(path), document.values, place, lenient=lenient)
+    values = _without_nulls(document.values, "") if document.is_json else document.values
+    return check_layer(str(path), values, place, lenient=lenient)
+
+
+def _without_nulls(value: Any, key: str) -> Any:
+    """Remove JSON's `null` at any depth, because it means "not set". An unknown key stays, so that it's reported."""
+    if isinstance(value, list):
+        return [_without_nulls(item, key) for item in value if item is not None]
+    if not isinstance(value, dict):
+        return value
+    inner_keys = {name: joined(key, name.lower()) for name in value}
+    return {
+        name: _without_nulls(inner, inner_keys[name])
+        for name, inner in value.items()
+        if inner is not None or not _is_known(inner_keys[name])
+    }
+
+
+def _is_known(key: str) -> bool:
+    return key in BLOCKS or any(part in KEYS or part in ALIASES or part in UNUSED for part in _enclosing(key))
+
+
+def _enclosing(key: str) -> list[str]:
+    """Return the dotted keys of the blocks around `key`, outermost first, followed by `key` itself."""
+    parts = key.split(".")
+    return [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
 
 
 class _Reader:
@@ -209,6 +252,8 @@ class _Reader:
             elif key not in BLOCKS:
                 self._report_unknown(where, prefix + name)
             elif (blocks := _blocks(value)) is not None:
+                if key == SCHEDULER_BLOCK:  # the algorithm also records that the block is present, even if it's empty
+                    self.values.setdefault(SCHEDULER_ALGORITHM, _checked(where, SCHEDULER_ALGORITHM, ALGORITHMS[0]))
                 for inner in blocks:
                     self.block(f"{written}{name}.", f"{key}.", inner)
             else:
@@ -224,9 +269,7 @@ class _Reader:
     def _report_unknown(self, where: str, key: str) -> None:
         suggestion = _suggest_key(key)
         hint = f'; did you mean "{suggestion}"?' if suggestion else ""
-        parts = key.split(".")
-        enclosing = [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
-        reasons = [UNUSED[block] for block in enclosing if block in UNUSED]
+        reasons = [UNUSED[block] for block in _enclosing(key.lower()) if block in UNUSED]
         if not reasons:
             messages = self.warnings if self._lenient else self.problems
             messages.append(f"{where}: {key}: unknown key{hint}")

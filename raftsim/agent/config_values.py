@@ -16,6 +16,7 @@ from collections.abc import Callable
 from raftsim.agent.address_templates import expand_templates
 from raftsim.agent.import_state_machine import is_machine_name
 from raftsim.http import go_values
+from raftsim.machine.scheduler_config import ALGORITHMS
 from raftsim.network.addresses import RPC_PORT, endpoint, host_of, join_address, split_address
 from raftsim.network.tls.settings import CIPHER_SUITES, OLD_VERSIONS, VERSIONS, WEAK_SUITES
 
@@ -173,6 +174,12 @@ def raft_multiplier(value: object) -> int:
     if type(number) is not int or not 0 <= number <= MAX_MULTIPLIER:
         raise ValueError(f"raft_multiplier cannot be {show(value)}. Must be between 1 and {MAX_MULTIPLIER}")
     return number or 1  # 0 means the default
+
+
+def scheduler_algorithm(value: object) -> str:
+    if value not in ALGORITHMS:
+        raise ValueError(f"invalid scheduler algorithm: {show(value)}. Must be {' or '.join(ALGORITHMS)}")
+    return str(value)
 
 
 def log_level(value: object) -> str:

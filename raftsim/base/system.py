@@ -51,6 +51,8 @@ _PR_SET_PDEATHSIG: Final = 1
 _PARENT_POLL_S: Final = 0.1
 _PROC_PIDTBSDINFO: Final = 3  # macOS: <sys/proc_info.h>
 _BSD_INFO: Final = struct.Struct("=4xI112xQQ")  # from `struct proc_bsdinfo`: the status, and the start time (s, µs)
+_PROC_PIDTASKINFO: Final = 4
+_TASK_INFO: Final = struct.Struct("=8xQ80x")  # from `struct proc_taskinfo`: the resident size in bytes
 _SSTOP: Final = 4  # macOS: <sys/proc.h>
 _MACOS_SAFE_FILE_LIMIT: Final = 10_240
 
@@ -171,12 +173,21 @@ def exec_program(command: Sequence[str], environment: Mapping[str, str]) -> NoRe
     os.execve(command[0], [*command], environment)
 
 
-def peak_memory() -> int:
-    """Return this process's peak memory usage in bytes, or 0 on Windows, where Python doesn't report it."""
+def resident_memory() -> int:
+    """Return this process's current memory usage in bytes, or 0 if the system doesn't report it."""
     if sys.platform == "win32":
         return 0
-    unit_bytes = 1 if sys.platform == "darwin" else 1024
-    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit_bytes
+    if sys.platform == "darwin":
+        import ctypes
+
+        info = ctypes.create_string_buffer(_TASK_INFO.size)
+        ctypes.CDLL(None).proc_pidinfo(os.getpid(), _PROC_PIDTASKINFO, ctypes.c_uint64(0), info, len(info))
+        return int(_TASK_INFO.unpack(info)[0])
+    try:
+        with open("/proc/self/statm", "rb") as file:
+            return int(file.read().split()[1]) * resource.getpagesize()
+    except OSError:
+        return 0
 
 
 def raise_open_file_limit(desired: int) -> int:

@@ -18,7 +18,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from raftsim.base import system
+from raftsim.base import extras, system
 from raftsim.compiled.class_marks import with_class_marks
 from raftsim.compiled.dataclass_inits import with_written_inits
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
@@ -67,7 +67,7 @@ def _check_tools() -> None:
     if system.IS_WINDOWS:
         raise CannotBuild(system.NEEDS_UNIX)
     if find_spec("mypyc") is None or find_spec("setuptools") is None:
-        raise CannotBuild("mypyc isn't installed (to install it, run: pip install 'raftsim[compiled]')")
+        raise CannotBuild(f"mypyc isn't installed. {extras.install_hint('compiled')}")
     compiler = _compiler()[0]
     if shutil.which(compiler) is None:
         if sys.platform == "darwin":

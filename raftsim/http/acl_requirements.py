@@ -13,7 +13,16 @@ from raftsim.http.request_response import (
 )
 from raftsim.machine.acl_machine import ANONYMOUS
 from raftsim.machine.acl_permissions import Access
-from raftsim.machine.acl_policy import DESTROY, READ, SNAPSHOT_SAVE, WRITE
+from raftsim.machine.acl_policy import (
+    DESTROY,
+    KEYRING_DELETE,
+    KEYRING_READ,
+    KEYRING_ROTATE,
+    LICENSE_READ,
+    READ,
+    SNAPSHOT_SAVE,
+    WRITE,
+)
 
 SELF: Final = "self"
 
@@ -72,8 +81,8 @@ def _node_read(access: Access, _: HttpRequest) -> bool:
     return access.node(READ)
 
 
-def _snapshot_save(access: Access, _: HttpRequest) -> bool:
-    return access.operator_capability(SNAPSHOT_SAVE)
+def _capability(name: str) -> AccessCheck:
+    return lambda access, _: access.operator_capability(name)
 
 
 def _own_token(access: Access, request: HttpRequest) -> bool:
@@ -140,7 +149,11 @@ JOIN: Final = Requirement(_anyone, first=True, lenient=True)
 NODE_READ: Final = Requirement(_node_read)
 OPERATOR: Final = by_method(_operator(WRITE), GET=_operator(READ))
 FAULTS: Final = Requirement(_operator(WRITE), first=True)
-SNAPSHOT: Final = by_method(_management, GET=_snapshot_save)
+SNAPSHOT: Final = by_method(_management, GET=_capability(SNAPSHOT_SAVE))
+KEYRING: Final = by_method(
+    _capability(KEYRING_ROTATE), GET=_capability(KEYRING_READ), DELETE=_capability(KEYRING_DELETE)
+)
+LICENSE: Final = by_method(_operator(WRITE), GET=_capability(LICENSE_READ))
 EVENTS: Final = Requirement(_events)
 NAMESPACE: Final = by_method(_management, GET=_namespace)
 VARIABLE: Final = by_method(_variable(WRITE), GET=_variable(READ), DELETE=_variable(DESTROY))

@@ -1,12 +1,14 @@
 """Locate persistent clusters, which are stored in `$RAFTSIM_HOME/clusters/NAME`.
 
-RAFTSIM_HOME defaults to `~/.local/state/raftsim`.
+RAFTSIM_HOME defaults to `$XDG_STATE_HOME/raftsim`, or else to `~/.local/state/raftsim`. Earlier releases ignored
+XDG_STATE_HOME, so existing clusters are also found in the second location.
 """
 
 from __future__ import annotations
 
 import os
 import re
+from contextlib import suppress
 from pathlib import Path
 
 from raftsim.local_cluster.errors import ClusterError, NoCluster
@@ -19,7 +21,8 @@ def cluster_dir(name: str) -> Path:
     """Return the directory for the cluster `name`, which may not exist. Raises ClusterError if the name is invalid."""
     if not _NAME.fullmatch(name):
         raise ClusterError(f"invalid cluster name {name!r}: use letters, digits, '.', '_', and '-'")
-    return _clusters() / name
+    candidates = [parent / name for parent in _cluster_parents()]
+    return next((directory for directory in candidates if os.path.isdir(directory)), candidates[0])
 
 
 def existing_cluster(name: str | None) -> Path:
@@ -45,16 +48,20 @@ def only_cluster() -> str | None:
 
 def cluster_names() -> list[str]:
     """Return the sorted names of all clusters."""
-    try:
-        return sorted(path.name for path in _clusters().iterdir() if _NAME.fullmatch(path.name) and path.is_dir())
-    except OSError:
-        return []
+    names: set[str] = set()
+    for parent in _cluster_parents():
+        with suppress(OSError):
+            names.update(path.name for path in parent.iterdir() if _NAME.fullmatch(path.name) and path.is_dir())
+    return sorted(names)
 
 
 def state_dir() -> Path:
     """Return the directory where raftsim keeps its own files."""
-    home = os.environ.get("RAFTSIM_HOME")
-    return Path(home).absolute() if home else Path.home() / ".local" / "state" / "raftsim"
+    if home := os.environ.get("RAFTSIM_HOME"):
+        return Path(home).absolute()
+    xdg_state_home = Path(os.environ.get("XDG_STATE_HOME", ""))
+    # The XDG specification says to ignore a relative path.
+    return xdg_state_home / "raftsim" if xdg_state_home.is_absolute() else _default_state_dir()
 
 
 def unwritable(path: Path, error: OSError) -> str:
@@ -67,5 +74,14 @@ def state_dir_hint(path: Path) -> str:
     return ". Set RAFTSIM_HOME to use a different directory" if path.is_relative_to(state_dir()) else ""
 
 
-def _clusters() -> Path:
-    return state_dir() / "clusters"
+def _default_state_dir() -> Path:
+    return Path.home() / ".local" / "state" / "raftsim"
+
+
+def _cluster_parents() -> list[Path]:
+    """Return the directories that can contain clusters. New clusters go in the first."""
+    homes = [state_dir()]
+    if not os.environ.get("RAFTSIM_HOME"):
+        with suppress(RuntimeError):  # the user has no home directory
+            homes.append(_default_state_dir())
+    return [home / "clusters" for home in dict.fromkeys(homes)]

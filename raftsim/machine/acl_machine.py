@@ -12,7 +12,7 @@ from itertools import chain
 from typing import Any, Final
 
 from raftsim.machine import acl_commands, acl_records
-from raftsim.machine.acl_policy import Rules
+from raftsim.machine.acl_policy import Rules, with_keyring_capabilities
 from raftsim.machine.acl_records import MANAGEMENT, PREFIX, Policy, Table, Token, Views, digest, in_slices
 from raftsim.machine.acl_roles import is_object, role_names, roles, with_roles
 from raftsim.machine.base import Change, Listener, Machine, Slices
@@ -165,7 +165,8 @@ class WithAcl:
         token = table.tokens.get(self._accessors.get(secret_digest, ""))
         names = token.policies if token else (ANONYMOUS,)
         linked = list(with_roles(names, table.policies))
-        rules: dict[str, Rules] = {name: table.policies[name].rules for name in linked if name in table.policies}
+        policies = [table.policies[name] for name in linked if name in table.policies]
+        rules = {policy.name: with_keyring_capabilities(policy.rules, policy.text) for policy in policies}
         permissions = {
             "token": token and token.view(),
             "policies": rules,

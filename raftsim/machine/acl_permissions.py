@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from raftsim.machine.acl_policy import DENY, LIST, READ, SNAPSHOT_SAVE, WRITE, Rules
+from raftsim.machine.acl_policy import DENY, KEYRING_READ, LICENSE_READ, LIST, READ, WRITE, Rules
 
 _STAR: Final = "*"
 _SLASH: Final = "/"
@@ -54,10 +54,11 @@ class Access:
     def operator_capability(self, capability: str) -> bool:
         """Return whether the token has an operator capability.
 
-        The `write` operator policy implies `snapshot-save`. Any other capability must be granted explicitly.
+        The `write` operator policy implies every capability, and `read` implies `keyring-read` and `license-read`.
         """
         granted = [name for rules in self.policies.values() for name in rules["operator_capabilities"]]
-        if self.management or (capability == SNAPSHOT_SAVE and DENY not in granted and self.operator(WRITE)):
+        implied = self.operator(READ if capability in (KEYRING_READ, LICENSE_READ) else WRITE)
+        if self.management or (implied and DENY not in granted):
             return True
         denied = any(rules["operator"] == DENY for rules in self.policies.values())
         return capability in granted and DENY not in granted and not denied

@@ -18,6 +18,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
@@ -36,10 +37,15 @@ DENY: Final = "deny"
 LIST: Final = "list"
 DESTROY: Final = "destroy"
 SNAPSHOT_SAVE: Final = "snapshot-save"
+LICENSE_READ: Final = "license-read"
+KEYRING_READ: Final = "keyring-read"
+KEYRING_ROTATE: Final = "keyring-rotate"
+KEYRING_DELETE: Final = "keyring-delete"
 
 LEVELS: Final = ("", READ, WRITE, DENY)
 VARIABLE_CAPABILITIES: Final = (LIST, READ, WRITE, DESTROY, DENY)
-OPERATOR_CAPABILITIES: Final = (SNAPSHOT_SAVE, "license-read", DENY)
+OPERATOR_CAPABILITIES: Final = (SNAPSHOT_SAVE, LICENSE_READ, DENY)
+_KEYRING_CAPABILITIES: Final = (KEYRING_DELETE, KEYRING_READ, KEYRING_ROTATE)
 MAX_VARIABLE_RULES: Final = 1024
 _MAX_PATH_CHARS: Final = 256
 
@@ -107,7 +113,7 @@ _KINDS: Final = {
     "node": _Kind("Node", level=True),
     "operator": _Kind(
         "Operator",
-        capabilities=(*OPERATOR_CAPABILITIES, "keyring-delete", "keyring-read", "keyring-rotate"),
+        capabilities=(*OPERATOR_CAPABILITIES, *_KEYRING_CAPABILITIES),
         implied={
             READ: "license-read keyring-read",
             WRITE: "snapshot-save license-read keyring-rotate keyring-read keyring-delete",
@@ -150,6 +156,22 @@ def read_rules(text: str) -> Rules:
     if len(rules["variables"]) > MAX_VARIABLE_RULES:
         raise InvalidRules(f"the policy has more than {MAX_VARIABLE_RULES} variable paths")
     return rules
+
+
+def with_keyring_capabilities(rules: Rules, text: str) -> Rules:
+    """Return a stored policy's rules, including the keyring capabilities in its `text`.
+
+    The replicated rules omit those capabilities, because earlier releases would reject the command.
+    """
+    granted = _keyring_capabilities(text)
+    return {**rules, "operator_capabilities": [*rules["operator_capabilities"], *granted]} if granted else rules
+
+
+@lru_cache(maxsize=1024)
+def _keyring_capabilities(text: str) -> tuple[str, ...]:
+    document = rules_json(text) if "keyring-" in text else None
+    operator = (document or {}).get("Operator") or {}
+    return tuple(name for name in operator.get("Capabilities") or () if name in _KEYRING_CAPABILITIES)
 
 
 def parse_rules(text: str) -> Block:

@@ -1,4 +1,4 @@
-"""Roles (named lists of policies), and the other objects that are stored as policies: namespaces and the root key.
+"""Roles (named lists of policies), and the other objects that are stored as policies: namespaces and root keys.
 
 Each of these objects is stored as a policy with no rules. The policy's text holds the object's content, and its name
 holds the object's ID. This keeps the command and snapshot formats the same as in 0.1.0, so servers of any version can

@@ -24,6 +24,7 @@ from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_whole
 # A frozen dataclass with create_index and modify_index, the log indexes at which it was created and last modified.
 C = TypeVar("C", bound=Any)
 
+INDEX: Final = "index"
 _LENGTH_BYTES: Final = 2
 
 
@@ -31,7 +32,8 @@ class ReplicatedConfig(Generic[C]):
     """A `Machine` that adds one configuration to an inner state machine. `config` is the current configuration.
 
     For a configuration command, `apply` returns {"applied": bool, "index": the resulting `modify_index`}. The query
-    `(kind.name,)` returns the configuration's fields. All other queries go to the inner state machine.
+    `(kind.name,)` returns the configuration's fields, and `(kind.name, INDEX)` returns {"index": `modify_index`} for
+    blocking queries. All other queries go to the inner state machine.
     """
 
     def __init__(self, kind: ConfigKind[C], machine: Machine) -> None:
@@ -56,6 +58,8 @@ class ReplicatedConfig(Generic[C]):
         return {"applied": applied, "index": self.config.modify_index}
 
     def query(self, query: tuple[Any, ...]) -> Any:
+        if query == (self._kind.name, INDEX):
+            return {"index": self.config.modify_index}
         return asdict(self.config) if query == (self._kind.name,) else self._machine.query(query)
 
     def snapshot(self) -> Iterator[bytes]:

@@ -9,7 +9,7 @@ Its limits are in `node_settings.py`. The other modules are grouped by subject:
 - peers: `peer_messages.py`, `peer_links.py`, `roster.py`, `failure_detector.py`, `rolling_upgrades.py`,
   `graceful_leave.py`
 - the leader's background work: `autopilot.py`, `server_health.py`, `membership_cleanup.py`, `lock_expiry.py`,
-  `token_expiry.py`
+  `token_expiry.py`, `root_key_activation.py`, `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
 - observability: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
   `secret_filter.py`

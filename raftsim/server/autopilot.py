@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, WithAutopilot, set_command
+from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
 from raftsim.raft.change_ops import REMOVE, VOTER
 from raftsim.raft.config import Config
 from raftsim.raft.raft import Raft
@@ -29,7 +29,7 @@ from raftsim.raft.roles import LEADER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock, Observer
-from raftsim.server.requests import OK, ChangeMembership, Command, Outcome, Submit, rollback_of
+from raftsim.server.requests import OK, ChangeMembership, Outcome, Submit, rollback_of
 from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
@@ -76,7 +76,6 @@ class Autopilot:
         if self._term != self._raft.term:
             self._reset()
             self._check_logs_from = now + self._machine.config.last_contact_threshold_ns / 1e9
-            self._write_initial_config()
         elif now < self._next_check:
             return
         was_suspended = self._next_check > 0 and now > self._next_check + self._settings.dead_after_s / 2
@@ -102,12 +101,6 @@ class Autopilot:
         self._planned = []
         self._in_progress = None
         self._next_check = 0.0
-
-    def _write_initial_config(self) -> None:
-        """Write the cluster's initial autopilot configuration if the default is still in effect."""
-        initial_config = self._settings.first_autopilot
-        if self._machine.config == AUTOPILOT.default and initial_config != AUTOPILOT.default:
-            self._submit(Command(set_command(initial_config, AUTOPILOT.default.modify_index)), lambda _: None)
 
     def _check_health(self, config: AutopilotConfig, now: float) -> dict[str, Health]:
         """Return the current health of every member, carrying over timestamps from the last check in this term."""

@@ -28,6 +28,7 @@ from raftsim.server import peer_messages, requests
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.initial_config import InitialConfig
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.lock_expiry import LockExpiry
 from raftsim.server.membership_cleanup import MembershipCleanup
@@ -42,6 +43,7 @@ from raftsim.server.read_requests import LocalHandlers
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import OK, REFUSED, Outcome, Relay, RelayReply, Request
 from raftsim.server.rolling_upgrades import OldProtocolMachine, UpgradeGate
+from raftsim.server.root_key_activation import RootKeyActivation
 from raftsim.server.roster import Roster
 from raftsim.server.snapshot_restore import SnapshotRestore
 from raftsim.server.token_expiry import TokenExpiry
@@ -127,6 +129,7 @@ class Node:
             gate=gate,
             detector=self.failure_detector,
         )
+        self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.take)
         self.autopilot = Autopilot(
             raft=self.raft,
             machine=autopilot_machine,
@@ -138,6 +141,7 @@ class Node:
         )
         self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.take)
         self.token_expiry = TokenExpiry(acl_machine, clock, self.router.take)
+        self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.take)
         self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.take)
 
     # Inputs
@@ -255,9 +259,11 @@ class Node:
         now = clock.now()
         raft.tick(now)
         if raft.role == LEADER and raft.ready:
+            self.initial_config.tick(raft.term)
             self.autopilot.tick(now)
             self.lock_expiry.tick(now)
             self.token_expiry.tick(now)
+            self.root_key_activation.tick(now)
         if self.applied_index < self.apply_to and raft.restore is None:
             self._advance()  # continue the last turn's work, unless a new snapshot supersedes it
         # Read the clock again. A client that just got a response may have sent a new read, and the lease check for that

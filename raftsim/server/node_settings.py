@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
+from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,3 +30,4 @@ class NodeSettings:
     dead_after_s: float = 60.0
     permanent_non_voters: tuple[str, ...] = ()  # servers that autopilot never promotes, by name without the region
     first_autopilot: AutopilotConfig = AUTOPILOT.default  # the autopilot configuration for a new cluster
+    first_scheduler: SchedulerConfig = SCHEDULER.default  # the scheduler configuration for a new cluster

@@ -17,6 +17,7 @@ from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import describe_found_servers, describe_unresolved
 from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.initial_config import InitialConfig
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
@@ -64,6 +65,10 @@ class NodeView:
         """Whether this server has no leader even though it believes that it's a member."""
         raft = self._node.raft
         return raft.leader is None and raft.config.address(raft.id) is not None
+
+    def has_initial_config(self, name: str) -> bool:
+        """Return whether this server's settings include an initial "autopilot" or "scheduler" configuration."""
+        return self._node.initial_config.has(name)
 
     def initial_servers(self) -> tuple[tuple[str, str], ...]:
         """Return the (ID, address) pairs of the cluster's initial servers, or () once entry 1 has been compacted."""
@@ -143,6 +148,7 @@ class NodeParts(Protocol):
     failure_detector: FailureDetector
     compaction: Compaction
     autopilot: Autopilot
+    initial_config: InitialConfig
     latencies: LatencySamples
     applied_index: int
     durable_seq: int

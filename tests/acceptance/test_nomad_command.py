@@ -45,7 +45,7 @@ LINES = [  # a command line, its exit code, and a regular expression for the beg
     ("namespace list", 0, "Name +Description\ndefault +Default shared namespace\nteam +x\n"),
     ("namespace delete team", 0, 'Successfully deleted namespace "team"!\n'),
     ("operator root keyring rotate -now", 0, KEY),
-    ("operator root keyring list", 0, KEY),
+    ("operator root keyring list", 0, r"Key +State +Create Time +Publish Time\n([0-9a-f]{8}  (in)?active .*\n){2}"),
     ("operator root keyring remove nope", 1, r"error: Unexpected response code: 500 \(root key not found\)\n"),
     ("var put -force -out=none app/one user=bob", 0, 'Created variable "app/one" with modify index \\d+\n'),
     ("""var list -out=terse -filter 'VariableMetadata.Path matches "^app/"'""", 0, r"Filter queries .*\napp/one\n"),

@@ -39,7 +39,7 @@ def test_it_is_valid(document: Document) -> None:
 def test_no_path_is_forgotten(document: Document) -> None:
     paths = {re.sub(r"{\w+}", "", path) for path in document["paths"]}
     actions = {path for path in paths if path.startswith(("/v1/operator/raft/", "/v1/operator/keyring/"))}
-    assert len(actions) == 5
+    assert len(actions) == 6
     routed = set(routes.ROUTES)
     undescribed = {path for path, _ in absent_routes()} - {"/v1/nodes"}
     undescribed |= {"/v1/operator/raft/", "/v1/operator/keyring/", "/ui/"}

@@ -19,9 +19,10 @@ def test_unused_keys_produce_warnings_with_file_and_key(tmp_path: Path) -> None:
     }
     warnings = load_one(tmp_path, document).warnings
     file = tmp_path / "a.json"
+    metrics_reason = "metrics have fixed names and intervals, and are only served at /v1/metrics"
     assert warnings == (
         f"{file}:1: server.rejoin_after_leave is not used by raftsim: there's no gossip protocol",
-        f"{file}:1: telemetry.statsd_address is not used by raftsim",
+        f"{file}:1: telemetry.statsd_address is not used by raftsim: {metrics_reason}",
         f"{file}:1: vault is not used by raftsim: there's no Vault integration",
         f"{file}:1: client.options is not used by raftsim: client nodes aren't supported",
         "client.enabled: raftsim doesn't support client nodes, so only the server will start",

@@ -82,9 +82,7 @@ def test_without_counts_the_build_goes_on(tmp_path: Path, monkeypatch: pytest.Mo
     assert building._collect_profile(str(tmp_path), lambda _: None) == ()
 
 
-@pytest.mark.parametrize(
-    ("missing", "hint"), [("mypyc", "pip install 'raftsim[compiled]'"), ("compiler", "'nocc' not found")]
-)
+@pytest.mark.parametrize(("missing", "hint"), [("mypyc", "mypy[mypyc]>="), ("compiler", "'nocc' not found")])
 def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, missing: str, hint: str) -> None:
     if missing == "mypyc":
         monkeypatch.setattr(building, "find_spec", lambda _: None)
@@ -101,4 +99,4 @@ def test_without_mypyc_the_command_says_how_to_install_it(tmp_path: Path) -> Non
     environment = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
     done = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 1
-    assert "pip install 'raftsim[compiled]'" in done.stderr
+    assert "mypy[mypyc]>=" in done.stderr

@@ -33,10 +33,11 @@ def test_the_environment_is_what_the_commands_read(monkeypatch: pytest.MonkeyPat
         name
         for source in sources
         for name in re.findall(
-            r'"((?:NOMAD|RAFTSIM)_[A-Z_]+|[A-Z]+_PROXY|NO_COLOR|COLUMNS|PAGER|LESS)"', source.read_text()
+            r'"((?:NOMAD|RAFTSIM)_[A-Z_]+|[A-Z]+_PROXY|NO_COLOR|COLUMNS|PAGER|LESS|XDG_STATE_HOME)"', source.read_text()
         )
     }
     assert set(table(PAGE, "Environment variables").column("Description")) == read
     monkeypatch.delenv("RAFTSIM_HOME", raising=False)
+    monkeypatch.delenv("XDG_STATE_HOME", raising=False)
     monkeypatch.setenv("HOME", "/home/you")
     assert str(state_dir()) == "/home/you/.local/state/raftsim"

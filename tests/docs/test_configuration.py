@@ -92,7 +92,7 @@ def test_what_is_called_unused_changes_nothing() -> None:
     }
     assert sorted(unused) == sorted(samples)
     config = load([], {"server.enabled": True, "data_dir": "/tmp", **samples}, dev=False)
-    assert replace(config, values=defaults().values) == defaults()
+    assert replace(config, values=defaults().values, warnings=()) == defaults()
 
 
 @pytest.mark.parametrize(("key", "text"), KEYS.column("Value").items())

@@ -125,6 +125,9 @@ class FakeNode(NodeView):
     def commit_index(self) -> int:
         return int(self._agent.state["commit_index"])
 
+    def has_initial_config(self, name: str) -> bool:  # noqa: ARG002
+        return False
+
     def status(self, *, measured: bool = True) -> dict[str, Any]:  # noqa: ARG002
         return self._agent.state
 

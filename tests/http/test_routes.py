@@ -111,7 +111,7 @@ def test_agent_self() -> None:
     assert told["stats"]["raft"] == {
         "applied_index": "16",
         "commit_index": "17",
-        "fsm_pending": "0",
+        "fsm_pending": "1",
         "last_contact": "0",
         "last_log_index": "18",
         "last_log_term": "3",

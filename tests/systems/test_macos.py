@@ -91,11 +91,11 @@ import json, resource
 most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (256, most))
 limits = system.raise_open_file_limit(65_536), resource.getrlimit(resource.RLIMIT_NOFILE)[0], min(most, 10_240)
-print(json.dumps([limits, system.peak_memory() / resource.getrusage(resource.RUSAGE_SELF).ru_maxrss]))
+print(json.dumps([limits, system.resident_memory()]))
 """
-    limits, bytes_per_kib = json.loads(printed(program)[0])
+    limits, memory_bytes = json.loads(printed(program)[0])
     assert len(set(limits)) == 1
-    assert bytes_per_kib == pytest.approx(1024, rel=0.1)
+    assert 1 << 20 < memory_bytes < 1 << 30
 
 
 def test_a_process_ends_with_its_parent() -> None:

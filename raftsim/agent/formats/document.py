@@ -14,11 +14,12 @@ class Document:
     """A parsed configuration file.
 
     `values` is nested the same way as the file. `lines` maps dotted keys to 1-based line numbers, though some formats
-    can't provide a line for every key.
+    can't provide a line for every key. `is_json` means that a None value was an explicit `null`, not a forgotten value.
     """
 
     values: Mapping[str, Any]
     lines: Mapping[str, int]
+    is_json: bool = False
 
     def line_of(self, key: str) -> int | None:
         """Return the line number of `key`, falling back to its nearest enclosing block."""

@@ -19,7 +19,7 @@ def read_hcl(text: str) -> Document:
     reader = _Reader(is_json=is_json)
     values: dict[str, Any] = {}
     reader.add(block, "", values)
-    return Document(values, reader.lines)
+    return Document(values, reader.lines, is_json)
 
 
 class _Reader:

@@ -8,12 +8,14 @@ from concurrent.futures import Executor
 from contextlib import contextmanager
 from typing import Any, Final
 
+from raftsim.base.extras import install_hint
+
 DASK: Final = "dask://"
 CONNECT_S: Final = 10.0
 
 
 class BadExecutor(Exception):
-    """The executor can't be created. The message gives the reason in one line."""
+    """The executor can't be created. The message gives the reason."""
 
 
 @contextmanager
@@ -35,7 +37,7 @@ def _dask(address: str) -> Iterator[Executor]:
     try:
         distributed: Any = importlib.import_module("distributed")  # only some versions have type hints
     except ImportError:
-        raise BadExecutor(f"{DASK} requires Dask. Install it with: pip install 'raftsim[dask]'") from None
+        raise BadExecutor(f"{DASK} requires Dask's distributed package. {install_hint('dask')}") from None
     try:
         client = distributed.Client(f"tcp://{address}", timeout=CONNECT_S, set_as_default=False)
     except (OSError, ValueError) as error:

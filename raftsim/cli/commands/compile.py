@@ -17,7 +17,7 @@ from raftsim.local_cluster.state_dir import unwritable
 
 @command(
     "compile",
-    ("Speed up simulations", "pip install 'raftsim[compiled]' && raftsim compile"),
+    ("Speed up simulations", "raftsim compile"),
     ("Check whether the compiled build is in use", "raftsim version"),
     ("Switch back to pure Python", "raftsim compile -remove"),
 )
@@ -29,7 +29,8 @@ def compile_(*, remove: bool) -> int:
     same results as before. The build is tied to the installed version of raftsim, so recompile after you upgrade. It's
     never used for live servers, runs with a mutant, or scenarios written in Python.
 
-    Compiling requires mypyc and a C compiler, and takes a few minutes.
+    Compiling requires mypyc and a C compiler, and takes a few minutes. If either is missing, this command shows how to
+    install it.
 
     The exit code is 0 if the compiled build is ready and 1 if the build fails.
     """

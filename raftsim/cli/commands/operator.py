@@ -17,7 +17,7 @@ operator = GoGroup(
         "gossip": Lazy("raftsim.cli.commands.operator_keyring:gossip", "Generate a shared key for a cluster's servers"),
         "metrics": Lazy("raftsim.cli.commands.operator_metrics:metrics", "Print a server's metrics"),
         "raft": Lazy("raftsim.cli.commands.operator_raft:raft", "Inspect and repair the Raft configuration"),
-        "root": Lazy("raftsim.cli.commands.operator_keyring:root", "Show and rotate the root key"),
+        "root": Lazy("raftsim.cli.commands.operator_keyring:root", "List, rotate, and remove root keys"),
         "scheduler": Lazy(
             "raftsim.cli.commands.operator_scheduler:scheduler",
             "Show and update the stored Nomad scheduler configuration",

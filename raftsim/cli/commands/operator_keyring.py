@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+import time
 from datetime import UTC, datetime
 from typing import Any
 
@@ -12,6 +14,9 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import format_list
+from raftsim.cli.printing.terminal import show
+from raftsim.http.go_values import parse_duration
+from raftsim.http.notes import NOT_ENCRYPTED
 
 _KEYRING = "/v1/operator/keyring"
 _HELP = "Generate the key that authenticates servers to each other."
@@ -37,7 +42,7 @@ def generate() -> None:
 def list_gossip_keys(client: Client) -> None:
     """List Nomad's gossip keys.
 
-    raftsim doesn't use gossip, so its servers return an error.
+    raftsim has no gossip keyring, so this always fails, even on a healthy cluster.
     """
     print("Gathering installed encryption keys...")
     client.read("/v1/agent/keyring/list")
@@ -52,21 +57,21 @@ Otherwise please use "-prepublish <duration>" to ensure the new key is not used
 to sign workload identities before JWKS endpoints are updated."""
 _ROTATE = ("Rehearse a key rotation", "raftsim operator root keyring rotate -now")
 _ROOT_HELP = (
-    "Show and rotate the root key. raftsim doesn't encrypt anything with this key, but you can use it to rehearse "
-    "rotating a leaked key."
+    "List, rotate, and remove root keys. Variables are not encrypted at rest in raftsim. The keys go through the same "
+    "states as Nomad's so that you can rehearse a rotation, but they don't protect anything."
 )
 root = GoGroup("root", help=_ROOT_HELP, examples=[_ROTATE])
 root_keyring = GoGroup("keyring", help=_ROOT_HELP, examples=[_ROTATE])
 root.add_command(root_keyring)
 
 
-@root_keyring.command("list", ("Show the current key", "raftsim operator root keyring list"))
+@root_keyring.command("list", ("Show the keys and their states", "raftsim operator root keyring list"))
 @option("verbose", help="Show full key IDs.")
 @with_client("error")
 def list_root_keys(client: Client, *, verbose: bool) -> None:
     """List the root keys.
 
-    raftsim always has exactly one.
+    A key is active, inactive, or prepublished. Whatever its state, variables are not encrypted at rest.
     """
     _show(records(client.read(f"{_KEYRING}/keys")), verbose=verbose)
 
@@ -77,29 +82,50 @@ def list_root_keys(client: Client, *, verbose: bool) -> None:
     "prepublish",
     value="<duration>",
     default="",
-    help="Publish the new key in advance. Nomad supports this, but raftsim rejects it.",
+    help="Publish the new key now, and make it active after this duration, such as 1h.",
 )
-@option("full", help="Re-encrypt all variables. This has no effect in raftsim.")
+@option("full", help="Move all variables to the new key, so that the old keys can be removed.")
 @option("verbose", help="Show full key IDs.")
 @with_client("error", writes=True)
 def rotate(client: Client, *, now: bool, prepublish: str, full: bool, verbose: bool) -> None:
-    """Replace the root key with a new one."""
-    if now == bool(prepublish):
+    """Add a new root key.
+
+    The previous key becomes inactive and stays in the keyring until you remove it. This is only a rehearsal, because
+    variables are not encrypted at rest.
+    """
+    delay_ns = parse_duration(prepublish or "0")
+    if delay_ns is None:
+        raise Failure(f'invalid value "{prepublish}" for flag -prepublish: expected a duration, such as 1h')
+    if now == bool(delay_ns):
         raise Failure(_ONE_OF)
-    reply = record(client.write("PUT", f"{_KEYRING}/rotate", full=str(full).lower(), publish_time=prepublish))
+    publish_time = str(time.time_ns() + delay_ns) if delay_ns > 0 else ""
+    reply = record(client.write("PUT", f"{_KEYRING}/rotate", full=str(full).lower(), publish_time=publish_time))
     _show([record(reply.get("Key"))], verbose=verbose)
+    _note(NOT_ENCRYPTED)
 
 
-@root_keyring.command("remove", ("Remove an old key", "raftsim operator root keyring remove 8c971cf8"))
+@root_keyring.command(
+    "remove", ("Remove an old key", "raftsim operator root keyring remove 8c971cf8-7d04-0f23-c84a-2b3a775ac4d9")
+)
+@option("force", help="Remove the key even if it's in use.")
 @click.argument("id", metavar="<key id>")
 @with_client("error", writes=True)
-def remove(client: Client, *, id: str) -> None:
-    """Remove an old root key.
+def remove(client: Client, *, id: str, force: bool) -> None:
+    """Remove an inactive or prepublished root key.
 
-    raftsim doesn't keep old keys after a rotation.
+    Pass the full ID, which 'list -verbose' shows. A key is in use if a variable was last written while the key was
+    active, unless there has been a full rotation since. In Nomad, removing such a key makes the variable unreadable. In
+    raftsim it stays readable, because variables are not encrypted at rest.
     """
-    client.write("DELETE", f"{_KEYRING}/key/{id}")
+    client.write("DELETE", f"{_KEYRING}/key/{id}", force="true" if force else "")
     print(f"Removed encryption key {id}")
+    if force:
+        _note("In Nomad, variables that used this key would now be unreadable. Here they are not encrypted at rest.")
+
+
+def _note(text: str) -> None:
+    sys.stdout.flush()
+    show(f"Note: {text}", stream=sys.stderr)
 
 
 def _show(keys: list[dict[str, Any]], *, verbose: bool) -> None:

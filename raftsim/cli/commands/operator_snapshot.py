@@ -30,7 +30,7 @@ _NUMERIC_FIELDS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "Mod
 
 snapshot = GoGroup(
     "snapshot",
-    help="Save, inspect, and restore snapshots of the cluster state.",
+    help="Save, inspect, and restore snapshots of the cluster state. Snapshots are not encrypted at rest.",
     examples=[
         ("Save a snapshot", "raftsim operator snapshot save backup.snap"),
         ("Inspect the snapshot", "raftsim operator snapshot inspect backup.snap"),
@@ -52,8 +52,10 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
     """Save a snapshot of the cluster state.
 
     The snapshot contains variables, client sessions, tokens, and the autopilot configuration. The file only appears
-    once it's complete and its checksum has been verified. It contains every secret, so only you can read it. An
-    existing file is never overwritten.
+    once it's complete and its checksum has been verified. An existing file is never overwritten.
+
+    Variables and tokens are not encrypted at rest, so anyone who gets the file can read every secret. It's created with
+    permissions that let only you read it.
     """
     today = time.localtime()
     name = file or f"nomad-state-{today.tm_year:04}{today.tm_mon:02}{today.tm_mday}-{int(time.time())}.snap"

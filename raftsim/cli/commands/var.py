@@ -51,7 +51,7 @@ var = GoGroup(
     "var",
     help=(
         "Read, write, list, lock, and delete variables, which are small sets of key-value pairs that the cluster "
-        "replicates."
+        "replicates. Unlike Nomad's, they are not encrypted at rest, so don't store real secrets in them."
     ),
     examples=[
         ("Create a variable", "raftsim var put app/config color=blue size=9"),
@@ -271,6 +271,8 @@ def put(
     You can also load a whole variable from a specification in HCL or JSON. Pass @file, or - for standard input, either
     instead of the path or right after it. Any key=value pairs override the specification's items, and a pair with an
     empty value removes that item.
+
+    Variables are not encrypted at rest. Anyone who can read a server's data directory or a snapshot can read them.
     """
     variable_options.require_one_namespace(client)
     arguments = [path, *pairs]

@@ -12,7 +12,7 @@ from raftsim.http.params import check_region
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import AclInfo, ServerInfo
 from raftsim.machine import acl_machine
-from raftsim.machine.acl_commands import add_command, create_command
+from raftsim.machine.acl_commands import add_command, create_command, if_unchanged_command
 from raftsim.machine.acl_records import Token
 from raftsim.server.requests import Command, Outcome, Query, Request
 
@@ -48,6 +48,13 @@ def store(token: Token) -> Generator[Request | WithFallback, Outcome, dict[str, 
         raise HttpError(400, "another token already uses this accessor ID or secret ID; nothing was changed")
     if result["result"] == acl_machine.FULL:
         raise HttpError(400, f"can't create token: the limit of {acl_machine.MAX_TOKENS} tokens has been reached")
+    return result
+
+
+def store_if_unchanged(policies_index: int, command: bytes) -> Generator[WithFallback, Outcome, dict[str, Any]]:
+    """Apply a policy command unless a policy has changed since `policies_index`, and return the command's result."""
+    conditional = Command(if_unchanged_command(policies_index, command))
+    result: dict[str, Any] = (yield WithFallback(conditional, older=Command(command))).value
     return result
 
 

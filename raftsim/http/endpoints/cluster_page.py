@@ -14,9 +14,13 @@ from pathlib import Path
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 
+_DISABLED = b"<html><p>Nomad UI is disabled</p></html>"  # Nomad's response with `ui { enabled = false }`
 
-def page(_request: HttpRequest, _facts: ServerInfo) -> HttpResponse:
+
+def page(_request: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Serve the same page for every path under /ui/, because the Nomad CLI prints links to many different paths."""
+    if not info.config.get("UI", {}).get("Enabled", True):
+        return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8"}, _DISABLED)
     html, policy = _page()
     return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, html)
 

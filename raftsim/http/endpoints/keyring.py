@@ -1,97 +1,174 @@
-"""Handle /v1/operator/keyring/ and /.well-known/jwks.json with a single placeholder root key.
+"""Handle /v1/operator/keyring/ and /.well-known/jwks.json.
 
-The key doesn't encrypt or sign any data. It exists because operators rehearse key rotation, and because clients wait
-for a public key to appear.
+The root keys go through the same states as Nomad's, but they don't encrypt or sign any data. They exist because
+operators rehearse key rotation, and because clients wait for a public key to appear.
 """
 
 from __future__ import annotations
 
 import uuid
 from base64 import urlsafe_b64encode
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Generator, Mapping
 from hashlib import shake_256
 from typing import Any, Final
 
 from raftsim.http.blocking_queries import blocking_query
-from raftsim.http.endpoints.acl_common import STORED_OBJECTS, object_id, policy_change_response
+from raftsim.http.endpoints.acl_common import STORED_OBJECTS, policy_change_response, store_if_unchanged
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import json_response
-from raftsim.http.node_requests import Steps, node_handler
+from raftsim.http.go_values import parse_bool, parse_int, quote
+from raftsim.http.node_requests import Attempt, Steps, node_handler
+from raftsim.http.notes import NOT_ENCRYPTED, NOTE
 from raftsim.http.params import consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
-from raftsim.machine.acl_roles import objects, put_object_command
-from raftsim.server.requests import Command, ReadMembership
+from raftsim.machine import root_keys
+from raftsim.machine.acl_machine import CHANGED
+from raftsim.machine.root_keys import ACTIVE, INACTIVE, MAX_ROOT_KEYS, PREPUBLISHED, Keyring, RootKey, is_in_use
+from raftsim.machine.variable_table import VariableList
+from raftsim.server.requests import OK, Query
 
 KEYRING: Final = "/v1/operator/keyring/"
-_ROOT_KEY: Final = "RootKey"
 _KEY_BYTES: Final = 256
+_NOTE: Final = {NOTE: NOT_ENCRYPTED}
+# A local read is enough, because it follows a linearizable one.
+_ALL_VARIABLES: Final = Query(("list", "*", ""), stale=True)
+
+Change = Callable[[Keyring, list[int]], Keyring]  # receives the keyring and the variables' modify times
 
 
 @node_handler
 def keyring(request: HttpRequest, info: ServerInfo) -> Steps:
-    """List, rotate, or delete the root key.
-
-    `keys` lists the key and `rotate` replaces it. Deleting `key/ID` always fails, because old keys aren't kept.
-    """
-    action = (request.method.replace("POST", "PUT"), *request.path.removeprefix(KEYRING).split("/"))
-    params = regional_params(request, info)
-    match action:
+    """List the root keys, add one, or delete one."""
+    match (request.method.replace("POST", "PUT"), *request.path.removeprefix(KEYRING).split("/")):
         case ("GET", "keys"):
-            stored = (yield blocking_query(STORED_OBJECTS.query, params)).value
-            key = _root_key(stored["policies"], info)
-            return json_response(request, [key], consistency_headers(stored["index"], params, info))
+            keys, headers = yield from _read(request, info)
+            return json_response(request, [_render(key) for key in keys], headers | _NOTE)
         case ("PUT", "rotate"):
-            if request.query.first("publish_time") not in ("", "0"):
-                raise HttpError(
-                    501,
-                    "raftsim has a single root key and can't prepublish a new one; omit publish_time to rotate "
-                    "immediately",
-                )
-            content = {_ROOT_KEY: info.new_id(), "CreateTime": info.wall_ns()}
-            result = (yield Command(put_object_command(object_id(_ROOT_KEY), "", content))).value
-            headers = policy_change_response(result).headers
-            key = _root_key((yield STORED_OBJECTS).value["policies"], info)
-            return json_response(request, {"Index": result["index"], "Key": key}, headers)
+            return (yield from _rotate(request, info))
         case ("DELETE", "key", id):
-            if id == _root_key((yield STORED_OBJECTS).value["policies"], info)["KeyID"]:
-                raise HttpError(500, "active root key cannot be deleted - call rotate first")
-            raise HttpError(500, "root key not found")
+            return (yield from _delete(request, info, id))
     raise HttpError(405, "Invalid method")
-
-
-def _root_key(policies: Sequence[Mapping[str, Any]], info: ServerInfo) -> dict[str, Any]:
-    """Return the current root key. The initial key is derived from the cluster ID and has no creation time."""
-    initial_key = {_ROOT_KEY: str(uuid.uuid5(uuid.NAMESPACE_OID, info.cluster_id)), "CreateTime": 0, "modify_index": 1}
-    [key] = objects(policies, _ROOT_KEY) or [initial_key]
-    return {
-        "Algorithm": "aes256-gcm",
-        "CreateIndex": key["modify_index"],
-        "CreateTime": key["CreateTime"],
-        "KeyID": key[_ROOT_KEY],
-        "ModifyIndex": key["modify_index"],
-        "PublishTime": 0,
-        "State": "active",
-    }
 
 
 @node_handler
 def signing_keys(request: HttpRequest, info: ServerInfo) -> Steps:
-    """List the public keys for Nomad's workload identities.
+    """List a public key for each root key, as Nomad does for its workload identities."""
+    keys, headers = yield from _read(request, info)
+    return json_response(request, {"keys": [_public_key(key, info) for key in keys]}, headers)
 
-    raftsim doesn't sign anything, but clients wait for a key to appear, so every server reports the same well-formed
-    key. Its modulus is a hash of the cluster ID rather than the product of two known primes, so there's no matching
-    private key.
-    """
+
+def _read(request: HttpRequest, info: ServerInfo) -> Generator[Any, Any, tuple[list[RootKey], dict[str, str]]]:
+    """Return the keys, sorted by ID as in Nomad, and the response headers."""
     params = regional_params(request, info)
-    index = (yield ReadMembership(stale=params.stale)).value["index"]
-    return json_response(request, {"keys": [_key(info.cluster_id)]}, consistency_headers(index, params, info))
+    stored = (yield blocking_query(root_keys.QUERY, params)).value
+    keys = sorted(_keyring(stored["policy"], info).keys, key=lambda key: key.id)
+    return keys, consistency_headers(stored["index"], params, info)
 
 
-def _key(cluster_id: str) -> dict[str, str]:
-    modulus_bytes = bytearray(shake_256(cluster_id.encode()).digest(_KEY_BYTES))
+def _rotate(request: HttpRequest, info: ServerInfo) -> Steps:
+    publish_text = request.query.first("publish_time") or "0"
+    publish_ns = parse_int(publish_text, bits=64)
+    if isinstance(publish_ns, str):
+        raise HttpError(500, f"invalid publish_time: strconv.ParseInt: parsing {quote(publish_text)}: {publish_ns}")
+    regional_params(request, info)
+    full = "full" in request.query and parse_bool(request.query.first("full")) is not False
+    if full and publish_ns > 0:
+        raise HttpError(500, "keyring cannot be prepublished and full rotated at the same time")
+    key = RootKey(info.new_id(), PREPUBLISHED if publish_ns > 0 else ACTIVE, info.wall_ns(), max(publish_ns, 0))
+
+    def rotated(current: Keyring, write_times_ns: list[int]) -> Keyring:
+        changed = current.with_key(key)
+        if key.state == ACTIVE:
+            changed = changed.activated(key.id, info.wall_ns())
+        return _within_limit(changed.rekeyed() if full else changed, write_times_ns)
+
+    result = yield from _change(info, rotated, needs_variables=lambda current: len(current.keys) >= MAX_ROOT_KEYS)
+    headers = {**policy_change_response(result).headers, **_NOTE}
+    return json_response(request, {"Index": result["index"], "Key": _render(key)}, headers)
+
+
+def _within_limit(current: Keyring, write_times_ns: list[int]) -> Keyring:
+    """Drop the oldest unused key if there are too many. Nomad's garbage collector also drops those eventually."""
+    if len(current.keys) <= MAX_ROOT_KEYS:
+        return current
+    for key in current.keys:
+        if key.state == INACTIVE and not is_in_use(key, write_times_ns):
+            return current.without(key.id)
+    raise HttpError(
+        400,
+        f"can't add a root key: all {MAX_ROOT_KEYS} keys are in use or prepublished. "
+        "Do a full rotation, or remove a prepublished key",
+    )
+
+
+def _delete(request: HttpRequest, info: ServerInfo, id: str) -> Steps:
+    force = parse_bool(request.query.first("force") or "false")
+    if force is None:
+        raise HttpError(422, "invalid force parameter")
+    regional_params(request, info)
+
+    def removed(current: Keyring, write_times_ns: list[int]) -> Keyring:
+        key = current.get(id)
+        if key is None:
+            raise HttpError(500, "root key not found" if id else "root key ID is required")
+        if key.state == ACTIVE:
+            raise HttpError(500, "active root key cannot be deleted - call rotate first")
+        if is_in_use(key, write_times_ns) and not force:
+            raise HttpError(500, "root key in use, cannot delete")
+        return current.without(id)
+
+    result = yield from _change(info, removed, needs_variables=lambda _: not force)
+    headers = {**policy_change_response(result).headers, **_NOTE}
+    return json_response(request, {"Index": result["index"]}, headers)
+
+
+def _change(
+    info: ServerInfo, change: Change, *, needs_variables: Callable[[Keyring], bool]
+) -> Generator[Any, Any, Mapping[str, Any]]:
+    """Apply `change` to the stored keyring, retrying after a concurrent change. Returns the command's result."""
+    while True:
+        stored = (yield STORED_OBJECTS).value
+        policy = next((view for view in stored["policies"] if view["name"] == root_keys.POLICY_NAME), None)
+        current = _keyring(policy, info)
+        write_times_ns = (yield from _write_times()) if needs_variables(current) else []
+        result = yield from store_if_unchanged(stored["index"], change(current, write_times_ns).command())
+        if result["result"] != CHANGED:
+            return result
+
+
+def _write_times() -> Generator[Any, Any, list[int]]:
+    """Return the modify time of every variable. A custom state machine has no variables."""
+    outcome = yield Attempt(_ALL_VARIABLES)
+    variables = outcome.value.get("variables") if outcome.kind == OK and isinstance(outcome.value, dict) else None
+    return [variable["ModifyTime"] for variable in variables] if isinstance(variables, VariableList) else []
+
+
+def _keyring(policy: Mapping[str, Any] | None, info: ServerInfo) -> Keyring:
+    return Keyring.initial(_initial_key_id(info)) if policy is None else Keyring.stored(policy)
+
+
+def _initial_key_id(info: ServerInfo) -> str:
+    return str(uuid.uuid5(uuid.NAMESPACE_OID, info.cluster_id))
+
+
+def _render(key: RootKey) -> dict[str, Any]:
+    return {
+        "Algorithm": "aes256-gcm",
+        "CreateIndex": key.create_index,
+        "CreateTime": key.create_ns,
+        "KeyID": key.id,
+        "ModifyIndex": key.modify_index,
+        "PublishTime": key.publish_ns,
+        "State": key.state,
+    }
+
+
+def _public_key(key: RootKey, info: ServerInfo) -> dict[str, str]:
+    """Return a well-formed RSA key. Its modulus is a hash, so there's no matching private key."""
+    seed = info.cluster_id if key.id == _initial_key_id(info) else key.id  # as published by earlier releases
+    modulus_bytes = bytearray(shake_256(seed.encode()).digest(_KEY_BYTES))
     modulus_bytes[0] |= 0x80  # Make the modulus full-length and odd, like any product of two large primes.
     modulus_bytes[-1] |= 1
     modulus = urlsafe_b64encode(modulus_bytes).rstrip(b"=").decode()
-    kid = uuid.uuid5(uuid.NAMESPACE_OID, cluster_id)
-    return {"alg": "RS256", "e": "AQAB", "kid": str(kid), "kty": "RSA", "n": modulus, "use": "sig"}
+    return {"alg": "RS256", "e": "AQAB", "kid": key.id, "kty": "RSA", "n": modulus, "use": "sig"}

@@ -20,6 +20,7 @@ from raftsim.http.errors import HttpError, multierror
 from raftsim.http.go_json import check_fields, check_strings, decode_body, json_response
 from raftsim.http.go_values import quote
 from raftsim.http.node_requests import Steps, node_handler
+from raftsim.http.notes import NOTE
 from raftsim.http.params import check_region, consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
@@ -35,6 +36,7 @@ _KIND: Final = "Namespace"  # the kind under which namespaces are stored
 _STORED_FIELDS: Final = ("Capabilities", "Meta")
 _ENTERPRISE_FIELDS: Final = ("ConsulConfiguration", "NodePoolConfiguration", "VaultConfiguration")
 _CAPABILITY_FIELDS: Final = ("DisabledNetworkModes", "DisabledTaskDrivers", "EnabledNetworkModes", "EnabledTaskDrivers")
+_CAPABILITIES_NOTE: Final = "The capabilities are stored but have no effect, because raftsim has no jobs."
 _DEFAULT: Final = "default"
 
 
@@ -95,9 +97,9 @@ def _put(request: HttpRequest, info: ServerInfo, path_name: str) -> Steps:
         raise HttpError(500, f"Invalid namespace {quote(name)}: {multierror(problem)}")
     if quota := body.get("quota"):
         raise HttpError(500, f"namespace {quote(name)} using non-existent quota {quote(quota)}")
-    return policy_change_response(
-        (yield Command(put_object_command(object_id(_KIND, name), description, content))).value
-    )
+    result = (yield Command(put_object_command(object_id(_KIND, name), description, content))).value
+    note = {NOTE: _CAPABILITIES_NOTE} if "Capabilities" in content else {}
+    return request_response.HttpResponse(200, {**policy_change_response(result).headers, **note})
 
 
 def _namespace_body(request: HttpRequest) -> dict[str, Any]:

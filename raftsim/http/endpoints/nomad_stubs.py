@@ -20,11 +20,13 @@ from raftsim.http.filter_expressions import Fields, request_filter
 from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.go_values import MAX_INT64
 from raftsim.http.node_requests import Steps, node_handler
+from raftsim.http.notes import NOTE
 from raftsim.http.params import check_region, consistency_headers, regional_params, require_method
 from raftsim.http.request_response import HandlerResult, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import ReadMembership
 
+_SEARCH_NOTE: Final = "Searches never match. To find variables or namespaces, list them with the prefix parameter."
 _NO_FIELDS: Final = Fields(texts=(), numbers=())
 
 
@@ -98,16 +100,17 @@ def search(request: HttpRequest, info: ServerInfo) -> Steps:
     contexts = [context] if isinstance(context, str) and context != "all" else []
     metadata = {"Index": 0, "KnownLeader": True, "LastContact": 0, "NextToken": ""}
     matches = {"Matches": dict.fromkeys(contexts), "Truncations": dict.fromkeys(contexts, False)}
-    return json_response(request, metadata | matches, consistency_headers(0, params, info))
+    return json_response(request, metadata | matches, consistency_headers(0, params, info) | {NOTE: _SEARCH_NOTE})
 
 
 def gossip_keyring(_: HttpRequest, info: ServerInfo) -> HttpResponse:
-    """Fail as Nomad does when gossip encryption is off.
-
-    The key in `server.encrypt` can only be changed through the configuration.
-    """
+    """Fail as Nomad does when gossip encryption is off, and add the reason. Nomad's message alone suggests a fault."""
     members = len(info.node.members())
-    raise HttpError(500, f"{members}/{members} nodes reported failure")
+    reason = (
+        "raftsim has no gossip keyring, so this is expected on a healthy cluster. "
+        "To change the key that authenticates servers, set server.encrypt in their configuration"
+    )
+    raise HttpError(500, f"{members}/{members} nodes reported failure: {reason}")
 
 
 def no_op(request: HttpRequest, info: ServerInfo) -> HttpResponse:

@@ -11,15 +11,17 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from raftsim import __version__
+from raftsim.http.endpoints.stored_config import read_config
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, duration_ns, encode, is_pretty, json_response, kind, ordered_response
 from raftsim.http.go_values import duration
 from raftsim.http.node_requests import Attempt, Steps, node_handler
 from raftsim.http.nomad_version import semantic_version
+from raftsim.http.notes import NOTE
 from raftsim.http.params import check_and_set, check_region, regional_params
 from raftsim.http.request_response import JSON, TEXT, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
-from raftsim.machine.autopilot_config import AutopilotConfig, set_command
+from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, set_command
 from raftsim.server.requests import Command, Query, ReadStatus
 
 _FIELDS: Final = {  # maps each JSON key, in response order, to its AutopilotConfig field and Go type
@@ -32,6 +34,7 @@ _FIELDS: Final = {  # maps each JSON key, in response order, to its AutopilotCon
     "DisableUpgradeMigration": ("disable_upgrade_migration", "bool"),
     "EnableCustomUpgrades": ("enable_custom_upgrades", "bool"),
 }
+_ENTERPRISE_NOTE: Final = "The Nomad Enterprise settings are stored but have no effect."
 _INDEXES: Final = {"CreateIndex": "create_index", "ModifyIndex": "modify_index"}
 _ZERO: Final[Mapping[str, Any]] = {"string": 0, "bool": False, "uint64": 0, "uint": 0}
 
@@ -43,7 +46,7 @@ def autopilot(request: HttpRequest, info: ServerInfo) -> Steps:
         return (yield from _set_autopilot(request, info))
     _require_get(request)
     params = regional_params(request, info)
-    config = (yield Query(("autopilot",), params.stale)).value
+    config = yield from read_config(AUTOPILOT, info, stale=params.stale)
     document = {key: _render_value(config[field], type) for key, (field, type) in _FIELDS.items()}
     document |= {key: config[field] for key, field in _INDEXES.items()}
     return ordered_response(request, document)
@@ -80,7 +83,11 @@ def _set_autopilot(request: HttpRequest, info: ServerInfo) -> Steps:
         raise HttpError(400, f"Error parsing autopilot config: {error.text}") from None
     cas = check_and_set(request.query)
     check_region(request.query, info)
-    return json_response(request, (yield Command(set_command(config, cas))).value["applied"])
+    applied = (yield Command(set_command(config, cas))).value["applied"]
+    uses_enterprise = (
+        config.enable_redundancy_zones or config.disable_upgrade_migration or config.enable_custom_upgrades
+    )
+    return json_response(request, applied, {NOTE: _ENTERPRISE_NOTE} if uses_enterprise else None)
 
 
 def _autopilot_config(body: Mapping[str, Any]) -> AutopilotConfig:

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
+from raftsim.http.endpoints.stored_config import read_config
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response, kind
 from raftsim.http.node_requests import Steps, node_handler
+from raftsim.http.notes import NOTE
 from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.scheduler_config import ALGORITHMS, SCHEDULER, SchedulerConfig
-from raftsim.server.requests import Command, Query
+from raftsim.server.requests import Command
 
 _FLAGS: Final = {
     "MemoryOversubscriptionEnabled": "memory_oversubscription",
@@ -25,6 +27,7 @@ _PREEMPTION: Final = {
     "SysBatchSchedulerEnabled": "preempt_for_sysbatch",
     "SystemSchedulerEnabled": "preempt_for_system",
 }
+_NO_EFFECT: Final = "The configuration is stored but has no effect, because raftsim has no scheduler."
 _LIMIT: Final = "NodeLimitForFeasibilityChecks"
 
 
@@ -34,14 +37,14 @@ def scheduler(request: HttpRequest, info: ServerInfo) -> Steps:
     if request.method != "GET":
         return (yield from _set_scheduler(request, info))
     params = regional_params(request, info)
-    config = (yield Query((SCHEDULER.name,), params.stale)).value
+    config = yield from read_config(SCHEDULER, info, stale=params.stale)
     headers = consistency_headers(config["modify_index"], params, info)
     document = {
         "Index": config["modify_index"],
         "KnownLeader": headers["X-Nomad-Knownleader"] == "true",
         "LastContact": int(headers["X-Nomad-Lastcontact"]) * 10**6,
         "NextToken": "",
-        "SchedulerConfig": _render_config(config),
+        "SchedulerConfig": render_config(config),
     }
     return json_response(request, document, headers)
 
@@ -57,7 +60,7 @@ def _set_scheduler(request: HttpRequest, info: ServerInfo) -> Steps:
     check_region(request.query, info)
     result = (yield Command(SCHEDULER.command(config, cas))).value
     document = {"Index": result["index"], "Updated": result["applied"]}
-    return json_response(request, document, {"X-Nomad-Index": str(result["index"])})
+    return json_response(request, document, {"X-Nomad-Index": str(result["index"]), NOTE: _NO_EFFECT})
 
 
 def _scheduler_config(body: Mapping[str, Any]) -> SchedulerConfig:
@@ -83,7 +86,7 @@ def _field(body: Mapping[str, Any], key: str, expected_kind: str) -> Any:
     return value
 
 
-def _render_config(config: Mapping[str, Any]) -> dict[str, Any]:
+def render_config(config: Mapping[str, Any]) -> dict[str, Any]:
     return {
         "CreateIndex": config["create_index"],
         "ModifyIndex": config["modify_index"],

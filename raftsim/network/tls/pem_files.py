@@ -30,10 +30,9 @@ def import_certificates() -> ModuleType:
     try:
         from raftsim.network.tls import certificates
     except ImportError:
-        raise TlsError(
-            "working with certificates requires the cryptography package (to install it, run: pip install "
-            "'raftsim[tls]')"
-        ) from None
+        from raftsim.base.extras import install_hint
+
+        raise TlsError(f"working with certificates requires the cryptography package. {install_hint('tls')}") from None
     return certificates
 
 

@@ -22,6 +22,7 @@ EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
     "heartbeat_interval_s",
     "permanent_non_voters",
     "first_autopilot",  # set by an operator step
+    "first_scheduler",  # has no effect on a run
     "pre_vote",
     "check_quorum",
 )

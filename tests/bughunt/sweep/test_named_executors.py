@@ -25,5 +25,5 @@ def test_an_invalid_executor_is_rejected(name: str, why: str) -> None:
 
 def test_missing_dask_suggests_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(__import__("sys").modules, "distributed", None)
-    with pytest.raises(BadExecutor, match="pip install"), create_executor("dask://127.0.0.1:1"):
+    with pytest.raises(BadExecutor, match="distributed>="), create_executor("dask://127.0.0.1:1"):
         pass

@@ -46,7 +46,7 @@ def test_a_process_pool_matches_a_single_process(subject: Subject) -> None:
 
 
 def test_a_dask_cluster_matches_a_single_process() -> None:
-    distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed: raftsim[dask]")
+    distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
     with (
         distributed.LocalCluster(
             n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None, host="127.0.0.1", protocol="tcp"

@@ -178,3 +178,13 @@ def test_keys_that_templates_cannot_use_directly(stub: Stub) -> None:
     stub.on("PUT", "/v1/var/a?cas=0", {"Path": "a", "ModifyIndex": 1, "Items": {}})
     err = run("var", "put", "-out=none", "a", "my key=1", "b-c=2", "ok_1=3", NOMAD_ADDR=stub.address).err
     assert err.startswith('Variable Warnings:\n2 warnings:\n\n* "my key" contains characters [" "] that require')
+
+
+def test_root_key_commands_say_that_nothing_is_encrypted(stub: Stub) -> None:
+    stub.on("PUT", "/v1/operator/keyring/rotate?full=true", {"Index": 9, "Key": {"KeyID": "k", "State": "active"}})
+    stub.on("DELETE", "/v1/operator/keyring/key/k?force=true", {"Index": 10})
+    for arguments in (("rotate", "-now", "-full"), ("remove", "-force", "k")):
+        result = run("operator", "root", "keyring", *arguments, NOMAD_ADDR=stub.address)
+        assert result.code == 0
+        assert "not encrypted at rest" in result.err
+        assert "not encrypted" not in result.out

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.base.extras import install_hint
 from raftsim.cli.main import main
 from raftsim.network.tls.contexts import client_context
 
@@ -227,7 +228,5 @@ def test_names_that_the_authority_may_not_sign(tls: Said, here: Path, line: str,
 def test_missing_library_error_mentions_the_extra(tls: Said, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
-    error = (
-        "working with certificates requires the cryptography package (to install it, run: pip install 'raftsim[tls]')\n"
-    )
+    error = f"working with certificates requires the cryptography package. {install_hint('tls')}\n"
     assert tls("ca create") == (1, "", error)

@@ -118,6 +118,7 @@ ROWS = [
     Row("DELETE", "/v1/namespace/nope", MANAGEMENT, 500),
     Row("GET", "/v1/operator/keyring/keys", "operator:read"),
     Row("PUT", "/v1/operator/keyring/rotate", "operator:write"),
+    Row("DELETE", "/v1/operator/keyring/key/nope", "operator:write", 500),
     Row("PUT", "/v1/system/gc", MANAGEMENT),
     Row("PUT", "/v1/system/reconcile/summaries", MANAGEMENT),
     Row("GET", "/v1/event/stream", MANAGEMENT),

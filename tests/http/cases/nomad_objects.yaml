@@ -140,8 +140,9 @@ a-rotation-replaces-the-root-key:
   first:
   - {ask: PUT /v1/operator/keyring/rotate?full=false, as: rotated}
   status: 200
-  part: [{Algorithm: aes256-gcm, State: active, PublishTime: 0}]
-  holds: ['len(body) == 1 and body[0]["KeyID"] == rotated["Key"]["KeyID"]']
+  holds:
+  - '[key["KeyID"] for key in body if key["State"] == "active"] == [rotated["Key"]["KeyID"]]'
+  - 'any(key["State"] == "inactive" for key in body)'
 
 a-namespace-with-the-name-of-another-object:
   ask: GET /v1/operator/keyring/keys
@@ -149,7 +150,7 @@ a-namespace-with-the-name-of-another-object:
   - {ask: PUT /v1/operator/keyring/rotate, as: rotated}
   - {ask: PUT /v1/namespace, send: '{"Name": "RootKey"}'}
   status: 200
-  holds: ['body[0]["KeyID"] == rotated["Key"]["KeyID"]']
+  holds: ['rotated["Key"]["KeyID"] in [key["KeyID"] for key in body]']
 
 a-root-key-that-does-not-exist:
   ask: DELETE /v1/operator/keyring/key/nope
@@ -159,7 +160,7 @@ a-root-key-that-does-not-exist:
 no-gossip-no-keyring-of-it:
   ask: GET /v1/agent/keyring/list
   status: 500
-  text: 1/1 nodes reported failure
+  like: '^1/1 nodes reported failure: raftsim has no gossip keyring'
 
 a-role-is-no-policy-in-events:
   ask: GET /v1/event/stream?topic=ACLRole

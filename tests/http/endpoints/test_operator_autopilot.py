@@ -31,6 +31,7 @@ ALL = AutopilotConfig(
     disable_upgrade_migration=True,
     enable_custom_upgrades=True,
 )
+NO_EFFECT = "The Nomad Enterprise settings are stored but have no effect."
 EVERY_KEY = (
     '{"lastcontactthreshold": "-1s", "ServerStabilizationTime": "1m30s", "CleanupDeadServers": true,'
     '"MaxTrailingLogs": 7, "MINQUORUM": 3, "EnableRedundancyZones": true, "DisableUpgradeMigration": true,'
@@ -81,9 +82,9 @@ CHANGES = [
             ("null", ZERO),
             ('{"CreateIndex": 7, "Other": [1]} and what follows', ZERO),
             ('{"LastContactThreshold": "", "MinQuorum": null}', ZERO),
-            (EVERY_KEY, ALL),
         ]
     ),
+    Case(PUT, 200, "true", {**JSON, "X-Raftsim-Note": NO_EFFECT}, sets(ALL, None), DONE, EVERY_KEY),
     Case(f"{PUT}?cas=4", 200, "true", JSON, sets(ZERO, 4), DONE, "{}"),
     Case(f"{PUT}?cas=0", 200, "false", JSON, sets(ZERO, 0), CONFLICT, "{}"),
     Case(PUT, 500, "No cluster leader", REFUSED, sets(ZERO), refused(NO_LEADER), "{}"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.http.http_server import HttpServer
+from raftsim.machine import root_keys
 from raftsim.server.requests import INVALID, NO_LEADER, Query, ReadMembership, ReadStatus, SetCompaction
 from tests.http.contract import HTML, JSON, REFUSED, STALE_TEXT, TEXT, Case, check, names
 from tests.http.fakes import FakeAgent, membership, ok, refused
@@ -94,7 +95,7 @@ NEIGHBOURS = [
     Case("GET /v1/nodes", 500, "No cluster leader", REFUSED, ANY_QUERY, NONE),
     Case("GET /v1/nodes?region=x", 500, "No path to region", TEXT),
     Case("POST /v1/nodes", 405, "Invalid method", TEXT),
-    Case("GET /.well-known/jwks.json", 500, "No cluster leader", REFUSED, LEADER, NONE),
+    Case("GET /.well-known/jwks.json", 500, "No cluster leader", REFUSED, Query(root_keys.QUERY), NONE),
     Case("GET /.well-known/jwks.json?region=x", 500, "No path to region", TEXT),
     Case("PUT /v1/system/gc?region=x", 500, "No path to region", TEXT),
     Case("GET /v1/system/reconcile/summaries", 405, "Invalid method", TEXT),
@@ -111,9 +112,10 @@ OWN = [
 ]
 
 
+NO_CLIENTS = "The request has no effect, because raftsim has no client nodes."
 OF_A_DEV_AGENT = [
     Case("GET /v1/agent/servers", 200, '["127.0.0.1:4647"]', JSON),
-    Case("PUT /v1/agent/servers?address=1.2.3.4:4647", 200),
+    Case("PUT /v1/agent/servers?address=1.2.3.4:4647", 200, "", {"X-Raftsim-Note": NO_CLIENTS}),
     Case("POST /v1/agent/servers", 400, "missing server address", TEXT),
 ]
 

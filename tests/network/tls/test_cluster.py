@@ -106,7 +106,7 @@ def test_commands_and_demo(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
 def test_a_missing_library_error_mentions_the_extra(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
-    with pytest.raises(ClusterError, match=r"pip install 'raftsim\[tls\]'"):
+    with pytest.raises(ClusterError, match="cryptography>="):
         LocalCluster.create(tmp_path / "c", ClusterSpec(tls=True))
     assert not (tmp_path / "c").exists()
     with pytest.raises(TlsError, match="requires the cryptography package"):

@@ -147,7 +147,11 @@ def name_of(path):
 
 
 def proc_pidinfo(pid, flavor, argument, info, size):
-    """Fills in the status and the start of a `struct proc_bsdinfo`."""
+    """Fills in the status and the start of a `struct proc_bsdinfo`, or the resident size of a `proc_taskinfo`."""
+    if (flavor, argument.value, size) == (4, 0, 96):
+        with open(f"//proc/{pid}/statm", "rb") as file:
+            info[8:16] = (int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")).to_bytes(8, sys.byteorder)
+        return size
     assert (flavor, argument.value, size) == (3, 0, 136)
     try:
         with open(f"//proc/{pid}/stat", "rb") as file:  # `audit_macos` lets the two slashes pass

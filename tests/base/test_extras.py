@@ -1,0 +1,47 @@
+"""Test that an install hint fits the environment and never asks an index for raftsim."""
+
+from __future__ import annotations
+
+import sys
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from raftsim.base import extras
+
+ROOT = Path(__file__).parents[2]
+
+
+def test_the_requirements_match_the_extras() -> None:
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
+    assert all(declared[extra] == [requirement] for extra, requirement in extras.REQUIREMENTS.items())
+
+
+@pytest.mark.parametrize(
+    ("directory", "tools", "command"),
+    [
+        ("venv", "pip uv", "'/a b/python' -m pip install 'cryptography>=46'"),
+        ("venv", "", "'/a b/python' -m ensurepip && '/a b/python' -m pip install 'cryptography>=46'"),
+        ("uv/tools/raftsim", "uv", "uv pip install --python '/a b/python' 'cryptography>=46'"),
+        ("uv/archive-v0/x", "uv", "uvx --with 'cryptography>=46' --from file:///src raftsim tls ca create"),
+        ("pipx/venvs/raftsim", "pip pipx", "pipx inject raftsim 'cryptography>=46'"),
+    ],
+)
+def test_the_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, directory: str, tools: str, command: str) -> None:
+    environment = tmp_path / directory
+    environment.mkdir(parents=True)
+    if "pipx" in directory:
+        (environment / "pipx_metadata.json").touch()
+    monkeypatch.setattr(sys, "prefix", str(environment))
+    monkeypatch.setattr(sys, "executable", "/a b/python")
+    monkeypatch.setattr(sys, "argv", ["raftsim", "tls", "ca", "create"])
+    monkeypatch.setattr("shutil.which", lambda name: name in tools.split())
+    monkeypatch.setattr(extras, "find_spec", lambda name: name in tools.split())
+    monkeypatch.setattr(extras, "_source", lambda: "file:///src")
+    assert extras.install_hint("tls").splitlines()[1] == f"    {command}"
+
+
+def test_the_manual_never_installs_an_extra_by_name() -> None:
+    pages = [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]
+    assert [page.name for page in pages if "raftsim[" in page.read_text(encoding="utf-8")] == []
