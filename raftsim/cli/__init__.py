@@ -1,5 +1,6 @@
 """The command-line interface: parses arguments, calls the other packages, and prints the results.
 
 `main.py` is the entry point, `command_tree.py` lists the commands, and `commands/` has one module per command.
-`arguments/` and `printing/` contain the parsing and output code that commands share.
+`arguments/` and `printing/` contain the parsing and output code that commands share. `dashboard/` is the full-screen
+view of `raftsim demo`.
 """

@@ -6,11 +6,12 @@ import json
 import secrets
 import threading
 import time
+from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
 from http.client import HTTPException
 from queue import SimpleQueue
-from typing import Any, Final, Self, cast
+from typing import Any, Final, NamedTuple, Self, cast
 
 from raftsim import __version__
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
@@ -40,8 +41,19 @@ READ_TIMEOUT_S: Final = 40.0  # a server sends a keepalive at least every 15 s
 _NEWS_KINDS: Final = (None, ROLE, CONFIG, COMMIT)  # None stands for a message that contains a server's full state
 _MAX_LINE_BYTES: Final = 64 << 20
 _READ_BYTES: Final = 1 << 20
+_MAX_ROLE_REPORTS: Final = 1000
 
 Received = tuple[str, dict[str, Any]]  # a server's name and the data of one of its events
+
+
+class RoleReport(NamedTuple):
+    """A server's own report of its role. `leader` is a server ID."""
+
+    time: float  # Unix timestamp
+    server: str
+    role: str
+    term: int
+    leader: str | None
 
 
 class MergedEvents:
@@ -49,7 +61,7 @@ class MergedEvents:
 
     Servers report their own events, while crashes, pauses, and faults are observed from the outside. If the cluster
     uses ACLs, secrets are removed from the events. `news` is set whenever a server reports a role change, a
-    configuration change, or a commit.
+    configuration change, or a commit, and whenever a fault changes.
     """
 
     def __init__(self, cluster: LocalCluster) -> None:
@@ -60,6 +72,7 @@ class MergedEvents:
         servers = {node.plan.name: node.plan.id for node in self._initial_nodes}
         self._buffer = RecentEvents(Header("", "", 0, servers, __version__), self._current_state)
         self._received: SimpleQueue[Received] = SimpleQueue()
+        self._roles: deque[RoleReport] = deque(maxlen=_MAX_ROLE_REPORTS)
         self._stopped = threading.Event()
         self.news = threading.Event()
         self._now_s = 0.0  # the time of the newest event
@@ -81,6 +94,10 @@ class MergedEvents:
     def recorded(self) -> Generator[list[str], None, None]:
         """Yield the lines of a complete trace of the last few minutes."""
         return self._buffer.recorded()
+
+    def take_roles(self) -> list[RoleReport]:
+        """Remove and return the roles reported since the last call. Other products don't report any."""
+        return [self._roles.popleft() for _ in range(len(self._roles))]
 
     @property
     def _window_s(self) -> float:
@@ -139,6 +156,7 @@ class MergedEvents:
                 changes += server_changes(name, before, servers[name], start_time, time.monotonic())
             for fault in changes:
                 self._received.put(("", _observed_event("", FAULT, fault, time.time())))
+                self.news.set()
 
     def _listen(self, node: ClusterNode) -> None:
         """Queue a server's events whenever it's running."""
@@ -183,6 +201,7 @@ class MergedEvents:
             for line in lines:
                 if line.startswith(b"data: "):
                     message = json.loads(line.removeprefix(b"data: "))
+                    self._roles.extend(_role_reports(node.plan.name, message))
                     self._received.put((node.plan.name, message))
                     if message.get("kind") in _NEWS_KINDS:
                         self.news.set()
@@ -234,6 +253,15 @@ class _ProcessWatcher:
         elif self._state == RUNNING and before == PAUSED:
             yield _observed_event(name, RESUME, None, now_s)
         self._polled_s = now_s
+
+
+def _role_reports(name: str, message: dict[str, Any]) -> list[RoleReport]:
+    """Return the roles in a server's message, which holds either one event or the server's full state."""
+    return [
+        RoleReport(record["time"], name, record["fields"]["role"], record["fields"]["term"], record["fields"]["leader"])
+        for record in message.get("events", [message])
+        if record["kind"] == ROLE
+    ]
 
 
 def _status_events(status: ServerStatus) -> dict[str, Any]:

@@ -57,6 +57,14 @@ class Member(NamedTuple):
     voter: bool
 
 
+class ApiRequest(NamedTuple):
+    """An HTTP request. `body` is encoded as JSON, unless it's None."""
+
+    method: str
+    path: str
+    body: object = None
+
+
 class RaftState(NamedTuple):
     """The Raft state that a server reports about itself.
 
@@ -126,7 +134,15 @@ class ProductNode(ClusterNode, ABC):
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None: ...
 
     @abstractmethod
-    def remove(self, id: str) -> Response: ...
+    def write_request(self, key: str, value: str) -> ApiRequest:
+        """Return the simplest request that writes a key, for a user to repeat with curl."""
+
+    @abstractmethod
+    def removal_request(self, id: str) -> ApiRequest:
+        """Return the request that removes a member."""
+
+    def remove(self, id: str) -> Response:
+        return self.request(*self.removal_request(id))
 
     @abstractmethod
     def transfer(self, id: str) -> Response: ...

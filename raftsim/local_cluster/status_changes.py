@@ -1,101 +1,191 @@
-"""Compare successive statuses and describe each change to a cluster's processes, roles, and members in one line."""
+"""Compare successive statuses and report each change to a cluster's processes, links, roles, and members."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
-from typing import Final
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.local_cluster.cluster import LEADER, LocalCluster, leader_of
+from raftsim.local_cluster.cluster import LocalCluster, leader_of
+from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
 from raftsim.local_cluster.cluster_status import NodeStatus
-from raftsim.raft.roles import CANDIDATE, FOLLOWER, PRE_CANDIDATE
-
-_ROLE_LABELS = {LEADER: "LEADER", FOLLOWER: "FOLLOWER", CANDIDATE: "CANDIDATE", PRE_CANDIDATE: "CANDIDATE"}
-
+from raftsim.local_cluster.link_fault_groups import LinkFaultGroup, group_link_faults
+from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, REPORT_DELAY_S, RoleReport
+from raftsim.local_cluster.product_node import Member
+from raftsim.raft.roles import FOLLOWER, LEADER
 
 QUIET_S: Final = 3.0
+SETTLE_S: Final = REPORT_DELAY_S + IDLE_WINDOW_S  # how long to wait for other servers' earlier reports
+
+
+class Change(NamedTuple):
+    """One change. `server` is "" if it affects several servers. A role's `label` is its name in uppercase."""
+
+    server: str
+    label: str
+    detail: str = ""
 
 
 class StatusChanges:
-    """Track changes to a cluster's status, starting from `first`, which the caller has already printed."""
+    """Track changes to a cluster's status, starting from `first`, which the caller has already printed.
 
-    def __init__(self, cluster: LocalCluster, first: Sequence[NodeStatus]) -> None:
+    An election can finish between two queries, so role changes come from `take_roles` if the servers report them.
+    `statuses`, `members`, and `link_faults` hold the latest known state.
+    """
+
+    def __init__(
+        self,
+        cluster: LocalCluster,
+        first: Sequence[NodeStatus],
+        take_roles: Callable[[], list[RoleReport]] | None = None,
+    ) -> None:
         self._cluster = cluster
+        self._take_roles = take_roles
+        self._printed_until = time.time() if first else 0.0
         self._processes = {status.name: (status.pid, status.process) for status in first}
-        self._roles = {status.name: (_role_label(status), status.term) for status in first if status.raft}
-        self._members = frozenset(node.id for node in cluster.plan.nodes)
+        self._roles = {status.name: (status.raft["role"], status.term) for status in first if status.raft}
+        self._pending_roles: list[RoleReport] = []
+        self._queried_at = 0.0
+        self._links: LinkFaults = {}
+        self._members_term = 0
         self._next_query_s = 0.0
+        self.statuses = first
+        self.members = [Member(node.id, node.rpc_address, voter=True) for node in cluster.plan.nodes]
+        self.link_faults: list[LinkFaultGroup] = []
 
-    def changes(self, *, news: bool = True) -> list[str]:
-        """Return one line for each change since the last call.
+    def changes(self, *, news: bool = True) -> list[Change]:
+        """Return the changes since the last call, with causes before their effects.
 
         Pass `news=False` if the servers haven't reported any change. They're then queried only if a process's state has
         changed or the last status is QUIET_S old, because constant polling uses more CPU than the idle cluster itself.
         """
-        if not news and time.monotonic() < self._next_query_s:
+        if not news and not self._pending_roles and time.monotonic() < self._next_query_s:
             states = {name: state for name, (_, state) in self._processes.items()}
             if all(node.state() == states.get(name, DEAD) for name, node in list(self._cluster.nodes.items())):
                 return []
-        statuses = self._cluster.status()
-        is_complete = all(status.raft or status.process != RUNNING for status in statuses)
+        # Take the reports first, so that the status includes whatever caused them.
+        self._pending_roles += self._take_roles() if self._take_roles else []
+        old_pids = {name: pid for name, (pid, _) in self._processes.items()}
+        previous_query, self._queried_at = self._queried_at, time.time()
+        self.statuses = self._cluster.status()
+        is_complete = all(status.raft or status.process != RUNNING for status in self.statuses)
         self._next_query_s = time.monotonic() + (QUIET_S if is_complete else 0.0)
-        lines = [line for status in statuses for line in (*self._process(status), *self._role(status))]
-        return lines + list(self._membership(statuses))
+        faults = [change for status in self.statuses for change in self._process(status)] + self._link_changes()
+        membership = list(self._membership())
+        earlier_roles = self._reported_roles(before=previous_query) if faults or membership else []
+        self._forget_old_processes(old_pids)
+        roles = self._reported_roles(before=time.time() - SETTLE_S) if self._take_roles else self._polled_roles()
+        return [*earlier_roles, *faults, *roles, *membership]
+
+    @property
+    def has_pending_roles(self) -> bool:
+        """Whether some role changes are being held back, so that those of all servers can be reported in order."""
+        return bool(self._pending_roles)
 
     @property
     def _names(self) -> dict[str, str]:
         return {node.id: node.name for node in self._cluster.plan.nodes}
 
-    def _process(self, status: NodeStatus) -> Iterator[str]:
+    def _process(self, status: NodeStatus) -> Iterator[Change]:
         if status.name not in self._processes:  # a newly added node
             if status.pid is not None:
                 self._processes[status.name] = (status.pid, status.process)
-                yield _line(status.name, "STARTED", f"pid {status.pid}")
+                yield Change(status.name, "STARTED", f"pid {status.pid}")
             return
         old_pid, old_state = self._processes[status.name]
         self._processes[status.name] = (status.pid, status.process)
         if status.pid != old_pid:
-            self._roles.pop(status.name, None)
             if status.pid is None:
-                yield _line(status.name, "DOWN", self._cluster.nodes[status.name].describe_exit())
+                yield Change(status.name, "DOWN", self._cluster.nodes[status.name].describe_exit())
             else:
-                yield _line(status.name, "RESTARTED", f"pid {status.pid}")
+                yield Change(status.name, "RESTARTED", f"pid {status.pid}")
         elif (old_state, status.process) == (RUNNING, PAUSED):
-            yield _line(status.name, "PAUSED")
+            yield Change(status.name, "PAUSED")
         elif (old_state, status.process) == (PAUSED, RUNNING):
-            yield _line(status.name, "RESUMED")
+            yield Change(status.name, "RESUMED")
 
-    def _role(self, status: NodeStatus) -> Iterator[str]:
-        if status.raft is None:  # the server didn't respond, so its role is unknown
+    def _link_changes(self) -> list[Change]:
+        # A server that's paused or doesn't respond can't report its cuts, but it still has them.
+        silent = {status.name for status in self.statuses if status.process != DEAD and status.raft is None}
+        unverified = {link: CUT for link, fault in self._links.items() if fault == CUT and silent.intersection(link)}
+        self._links = {**link_faults(self._cluster), **unverified}
+        before = self.link_faults
+        self.link_faults = group_link_faults(self._links, [status.name for status in self.statuses])
+        healed = [_healed(group) for group in before if not group.is_in_effect(self._links)]
+        return healed + [_injected(group) for group in self.link_faults if group not in before]
+
+    def _forget_old_processes(self, old_pids: dict[str, int | None]) -> None:
+        """Forget the roles of processes that have exited. A new process starts as a follower."""
+        for status in self.statuses:
+            if status.pid != old_pids.get(status.name):
+                self._roles.pop(status.name, None)
+        dead = {status.name for status in self.statuses if status.process == DEAD}
+        self._pending_roles = [report for report in self._pending_roles if report.server not in dead]
+
+    def _reported_roles(self, *, before: float) -> list[Change]:
+        """Return the changes in the pending reports that were made before a given time."""
+        due = sorted((report for report in self._pending_roles if report.time < before), key=lambda report: report.time)
+        self._pending_roles = [report for report in self._pending_roles if report.time >= before]
+        return [change for report in due if report.time >= self._printed_until for change in self._role(report)]
+
+    def _polled_roles(self) -> list[Change]:
+        reports = [
+            RoleReport(self._queried_at, status.name, status.raft["role"], status.term, status.raft["leader"])
+            for status in self.statuses
+            if status.raft is not None  # otherwise, the server didn't respond and its role is unknown
+        ]
+        return [change for report in reports for change in self._role(report)]
+
+    def _role(self, report: RoleReport) -> Iterator[Change]:
+        raft = next((status.raft for status in self.statuses if status.name == report.server), None)
+        old_role, old_term = self._roles.get(report.server, (FOLLOWER, report.term))
+        self._roles[report.server] = (report.role, report.term)
+        if report.role == old_role and (report.term == old_term or report.role == FOLLOWER):
             return
-        old_role, old_term = self._roles.get(status.name, ("FOLLOWER", status.term))
-        role = _role_label(status)
-        self._roles[status.name] = (role, status.term)
-        if role == "LEADER" and (old_role, old_term) != (role, status.term):
-            yield _line(status.name, role, f"term {status.term}  commit {status.raft['commit_index']}")
-        elif role == "FOLLOWER" and old_role != role:
-            leader_id = status.raft["leader"] or ""
-            leader = self._names.get(leader_id, leader_id)
-            yield _line(status.name, role, f"term {status.term}" + (f"  leader {leader}" if leader else ""))
-        elif role != old_role:
-            yield _line(status.name, role, f"term {status.term}")
+        detail = f"term {report.term}"
+        if report.role == LEADER and raft:
+            detail += f"  commit {raft['commit_index']}"
+        elif report.role == FOLLOWER and report.leader:
+            detail += f"  leader {self._names.get(report.leader, report.leader)}"
+        yield Change(report.server, report.role.upper(), detail)
 
-    def _membership(self, statuses: Sequence[NodeStatus]) -> Iterator[str]:
-        leader = leader_of(statuses)
+    def _membership(self) -> Iterator[Change]:
+        leader = leader_of(self.statuses)
         if leader is None or leader.raft is None or not leader.raft["configuration"]["committed"]:
             return
-        members = frozenset(server["id"] for server in leader.raft["configuration"]["servers"])
-        before, self._members = self._members, members
-        size = "1 server" if len(members) == 1 else f"{len(members)} servers"
-        for label, ids in (("REMOVED", before - members), ("ADDED", members - before)):
-            for id in sorted(ids):
-                yield _line(self._names.get(id, id), label, f"the cluster has {size}")
+        if leader.term < self._members_term:  # a stale leader may have missed a change
+            return
+        self._members_term = leader.term
+        was_voter = {member.id: member.voter for member in self.members}
+        servers = leader.raft["configuration"]["servers"]
+        self.members = [Member(server["id"], server["address"], server["voter"]) for server in servers]
+        is_voter = {member.id: member.voter for member in self.members}
+        size = "the cluster has 1 server" if len(servers) == 1 else f"the cluster has {len(servers)} servers"
+        for id in sorted(was_voter.keys() | is_voter.keys()):
+            name = self._names.get(id, id)
+            if id not in is_voter:
+                yield Change(name, "REMOVED", size)
+            elif id not in was_voter:
+                yield Change(name, "ADDED", size)
+            elif is_voter[id] != was_voter[id]:
+                yield Change(name, "PROMOTED", "to voter") if is_voter[id] else Change(name, "DEMOTED", "to non-voter")
 
 
-def _role_label(status: NodeStatus) -> str:
-    return _ROLE_LABELS.get(status.role or "", "")
+def describe_links(group: LinkFaultGroup) -> str:
+    """Return the affected servers, such as `n1`, `n1 n2 | n3 n4`, `n1 <-> n2`, or `n1 -> n2`."""
+    separator = " | " if group.kind == "partition" else " <-> " if group.is_two_way else " -> "
+    return separator.join(" ".join(side) for side in group.sides)
 
 
-def _line(name: str, label: str, detail: str = "") -> str:
-    return f"{name:<3} {label:<9} {detail}".rstrip()
+def _injected(group: LinkFaultGroup) -> Change:
+    if group.kind == "isolated":
+        return Change(describe_links(group), "ISOLATED", "all peer links cut")
+    setting = f"  {group.setting}" if group.kind == "degraded" else ""
+    return Change("", group.kind.upper(), describe_links(group) + setting)
+
+
+def _healed(group: LinkFaultGroup) -> Change:
+    if group.kind == "isolated":
+        return Change(describe_links(group), "HEALED", "no longer isolated")
+    return Change("", "HEALED", describe_links(group))

@@ -6,7 +6,7 @@ from base64 import b64decode, b64encode
 from typing import Any, Final
 
 from raftsim.local_cluster.cluster_spec import NodePlan
-from raftsim.local_cluster.product_node import REQUEST_S, RaftState, Response
+from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, RaftState, Response
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.consul.endpoints import KV, TRANSACTION, TRANSFER_LEADER
 from raftsim.products.facts import release
@@ -54,6 +54,9 @@ class Consul(GossipNode):
         write = {"Key": key, "Value": b64encode(value.encode()).decode(), **verb}
         result = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)
         return int(result["Results"][0]["KV"]["ModifyIndex"]) if result else 0
+
+    def write_request(self, key: str, value: str) -> ApiRequest:
+        return ApiRequest("PUT", f"{KV}/{key}", {"value": value})
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("DELETE", f"{KV}/{key}", None, timeout_s)

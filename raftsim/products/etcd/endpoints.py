@@ -10,6 +10,7 @@ MEMBER_PROMOTE: Final = "/v3/cluster/member/promote"
 MEMBER_REMOVE: Final = "/v3/cluster/member/remove"
 METRICS: Final = "/metrics"
 PEER_MEMBERS: Final = "/members"  # on the peer port
+PUT: Final = "/v3/kv/put"
 RANGE: Final = "/v3/kv/range"
 STATUS: Final = "/v3/maintenance/status"
 TRANSACTION: Final = "/v3/kv/txn"

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Member, ProductNode, RaftState, Response
+from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, ApiRequest, Member, ProductNode, RaftState, Response
 from raftsim.products.etcd import endpoints
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -118,8 +118,14 @@ class Etcd(RegisteredNode):
         result = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]})
         return int(result["header"]["revision"]) if result.get("succeeded") else 0
 
+    def write_request(self, key: str, value: str) -> ApiRequest:
+        return ApiRequest("POST", endpoints.PUT, {"key": _encoded(key), "value": _encoded(value)})
+
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("POST", endpoints.DELETE_RANGE, {"key": _encoded(key)}, timeout_s)
+
+    def removal_request(self, id: str) -> ApiRequest:
+        return ApiRequest("POST", endpoints.MEMBER_REMOVE, {"ID": self._etcd_id(id)})
 
     def remove(self, id: str) -> Response:
         return _change_membership(self, endpoints.MEMBER_REMOVE, {"ID": self._etcd_id(id)})

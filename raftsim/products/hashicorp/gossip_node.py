@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from raftsim.local_cluster.product_node import Member, RaftState, Response
+from raftsim.local_cluster.product_node import ApiRequest, Member, RaftState
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.hashicorp.endpoints import RAFT_PEER
 from raftsim.products.registered_node import RegisteredNode
@@ -52,5 +52,5 @@ class GossipNode(RegisteredNode):
             last_log_term=int(raft["last_log_term"]),
         )
 
-    def remove(self, id: str) -> Response:
-        return self.request("DELETE", f"{RAFT_PEER}?id={id}")
+    def removal_request(self, id: str) -> ApiRequest:
+        return ApiRequest("DELETE", f"{RAFT_PEER}?id={id}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from raftsim.local_cluster.cluster_spec import NodePlan
-from raftsim.local_cluster.product_node import REQUEST_S, RaftState, Response
+from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, RaftState, Response
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.hashicorp.endpoints import AGENT_JOIN, AGENT_SELF
 from raftsim.products.hashicorp.gossip_node import GossipNode
@@ -52,6 +52,9 @@ class Nomad(GossipNode):
         path = f"{VARIABLE}/{key}" + ("" if version is None else f"?cas={version}")
         variable = self.ask("PUT", path, {"Items": {"value": value}}, none=409)
         return int(variable["ModifyIndex"]) if variable else 0
+
+    def write_request(self, key: str, value: str) -> ApiRequest:
+        return ApiRequest("PUT", f"{VARIABLE}/{key}", {"Items": {"value": value}})
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         self.ask("DELETE", f"{VARIABLE}/{key}", None, timeout_s)

@@ -20,7 +20,7 @@ from typing import Any, Final
 from raftsim.agent.process import ProcessId
 from raftsim.local_cluster.credentials import read_secret, write_secret
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
-from raftsim.local_cluster.product_node import REQUEST_S, Member, RaftState, Response, decoded
+from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, Member, RaftState, Response, decoded
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.products.vault import endpoints
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -161,6 +161,9 @@ class Vault(RegisteredNode):
             raise ConnectionRefusedError("the key was modified concurrently and may have been deleted again")
         return new_version
 
+    def write_request(self, key: str, value: str) -> ApiRequest:
+        return ApiRequest("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": value}})
+
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         """Delete a key by writing a null.
 
@@ -168,8 +171,11 @@ class Vault(RegisteredNode):
         """
         self.ask("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": None}}, timeout_s)
 
+    def removal_request(self, id: str) -> ApiRequest:
+        return ApiRequest("POST", endpoints.REMOVE_PEER, {"server_id": id})
+
     def remove(self, id: str) -> Response:
-        return self.leader()[0].request("POST", endpoints.REMOVE_PEER, {"server_id": id})
+        return self.leader()[0].request(*self.removal_request(id))
 
     def transfer(self, id: str) -> Response:  # noqa: ARG002 - `leave` accepts any successor
         return self.request("PUT", endpoints.STEP_DOWN)

@@ -72,6 +72,19 @@ def test_the_first_five_minutes(home: Path) -> None:
 
 
 @pytest.mark.slow
+def test_an_isolated_leader_is_reported_as_in_cluster_status() -> None:
+    with running("demo", *ANY_PORTS) as demo:
+        demo.wait_for("Ctrl-C to stop")
+        leader = raftsim("cluster", "node", "isolate", "leader").stdout.split()[1]
+        demo.wait_for(f"{leader}  ISOLATED")
+        demo.wait_for(f"{leader}  PRE-CANDIDATE term ")
+        assert raftsim("cluster", "heal").returncode == 0
+        demo.wait_for(f"{leader}  HEALED")
+        assert demo.end(signal.SIGINT) == 0
+    assert "\x1b" not in demo.output
+
+
+@pytest.mark.slow
 def test_killed_demo_leaves_no_server_running(home: Path) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")

@@ -1,0 +1,217 @@
+"""What each key does to the cluster, the command that does the same, and how its outcome is determined."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from contextlib import suppress
+from enum import StrEnum
+from http.client import HTTPException
+from itertools import count
+from typing import Final, NamedTuple
+
+from raftsim.agent.process import DEAD, PAUSED
+from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, Membership, ServerView
+from raftsim.cli.dashboard.keyboard import Key
+from raftsim.cli.dashboard.shell_commands import Command, cluster_command, curl_command, encode_body
+from raftsim.local_cluster.cluster import LEADER, LocalCluster
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.product_node import FAILURES, ApiRequest, ProductNode
+from raftsim.products.programs import adapter_of
+
+WRITTEN_KEY: Final = "demo"
+_REQUEST_TIMEOUT_S: Final = 20.0  # longer than a server waits for the leader, so the server's verdict arrives first
+_REASON_BYTES: Final = 400
+
+
+class Outcome(StrEnum):
+    OK = "ok"
+    REFUSED = "refused"  # it certainly had no effect
+    UNKNOWN = "unknown"  # it may or may not have taken effect
+
+
+class Result(NamedTuple):
+    outcome: Outcome
+    message: str
+
+
+class Action(NamedTuple):
+    """An action that's ready to run. `title` is an imperative, such as "Kill n1"."""
+
+    title: str
+    command: Command
+    perform: Callable[[], Result]
+
+
+class NotApplicable(Exception):
+    """The key has nothing to act on. The message says why, and what to do instead."""
+
+
+class Actions:
+    """Chooses the action for a key, given the state of the cluster."""
+
+    def __init__(self, cluster: LocalCluster) -> None:
+        self._cluster = cluster
+        self._values = count(1)
+
+    def prepare(self, key: Key, view: ClusterView) -> Action:
+        """Return the action for a key without running it. Raises NotApplicable."""
+        return {
+            Key.KILL: self._kill,
+            Key.ISOLATE: self._isolate,
+            Key.RESTART: self._restart,
+            Key.HEAL: self._heal,
+            Key.WRITE: self._write,
+            Key.REMOVE: self._remove,
+            Key.ADD: self._add,
+        }[key](view)
+
+    def _kill(self, view: ClusterView) -> Action:
+        name = _leader(view, "There's no leader to kill.").name
+        return self._on_cluster(f"Kill {name}", ("node kill", LEADER), lambda: f"Killed {self._cluster.kill(name)}")
+
+    def _isolate(self, view: ClusterView) -> Action:
+        if len(view.servers) == 1:
+            raise NotApplicable("A single server has no peers to be isolated from. Start the demo with -nodes=3.")
+        leader = _leader(view, "There's no leader to isolate.")
+        if leader.is_isolated:
+            raise NotApplicable(f"{leader.name} is already isolated. Press h to heal its links.")
+        return self._on_cluster(
+            f"Isolate {leader.name}", ("node isolate", LEADER), lambda: f"Isolated {self._cluster.isolate(leader.name)}"
+        )
+
+    def _restart(self, view: ClusterView) -> Action:
+        if not view.stopped:
+            raise NotApplicable("Every server is already running. Press k to kill the leader first.")
+        name = view.stopped[0].name
+        if view.stopped[0].role == PAUSED:
+            return self._on_cluster(
+                f"Resume {name}", ("node resume", name), lambda: f"Resumed {self._cluster.resume(name)}"
+            )
+
+        def restart() -> Result:
+            # A server exits with the thread that started it, so send the demo a request as `raftsim cluster` does.
+            try:
+                LocalCluster.open(self._cluster.directory, adapter_of=adapter_of).restart(name)
+            except ClusterError as error:
+                is_down = self._cluster.nodes[name].state() == DEAD
+                return Result(Outcome.REFUSED if is_down else Outcome.UNKNOWN, str(error))
+            return Result(Outcome.OK, f"Restarted {name}")
+
+        return Action(f"Restart {name}", cluster_command(self._cluster, "node restart", name), restart)
+
+    def _heal(self, view: ClusterView) -> Action:
+        if not view.link_faults:
+            advice = f"Press r to bring {view.stopped[0].name} back." if view.stopped else "Press i to create one."
+            raise NotApplicable(f"There are no link faults to heal. {advice}")
+        if len(view.stopped) == len(view.servers):
+            raise NotApplicable("Only running servers can be healed. Press r first.")
+        return self._on_cluster(
+            "Heal the links", ("heal",), lambda: f"Healed all links on {', '.join(self._cluster.heal())}"
+        )
+
+    def _write(self, view: ClusterView) -> Action:
+        if self._cluster.plan.spec.machine:
+            raise NotApplicable(
+                "A custom state machine has no variables. To send it commands, see: raftsim guide use-the-client"
+            )
+        server = view.leader or view.entry_point
+        if not server.is_responding:
+            raise NotApplicable("No server is responding. Press r to restart one.")
+        node = self._cluster.nodes[server.name]
+        value = str(next(self._values))
+        if isinstance(node, ProductNode):
+            request = node.write_request(WRITTEN_KEY, value)
+        else:
+            request = ApiRequest("PUT", f"/v1/var/{WRITTEN_KEY}", {"Items": {"value": value}})
+        target = f"{WRITTEN_KEY}={value} via {server.name}"
+        return self._over_http(f"Write {target}", node, request, f"Wrote {target}")
+
+    def _remove(self, view: ClusterView) -> Action:
+        if not view.dead_peers:
+            removed = [server.name for server in view.servers if server.role == DOWN]
+            if removed:
+                raise NotApplicable(f"{removed[0]} has already been removed. Press r to restart it.")
+            raise NotApplicable("There's no dead peer to remove. Press k to kill the leader first.")
+        dead = view.dead_peers[0].plan
+        node = self._cluster.nodes[_leader(view, f"Only a leader can remove {dead.name}.").name]
+        if isinstance(node, ProductNode):
+            try:
+                request = node.removal_request(dead.id)
+            except FAILURES as error:
+                raise NotApplicable(f"Can't look up {dead.name}'s ID: {error}. Try again.") from None
+        else:
+            selector = "address" if dead.id == dead.rpc_address else "id"
+            request = ApiRequest("DELETE", f"/v1/operator/raft/peer?{selector}={dead.id}")
+        return self._over_http(f"Remove {dead.name}", node, request, f"Removed {dead.name} from the Raft configuration")
+
+    def _add(self, view: ClusterView) -> Action:
+        if self._cluster.plan.spec.program:
+            raise NotApplicable("This key only works with raftsim's own servers. Use the product's CLI instead.")
+        if not view.waiting_to_vote:
+            advice = f"Press r to bring {view.stopped[0].name} back first." if view.stopped else ""
+            raise NotApplicable(f"Every running server is already a voter. {advice}".rstrip())
+        server = view.waiting_to_vote[0]
+        name = server.name
+        node = self._cluster.nodes[_leader(view, f"Only a leader can add {name}.").name]
+        if server.membership is Membership.NONE:
+            return self._over_http(f"Add {name}", node, _change(server, "non-voter"), f"Added {name} as a non-voter")
+        return self._over_http(f"Promote {name}", node, _change(server, "voter"), f"Promoted {name} to a voter")
+
+    def _on_cluster(self, title: str, words: tuple[str, ...], function: Callable[[], str]) -> Action:
+        def perform() -> Result:
+            try:
+                return Result(Outcome.OK, function())
+            except ClusterError as error:  # it may have failed partway
+                return Result(Outcome.UNKNOWN, str(error))
+
+        return Action(title, cluster_command(self._cluster, *words), perform)
+
+    def _over_http(self, title: str, node: ClusterNode, request: ApiRequest, success: str) -> Action:
+        command = curl_command(self._cluster, node, request)
+        return Action(title, command, lambda: send(self._cluster, node, request, success))
+
+
+def send(cluster: LocalCluster, node: ClusterNode, request: ApiRequest, success: str) -> Result:
+    """Send a request once. A failure is reported as refused only if the request provably had no effect."""
+    body = None if request.body is None else encode_body(request)
+    name = node.plan.name
+    try:
+        status, content, headers = node.send(
+            request.method, request.path, body, cluster.credentials, _REQUEST_TIMEOUT_S
+        )
+    except ConnectionRefusedError:
+        return Result(Outcome.REFUSED, f"{name} refused the connection")
+    except TimeoutError:
+        return Result(Outcome.UNKNOWN, f"no response from {name} within {_REQUEST_TIMEOUT_S:g} s")
+    except (OSError, HTTPException, ValueError):
+        return Result(Outcome.UNKNOWN, f"lost the connection to {name}")
+    if status < 300:
+        return Result(Outcome.OK, success)
+    stated = headers.get("X-Raft-Outcome")
+    is_refused = stated == Outcome.REFUSED if stated else status < 500 and status != 408
+    return Result(Outcome.REFUSED if is_refused else Outcome.UNKNOWN, _reason(content) or f"HTTP status {status}")
+
+
+def _reason(content: bytes) -> str:
+    """Return the message in an error response, which is either plain text or JSON."""
+    with suppress(ValueError, LookupError, TypeError):
+        return str(json.loads(content)["message"])
+    return " ".join(content[:_REASON_BYTES].decode(errors="replace").split())
+
+
+def _change(server: ServerView, op: str) -> ApiRequest:
+    plan = server.plan
+    id_field = {} if plan.id == plan.rpc_address else {"id": plan.id}
+    return ApiRequest("PUT", "/v1/raftsim/members", {"changes": [{"op": op, **id_field, "address": plan.rpc_address}]})
+
+
+def _leader(view: ClusterView, problem: str) -> ServerView:
+    """Return the leader, or raise NotApplicable with `problem` and a way to get a leader."""
+    if view.leader is not None:
+        return view.leader
+    if view.voters_up < view.quorum and view.stopped:
+        raise NotApplicable(f"{problem} Press r to bring {view.stopped[0].name} back and restore quorum.")
+    advice = "Wait for an election, or press h to heal the links." if view.link_faults else "Wait for the election."
+    raise NotApplicable(f"{problem} {advice}")

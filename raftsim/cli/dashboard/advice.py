@@ -1,0 +1,93 @@
+"""Summarizes the cluster's state in one line, and suggests what to try next."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+from raftsim.agent.process import PAUSED
+from raftsim.cli.dashboard.cluster_view import UNREACHABLE, ClusterView, Membership, ServerView
+from raftsim.cli.dashboard.keyboard import Key
+from raftsim.cli.printing.counts import counted
+from raftsim.cli.printing.terminal import Style
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+
+
+class Health(NamedTuple):
+    state: str
+    details: str
+    style: Style
+
+
+def health(view: ClusterView) -> Health:
+    """Return the status line. The cluster is healthy only if every voter follows the leader and there's no fault."""
+    total = view.voter_count
+    is_certain = all(server.role != UNREACHABLE for server in view.voters)
+    up = f"{view.voters_up}/{total} servers {'up' if is_certain else 'reachable'}"
+    if view.leader is None:
+        if view.voters_up < view.quorum:
+            return Health("No leader", f"quorum lost ({up}, {view.quorum} required)", Style.BAD)
+        return Health("No leader", f"waiting for an election, {up}", Style.BAD)
+    name, connected = view.leader.name, view.voters_with_leader
+    if connected < view.quorum:
+        details = f"leader {name} reaches {connected}/{total} servers, {view.quorum} required"
+        return Health("No quorum", details, Style.BAD)
+    spare = connected - view.quorum
+    tolerance = f"tolerates {counted(spare, 'failure')}" if spare else "no fault tolerance"
+    count = up if connected == view.voters_up else f"{connected}/{total} connected"
+    if connected == total and not view.link_faults and not view.other_faults:
+        return Health("Healthy", f"leader {name}, {count}, {tolerance}", Style.GOOD)
+    if view.other_faults or any(group.kind == "degraded" for group in view.link_faults):
+        tolerance = "faults in effect"  # the servers with those faults may be unable to commit
+    return Health("Degraded", f"leader {name}, {count}, {tolerance}", Style.WARNING)
+
+
+def next_step(view: ClusterView, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
+    """Return a hint that fits the cluster's state. Keys appear in brackets."""
+    if view.leader is None or view.voters_with_leader < view.quorum:
+        return _restore_leader(view)
+    return _repair(view, view.leader, spec) or _break_something(view, view.leader, spec, succeeded)
+
+
+def _restore_leader(view: ClusterView) -> str:
+    if view.voters_up < view.quorum and view.stopped:
+        return f"An election needs {counted(view.quorum, 'server')}. Press [r] to bring {view.stopped[0].name} back."
+    if view.link_faults:
+        return "Watch for an election, then press [h] to heal the links."
+    return "Watch the servers elect a new leader."
+
+
+def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec) -> str:
+    if view.dead_peers:
+        dead = view.dead_peers[0]
+        missed_election = dead.progress and leader.progress and dead.progress.term < leader.progress.term
+        situation = f"{leader.name} won the election." if missed_election else f"{dead.name} is still a peer."
+        return f"{situation} Press [d] to remove {dead.name}, or [r] to restart it."
+    if view.stopped and view.stopped[0].role == PAUSED:
+        return f"Press [r] to resume {view.stopped[0].name}."
+    if view.link_faults:
+        if view.stopped:  # healing skips the servers that aren't running
+            return f"Press [r] to restart {view.stopped[0].name}, then [h] to heal the links."
+        return "Press [w] to write and watch the lag, then [h] to heal the links."
+    if view.other_faults:
+        return "Clear the remaining faults in the web UI."
+    if spec.program:
+        return ""
+    if view.waiting_to_vote:
+        server = view.waiting_to_vote[0]
+        if server.membership is Membership.NONE:
+            return f"{server.name} is up but isn't a peer. Press [a] to add it as a non-voter."
+        return f"Press [a] to promote {server.name} to a voter."
+    if view.stopped:
+        return f"{view.stopped[0].name} is no longer a peer. To get it back, press [r] to restart it."
+    return ""
+
+
+def _break_something(view: ClusterView, leader: ServerView, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
+    if not {Key.WRITE, Key.KILL} & {*succeeded} and not spec.machine:
+        return "Press [w] to write a value, and watch every server commit it."
+    if Key.KILL not in succeeded:
+        return f"Press [k] to kill the leader, {leader.name}, and watch what happens."
+    if Key.ISOLATE not in succeeded and len(view.servers) > 1:
+        return f"Press [i] to isolate the leader, {leader.name}, from its peers."
+    return "Open the web UI to see every message and to inject more faults."

@@ -1,0 +1,109 @@
+"""Keeps the dashboard's view of the cluster current, whoever changes the cluster."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Final, NamedTuple, Self
+
+from raftsim.agent.deferred_signals import DeferredSignals
+from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_faults import ServerFaults, server_changes, server_faults
+from raftsim.local_cluster.local_node import ClusterNode, faults_file_of
+from raftsim.local_cluster.merged_events import MergedEvents
+from raftsim.local_cluster.status_changes import Change
+from raftsim.local_cluster.supervise import watch_changes
+from raftsim.trace.sentences import phrase
+from raftsim.trace.server_names import Names
+
+MAX_EVENTS: Final = 200
+_BUSY_POLL_S: Final = 0.1
+_QUIET_POLL_S: Final = 0.5
+
+
+class Event(NamedTuple):
+    time: float  # Unix timestamp
+    change: Change
+
+
+class ClusterFeed:
+    """Polls the cluster and serves the requests of `raftsim cluster` in the background, inside a `with` block.
+
+    `view` and `events` are immutable values that get replaced, so any thread can read them without a lock.
+    """
+
+    def __init__(self, cluster: LocalCluster, merged_events: MergedEvents) -> None:
+        self._cluster = cluster
+        self._news = merged_events.news
+        self._watcher = watch_changes(cluster, merged_events, [])
+        self._lock = threading.RLock()
+        self._stopped = threading.Event()
+        self._error: Exception | None = None
+        self.events: tuple[Event, ...] = ()
+        self.view = self._observe(None)
+
+    def __enter__(self) -> Self:
+        # A restart can take many seconds, so it must not share a thread with the polling.
+        with DeferredSignals():
+            self.in_background(self._poll)
+            self.in_background(self._serve_requests)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopped.set()
+
+    def in_background(self, function: Callable[[], None]) -> None:
+        """Call `function` in a new thread. If it raises an exception, so does `check`."""
+
+        def run() -> None:
+            try:
+                function()
+            except Exception as error:  # noqa: BLE001 - the main thread raises it
+                self._error = error
+
+        threading.Thread(target=run, daemon=True).start()
+
+    def check(self) -> None:
+        """Raise any exception from a background thread, so that a frozen view is never shown as if it were live."""
+        if self._error is not None:
+            raise self._error
+
+    def refresh(self) -> ClusterView:
+        """Query the servers and return the new view. This can take seconds if a server hangs."""
+        with self._lock:
+            self.view = self._observe(self.view)
+            return self.view
+
+    def add_events(self, *changes: Change) -> None:
+        with self._lock:
+            self.events = (*self.events, *(Event(time.time(), change) for change in changes))[-MAX_EVENTS:]
+
+    def _observe(self, previous: ClusterView | None) -> ClusterView:
+        watcher = self._watcher
+        self.add_events(*watcher.changes())
+        other_faults = [fault for node in list(self._cluster.nodes.values()) for fault in _server_faults(node)]
+        plans = self._cluster.plan.nodes
+        return build_view(plans, watcher.statuses, watcher.members, watcher.link_faults, other_faults, previous)
+
+    def _poll(self) -> None:
+        while not self._stopped.wait(_BUSY_POLL_S):
+            self._news.clear()
+            previous = self.view
+            if self.refresh() == previous and not self._watcher.has_pending_roles:
+                self._news.wait(_QUIET_POLL_S - _BUSY_POLL_S)
+
+    def _serve_requests(self) -> None:
+        while not self._stopped.wait(_BUSY_POLL_S):
+            self._cluster.serve_requests()
+        # On Linux, a server is killed when the thread that started it exits, which would prevent a graceful stop.
+        threading.Event().wait()
+
+
+def _server_faults(node: ClusterNode) -> Iterator[str]:
+    now_s = time.monotonic()
+    for words in server_changes(node.plan.name, ServerFaults(), server_faults(node), 0.0, now_s):
+        yield phrase("fault", words[0], [word.removesuffix(".0") for word in words], Names({}))
+    if faults_file_of(node).get("holds"):
+        yield f"messages to {node.plan.name} are held"

@@ -1,0 +1,99 @@
+"""Outcomes are never guessed, keys that don't apply say why, and commands survive the shell."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from email.message import Message
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.dashboard.actions import Actions, NotApplicable, Outcome, send
+from raftsim.cli.dashboard.cluster_view import ClusterView
+from raftsim.cli.dashboard.keyboard import Key
+from raftsim.cli.dashboard.shell_commands import cluster_command, program, wrap_command
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
+from raftsim.local_cluster.product_node import ApiRequest
+from tests.cli.dashboard.views import view_of
+
+HEALTHY = view_of("leader follower follower")
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> LocalCluster:
+    return LocalCluster.create(tmp_path / "c", ClusterSpec())
+
+
+@pytest.mark.parametrize(
+    ("response", "expected"),
+    [
+        ((200, ""), Outcome.OK),
+        ((500, "refused"), Outcome.REFUSED),
+        ((500, "unknown"), Outcome.UNKNOWN),
+        ((500, ""), Outcome.UNKNOWN),
+        ((403, ""), Outcome.REFUSED),
+        (ConnectionRefusedError(), Outcome.REFUSED),
+        (ConnectionResetError(), Outcome.UNKNOWN),
+        (TimeoutError(), Outcome.UNKNOWN),
+    ],
+)
+def test_outcome(
+    cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch, response: tuple[int, str] | OSError, expected: Outcome
+) -> None:
+    def respond(*_: object) -> tuple[int, bytes, Message]:
+        if isinstance(response, OSError):
+            raise response
+        headers = Message()
+        if response[1]:
+            headers["X-Raft-Outcome"] = response[1]
+        return response[0], b"reason", headers
+
+    monkeypatch.setattr(cluster.nodes["n1"], "send", respond)
+    assert send(cluster, cluster.nodes["n1"], ApiRequest("PUT", "/"), "done").outcome is expected
+
+
+@pytest.mark.parametrize(
+    ("key", "view", "expected"),
+    [
+        (Key.KILL, view_of("dead follower candidate"), "no leader to kill. Wait for the election"),
+        (Key.ISOLATE, view_of("leader"), "no peers"),
+        (Key.ISOLATE, view_of("leader follower follower", isolated="n1"), "already isolated"),
+        (Key.RESTART, HEALTHY, "already running"),
+        (Key.HEAL, HEALTHY, "no link faults"),
+        (Key.WRITE, view_of("dead dead paused"), "No server is responding"),
+        (Key.REMOVE, HEALTHY, "no dead peer"),
+        (Key.REMOVE, view_of("leader follower paused"), "no dead peer"),
+        (Key.REMOVE, view_of("dead dead follower"), "Only a leader can remove n1. Press r"),
+        (Key.REMOVE, view_of("leader follower dead", removed="n3"), "n3 has already been removed"),
+        (Key.ADD, HEALTHY, "already a voter"),
+    ],
+)
+def test_a_key_that_does_not_apply(cluster: LocalCluster, key: Key, view: ClusterView, expected: str) -> None:
+    with pytest.raises(NotApplicable, match=expected):
+        Actions(cluster).prepare(key, view)
+
+
+def test_a_custom_state_machine_has_no_variables_to_write(tmp_path: Path) -> None:
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(config={MACHINE: "counter.py:Counter"}))
+    with pytest.raises(NotApplicable, match="custom state machine"):
+        Actions(cluster).prepare(Key.WRITE, HEALTHY)
+
+
+def test_a_command_selects_this_installation_and_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.delenv("RAFTSIM_HOME", raising=False)
+    monkeypatch.setattr(sys, "argv", [str(tmp_path / "my venv" / "raftsim")])
+    clusters = tmp_path / ".local" / "state" / "raftsim" / "clusters"
+    cluster = LocalCluster.create(clusters / "demo-1", ClusterSpec())
+    assert program() == "~/'my venv/raftsim'"
+    assert cluster_command(cluster, "heal")[1:] == ("cluster heal",)
+    (clusters / "other").mkdir()
+    assert cluster_command(cluster, "heal")[1:] == ("cluster heal", "-name=demo-1")
+
+
+@pytest.mark.parametrize("width", [1, 12, 80])
+def test_wrapping_keeps_the_arguments(width: int) -> None:
+    script = "\n".join(wrap_command(("printf", "'%s|'", "-d 'a b'", "c"), width))
+    assert subprocess.check_output(["sh", "-c", script], text=True) == "-d|a b|c|"

@@ -1,0 +1,72 @@
+"""Every frame fills the terminal exactly, whatever its size and whatever the cluster's state."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from itertools import product
+
+import pytest
+
+from raftsim.cli.dashboard.action_runner import Report
+from raftsim.cli.dashboard.actions import Outcome
+from raftsim.cli.dashboard.cluster_feed import Event
+from raftsim.cli.dashboard.drawing import ASCII, UNICODE, Canvas, Symbols
+from raftsim.cli.dashboard.layout import Frame, render, rows_of
+from raftsim.local_cluster.status_changes import Change
+from tests.cli.dashboard.views import view_of
+
+UNTRUSTED = "[bold]é\x1b[2J\x07 " + "日本語" * 40
+FRAME = Frame(
+    view=view_of("stale leader follower", isolated="n1"),
+    events=(Event(0.0, Change("n2", "LEADER", "term 2")),),
+    report=Report("Killed n1", ("raftsim", "cluster node kill", "leader"), Outcome.OK),
+    hint="Press [h] to heal.",
+    api_url="http://127.0.0.1:4646",
+    ui_url=f"http://127.0.0.1:40000/ui/?live#token={'x' * 22}",
+    description="Raft protocol 2",
+)
+CROWDED = replace(
+    FRAME,
+    view=view_of("follower " * 22 + "dead paused leader", other_faults=[UNTRUSTED] * 9),
+    events=(Event(0.0, Change("n1", "DOWN", UNTRUSTED)),) * 50,
+    report=Report(UNTRUSTED, ("curl", f"--cert /{'long' * 30}", "URL"), Outcome.UNKNOWN),
+)
+
+
+def text_of(frame: Frame, columns: int, rows: int, symbols: Symbols = UNICODE) -> str:
+    return "\n".join(line.plain for line in render(frame, Canvas(columns, symbols, has_color=True), rows))
+
+
+@pytest.mark.parametrize("frame", [FRAME, CROWDED, replace(FRAME, help_commands=(("raftsim", "why"),))])
+def test_a_frame_fills_any_terminal(frame: Frame) -> None:
+    for columns, rows in product((1, 9, 40, 72, 80, 120), (1, 2, 5, 12, 18, 24, 40)):
+        canvas = Canvas(columns, UNICODE, has_color=True)
+        lines = render(frame, canvas, rows)
+        assert rows_of(lines, canvas) == rows, (columns, rows)
+        too_wide = [line.plain for line in lines if line.cell_len > columns]
+        assert all(re.search("http://|raftsim|cluster|leader|why|curl|--cert|URL", line) for line in too_wide)
+
+
+def test_an_isolated_leader_is_shown_next_to_its_successor() -> None:
+    text = text_of(FRAME, 80, 24)
+    assert re.search(r"n1 +★ leader +1 +4 +3 +■■■■□··· +isolated, acts as leader", text)
+    assert re.search(r"n2 +★ leader +2 +7 +0 ", text)
+    assert "n1 is isolated" in text
+
+
+def test_a_dead_server_keeps_its_last_known_progress() -> None:
+    view = view_of("dead leader follower", previous=FRAME.view)
+    assert re.search(r"n1 +✗ down +1 +4 +3 .* still a voter", text_of(replace(FRAME, view=view), 80, 24))
+
+
+def test_the_leader_and_the_faulty_servers_of_a_large_cluster_stay_visible() -> None:
+    text = text_of(replace(FRAME, view=CROWDED.view), 80, 24)
+    assert re.search(r"n23 +✗ down.*\n.*n24 +○ paused.*\n.*n25 +★ leader.*\n.*and \d+ more", text)
+
+
+def test_text_from_servers_stays_text() -> None:
+    text = text_of(CROWDED, 120, 60)
+    assert "[bold]é?[2J?" in text
+    assert text.replace("\n", "").isprintable()
+    assert text_of(CROWDED, 120, 60, ASCII).isascii()

@@ -1,0 +1,35 @@
+"""Builds the dashboard's view of a made-up cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from raftsim.agent.process import DEAD, PAUSED, RUNNING
+from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
+from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
+from raftsim.local_cluster.cluster_status import NodeStatus
+from raftsim.local_cluster.link_fault_groups import group_link_faults
+from raftsim.local_cluster.product_node import Member
+
+
+def view_of(
+    roles: str, *, isolated: str = "", removed: str = "", other_faults: Sequence[str] = (), previous: Any = None
+) -> ClusterView:
+    """`roles` has a word for each server: a role, "stale" for the previous term's leader, or a process state."""
+    words = roles.split()
+    plans = make_plan(ClusterSpec(nodes=len(words)), Path()).nodes
+    leader_id = plans[words.index("leader")].id if "leader" in words else None
+    statuses = []
+    for plan, word in zip(plans, words, strict=True):
+        role, term, commit = ("leader", 1, 4) if word == "stale" else (word, 2, 7)
+        raft: Any = {"role": role, "term": term, "commit_index": commit, "last_log_index": commit + 1}
+        raft["leader"] = {"stale": plan.id, "pre-candidate": None}.get(word, leader_id)
+        process = word if word in (DEAD, PAUSED) else RUNNING
+        is_silent = process != RUNNING or word == "unreachable"
+        statuses.append(NodeStatus(plan.name, 1, process, "", "", None if is_silent else raft))
+    names = [plan.name for plan in plans]
+    cuts = {(src, dst): "cut" for src in names for dst in names if src != dst and isolated in (src, dst)}
+    members = [Member(plan.id, plan.rpc_address, voter=True) for plan in plans if plan.name != removed]
+    return build_view(plans, statuses, members, group_link_faults(cuts, names), other_faults, previous)
