@@ -147,10 +147,10 @@ def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
     from raftsim.local_cluster.cluster import SELECTORS
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.state_dir import existing_cluster
+    from raftsim.local_cluster.select_cluster import select_cluster
 
     try:
-        plan = load_plan(existing_cluster(ctx.params.get("name")))
+        plan = load_plan(select_cluster(ctx.params.get("name")))
     except ClusterError:
         return []
     return starting_with(incomplete, [*(node.name for node in plan.nodes), *SELECTORS])

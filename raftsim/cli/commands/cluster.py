@@ -23,7 +23,8 @@ from raftsim.cli.printing.terminal import Style, role_style, show, styled
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names, existing_cluster, only_cluster
+from raftsim.local_cluster.select_cluster import select_cluster
+from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names, only_cluster
 from raftsim.products.programs import adapter_of
 
 _LEADER_WAIT_S = 30.0
@@ -44,7 +45,7 @@ _name_option = option(
     "name",
     value="NAME",
     shell_complete=shell_completion.clusters,
-    help="The cluster name. Default: the only cluster if there's just one, otherwise 'default'.",
+    help="The cluster name. Default: 'default' if it exists, otherwise the only cluster or the one at NOMAD_ADDR.",
 )
 _node_argument = click.argument("node", metavar="NODE", shell_complete=shell_completion.nodes)
 
@@ -320,7 +321,7 @@ def _drill_cluster() -> str | None:
 
 
 def _open(name: str | None) -> LocalCluster:
-    return LocalCluster.open(existing_cluster(name), adapter_of=adapter_of)
+    return LocalCluster.open(select_cluster(name), adapter_of=adapter_of)
 
 
 def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalCluster, bool]:

@@ -30,7 +30,7 @@ NO_ACTIONS, UNREACHABLE = 3, 4
     "name",
     value="NAME",
     shell_complete=shell_completion.clusters,
-    help="The cluster name. Default: the only cluster if there's just one, otherwise 'default'.",
+    help="The cluster name. Default: 'default' if it exists, otherwise the only cluster or the one at NOMAD_ADDR.",
 )
 @option(
     "o",
@@ -52,11 +52,11 @@ def record(*, name: str | None, file: str) -> None:
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError
     from raftsim.local_cluster.history import read_history
-    from raftsim.local_cluster.state_dir import existing_cluster
+    from raftsim.local_cluster.select_cluster import select_cluster
     from raftsim.ops.record_cluster import ScenarioFromLog
 
     with failing(ClusterError, code=UNREACHABLE):
-        directory = existing_cluster(name)
+        directory = select_cluster(name)
         plan = load_plan(directory)
     if plan.spec.program:
         raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)

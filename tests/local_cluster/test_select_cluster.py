@@ -1,0 +1,42 @@
+"""Choosing among several local clusters."""
+
+import pytest
+
+from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
+from raftsim.local_cluster.errors import NoCluster
+from raftsim.local_cluster.select_cluster import select_cluster
+from raftsim.local_cluster.state_dir import cluster_dir
+
+
+def create(name, http_port):
+    directory = cluster_dir(name)
+    directory.mkdir(parents=True)
+    make_plan(ClusterSpec(http_port=http_port), directory).save(directory)
+
+
+@pytest.fixture(autouse=True)
+def demo_and_drill(tmp_path, monkeypatch):
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    monkeypatch.setenv("NOMAD_ADDR", "http://127.0.0.1:7010")
+    create("demo", 6000)
+    create("drill", 7000)
+
+
+def test_the_address_selects_a_cluster():
+    cluster_dir("corrupt").mkdir()
+    assert select_cluster(None).name == "drill"
+
+
+def test_a_name_and_the_default_cluster_take_precedence():
+    assert select_cluster("demo").name == "demo"
+    create("default", 8000)
+    assert select_cluster(None).name == "default"
+
+
+def test_an_ambiguous_or_unknown_address_selects_nothing(monkeypatch):
+    create("other", 7000)
+    with pytest.raises(NoCluster):
+        select_cluster(None)
+    monkeypatch.delenv("NOMAD_ADDR")
+    with pytest.raises(NoCluster):
+        select_cluster(None)
