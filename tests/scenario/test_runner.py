@@ -44,7 +44,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, ends
             "  - crash: {others: first}\n  - put: 3\n    via: first\n    within: 100ms\n",
             VIOLATED,
             6,
-            "put 3: 3 writes: 1 unknown, 2 not sent (timed out), but acked must be == 3",
+            "put 3: 3 writes: 1 unknown, 2 not sent (timed out). By default, every write must succeed",
         ),
         (
             "  - crash: follower:1\n    as: dead\n  - remove: dead\n  - remove: dead\n",

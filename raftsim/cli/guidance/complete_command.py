@@ -11,6 +11,7 @@ import click
 from raftsim.cli.arguments.go_style_options import GoCommand, GoGroup, GoOption
 
 _HELP_FLAGS: Final = ("h", "help")
+_DESTRUCTIVE: Final = ("delete", "purge", "remove", "restore", "wipe")  # never completed with made-up arguments
 
 
 def complete_command(root: GoGroup, path: Sequence[str], args: Sequence[str]) -> str:
@@ -34,7 +35,7 @@ def complete_command(root: GoGroup, path: Sequence[str], args: Sequence[str]) ->
     if len(positional) >= sum(entry.required for entry in arguments):
         return shlex.join([*name.split(), *options, *positional])
     example = next((line for _, line in command.examples if line.startswith(f"{name} ")), None)
-    if example is None or positional:
+    if example is None or positional or path[-1] in _DESTRUCTIVE:
         return f"{name} -help"
     return shlex.join([*name.split(), *options]) + example.removeprefix(name)
 

@@ -40,6 +40,7 @@ class _Rank(NamedTuple):
     is_exact: bool
     uses_server: bool  # the user specified a server, and the command acts on one
     is_specific: bool  # the match doesn't rely on filler words alone
+    named_groups: int  # how many of the command's groups, such as `cluster`, the user typed
     is_full_path: bool  # the user typed a subcommand along with all of its groups
     is_phrase: bool
     shallowness: int  # A typo more likely refers to a top-level command.
@@ -130,7 +131,7 @@ def _best(patterns: Sequence[_Pattern], words: Sequence[str], known_words: int) 
 def _match(pattern: _Pattern, words: Sequence[str], *, typos: bool) -> _Match | None:
     """Match the leading words against a pattern. The words after them become the command's arguments."""
     missing = list(pattern.required)
-    context = FILLERS.union(*(name.split("-") for name in pattern.path))
+    context = FILLERS.union(*pattern.required, *(name.split("-") for name in pattern.path))
     servers: list[str] = []
     count = 0
     for word in words:
@@ -154,6 +155,7 @@ def _match(pattern: _Pattern, words: Sequence[str], *, typos: bool) -> _Match | 
         is_exact=not typos,
         uses_server=bool(servers) and pattern.takes_server,
         is_specific=bool(specific),
+        named_groups=len(FILLERS.intersection(pattern.path, words[:count])),
         is_full_path=len(pattern.path) > 1 and set(pattern.path) <= set(words[:count]),
         is_phrase=pattern.is_phrase and not typos,
         shallowness=-len(pattern.path) if typos else 0,

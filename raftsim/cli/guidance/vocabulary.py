@@ -8,7 +8,7 @@ from typing import Final
 SERVER: Final = re.compile(r"n\d+|leader|follower")
 # Words that don't narrow down which command is meant.
 FILLERS: Final = frozenset(
-    "all the cluster node server operator raft raftsim nomad consul etcd etcdctl docker compose".split()  # noqa: SIM905
+    "all is the cluster node server operator raft raftsim nomad consul etcd etcdctl docker compose".split()  # noqa: SIM905
 )
 # The subcommands that are interchangeable once the group is known, as in `acl token rm`.
 SYNONYMS: Final = (
@@ -21,7 +21,7 @@ SYNONYMS: Final = (
 # Maps each command to the phrases that suggest it. The words of a phrase can come in any order, and `|` separates
 # alternatives. A phrase that contains SERVER only applies if the user specified a server.
 PHRASES: Final = {
-    "demo": ("up|dashboard|tui|top|watch|dev|quickstart|playground|serve", "run demo"),
+    "demo": ("up|dashboard|tui|top|dev|quickstart|playground|serve", "run demo"),
     "cluster start": ("start|up|create|init|launch|bootstrap|restart", "new|run cluster"),
     "cluster stop": ("stop|down|shutdown|halt|quit|exit", "kill all|cluster"),
     "cluster destroy": ("clean|cleanup|reset|prune|teardown|rm", "delete|remove cluster"),

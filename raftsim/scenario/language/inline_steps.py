@@ -14,29 +14,23 @@ A step consists of a verb, a value, and optional keys, all written without YAML 
 
 from __future__ import annotations
 
-import re
 import shlex
-from collections.abc import Iterator
-from typing import Any, Final
+from typing import Final
 
+from raftsim.scenario.language.inline_syntax import parse_step, split, words_of
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.operator_shorthand import WORDS, Translator, safe_hint
+from raftsim.scenario.language.operator_shorthand import WORDS, Translator, safe_hint, with_patient_promotion
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
+from raftsim.scenario.language.read_conditions import KEYS as CONDITION_KEYS
 from raftsim.scenario.language.read_steps import VERBS
-from raftsim.scenario.language.yaml_fields import Field, Notes
+from raftsim.scenario.language.synonyms import SYNONYMS
 from raftsim.scenario.language.yaml_output import flow
-from raftsim.scenario.language.yaml_parser import compose
 from raftsim.scenario.model.scenario_model import Scenario
 
 # The name of an inline scenario starts with this prefix, which makes the name a valid `raftsim run` option.
 PREFIX: Final = "-do="
 _WAIT: Final = "  - until: {leader: one}\n"
 _HEAD: Final = f"name: one-line\nsteps:\n{_WAIT}"
-_BRACKETS: Final = {"[": 1, "{": 1, "]": -1, "}": -1}
-# Matches either a quoted string that follows a space or punctuation, or a single character.
-_TOKEN: Final = re.compile(r"""(?<![^\s\[{,:])(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')|.""", re.DOTALL)
-_YAML: Final = (*_BRACKETS, '"', "'")  # a value that starts with one of these is parsed as YAML
-_SPACES: Final = " \t\r\n"
 _SEPARATORS: Final = ";\n"
 
 
@@ -58,7 +52,7 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
     for column, step in inline_steps:
         try:
             for translated in _expand(step, translator, planned=planned):
-                lines.append(f"  - {flow(_step(translated))}\n")
+                lines.append(f"  - {flow(parse_step(translated))}\n")
                 steps.append((column, step))
         except FieldError as step_error:
             raise BadScenario("-do", [_problem(text, column, step, step_error.problem.text)]) from None
@@ -75,24 +69,38 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
 
 def _expand(step: str, translator: Translator, *, planned: bool) -> list[str]:
     """Expand `step` if it is shorthand, or return it unchanged. Raises Mistake if it's invalid."""
-    words = _words(step)
+    step = _without_synonym(step)
+    words = words_of(step)
     verb = words[0] if words else ""
     if planned and verb not in {"add", *WORDS, *VERBS}:
         raise FieldError(Problem(1, 1, f"unknown step {verb!r}{safe_hint(verb, VERBS)}"))
-    if not words or (verb in VERBS and not planned):
+    if not words:
+        return [step]
+    if verb in VERBS and not planned:
+        translator.track(words)
         return [step]  # `restart` stops a running server only in plans.
     if verb in WORDS and _has_multiple_steps(step):
         raise FieldError(Problem(1, 1, ""))
     try:
-        return translator.steps(words, VERBS[verb].keys if verb in VERBS else ()) or [step]
+        steps = translator.steps(words, VERBS[verb].keys if verb in VERBS else ()) or [step]
     except ValueError as error:
         raise FieldError(Problem(1, 1, str(error))) from None
+    return steps if planned else with_patient_promotion(verb, steps)
+
+
+def _without_synonym(step: str) -> str:
+    """Return `step` with a verb such as `kill` replaced by the verb that it stands for."""
+    verb, *values = words_of(step) or [""]
+    is_condition = verb == "wait" and bool(values) and values[0] in CONDITION_KEYS
+    if is_condition:
+        return step.replace(verb, "until", 1)
+    return step.replace(verb, SYNONYMS[verb], 1) if verb in SYNONYMS and verb not in WORDS else step
 
 
 def _split_steps(text: str) -> list[tuple[int, str]]:
     """Split `text` into steps, and return each step with its starting column."""
     steps: list[tuple[int, str]] = []
-    for column, part in _split(text, _SEPARATORS):
+    for column, part in split(text, _SEPARATORS):
         start = column - 1 - (len(part) - len(part.lstrip()))
         if steps and text[start - 1] == "\n" and _continues(steps[-1][1], part):
             steps[-1] = steps[-1][0], f"{steps[-1][1]}\n{part}"
@@ -106,10 +114,10 @@ def _continues(step: str, line: str) -> bool:
 
     A line starts a new step only if it begins with a verb that isn't also one of the current step's keys.
     """
-    step_words = _words(step)
+    step_words = words_of(_without_synonym(step))
     if not step_words:
         return False
-    line_words = _words(line)
+    line_words = words_of(_without_synonym(line))
     return not line_words or line_words[0] not in _other_verbs(step_words[0])
 
 
@@ -123,7 +131,7 @@ def _problem(text: str, column: int, step: str, message: str) -> Problem:
 
 def _has_multiple_steps(text: str) -> bool:
     """Return whether a step that takes servers contains a second verb, as in `stop n2, start n2`."""
-    words = _words(text)
+    words = words_of(_without_synonym(text))
     if not words:
         return False
     verb, *values = words
@@ -134,92 +142,3 @@ def _has_multiple_steps(text: str) -> bool:
 def _other_verbs(verb: str) -> set[str]:
     """Return the verbs that would start a new step after `verb`, which excludes any that are also its keys."""
     return {"add", *WORDS, *VERBS}.difference(VERBS[verb].keys if verb in VERBS else ())
-
-
-def _step(text: str) -> dict[str, Any]:
-    """Convert an inline step to the mapping that a scenario file would contain.
-
-    Raises Mistake for a number that JSON can't represent, and for `add` without a server.
-    """
-    verb, *words = [word for _, word in _split(text, _SPACES) if word]
-    if verb == "add":
-        return _join_step(words)
-    row = VERBS.get(verb)
-    keys = row.keys if row is not None else ()
-    parts: dict[str, list[str]] = {verb: []}
-    for word in words:
-        if word in keys and word not in parts:
-            parts[word] = []
-        else:
-            parts[list(parts)[-1]].append(word)
-    step = {key: _value(" ".join(words)) for key, words in parts.items()}
-    servers = _words(" ".join(parts[verb]))
-    if row is not None and row.takes_list and len(servers) > 1 and servers[0] not in row.value_keys:
-        step[verb] = [_value(server) for server in servers]
-    if not parts[verb]:
-        step[verb] = "" if row is None or row.default is None else row.default
-    elif verb == "until" and isinstance(step[verb], str):
-        step[verb] = {step[verb]: True}
-    return step
-
-
-def _words(text: str) -> list[str]:
-    """Split `text` on spaces and commas."""
-    return [word for _, word in _split(text, f"{_SPACES},") if word]
-
-
-def _join_step(words: list[str]) -> dict[str, Any]:
-    """Build a `join` step from arguments such as `n6 n7 zone eu voter`. Raises Mistake if they're invalid."""
-    is_voter = len(words) > 1 and words[-1] == "voter"
-    words = words[:-1] if is_voter else words
-    zone_index = words.index("zone") if "zone" in words else len(words)
-    names, zones = words[:zone_index], words[zone_index + 1 :]
-    if not names:
-        raise FieldError(Problem(1, 1, "'add' requires a server name"))
-    if zone_index < len(words) and len(zones) not in (1, len(names)):
-        raise FieldError(Problem(1, 1, "'zone' requires either a single zone name or one per server"))
-    if len(zones) == 1:
-        zones *= len(names)
-    join: dict[str, Any] = {"ids": names}
-    if zones:
-        join["zones"] = zones
-    join["voter"] = is_voter
-    return {"join": join}
-
-
-def _value(text: str) -> Any:
-    if text[:1] in _YAML:
-        return _yaml(text)
-    if " " not in text or not text[0].isalpha():  # a single word, or a comparison such as >= 20
-        return _word(text)
-    mapping = {}
-    for _column, part in _split(text, ","):
-        key, _, rest = part.strip().partition(" ")
-        mapping[key] = _yaml(rest) if rest[:1] in _YAML else _word(rest.strip() or "true")
-    return mapping
-
-
-def _word(text: str) -> Any:
-    if text in {"true", "false"}:
-        return text == "true"
-    return int(text) if re.fullmatch(r"\d{1,18}", text) else text
-
-
-def _yaml(text: str) -> Any:
-    """Parse `text` as YAML. Malformed YAML is returned as a string, which the step parser then rejects."""
-    try:
-        node = compose(text)
-    except FieldError:
-        return text
-    return Field(node, Notes()).plain()
-
-
-def _split(text: str, separators: str) -> Iterator[tuple[int, str]]:
-    """Split `text` on separators outside brackets and quotes, and yield each part with its starting column."""
-    depth = start = 0
-    for token in _TOKEN.finditer(f"{text}{separators[0]}"):
-        depth += _BRACKETS.get(token[0], 0)
-        if token[0] in separators and (depth <= 0 or token.start() == len(text)):
-            part = text[start : token.start()]
-            yield start + len(part) - len(part.lstrip()) + 1, part
-            start = token.end()

@@ -14,6 +14,7 @@ from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.python_scenario import program
 from raftsim.scenario.language.read_scenario import read_scenario
+from raftsim.scenario.language.standard_verbs import standardize_verbs
 from raftsim.scenario.language.vary import Choice, draw_values, extremes, read_choices, substitute
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
@@ -110,7 +111,9 @@ def _document(text: str, problems: Notes) -> Field:
     root = compose(text)
     if root is None:
         raise FieldError(Problem(1, 1, "the file is empty"))
-    return Field(root, problems)
+    document = Field(root, problems)
+    standardize_verbs(document)
+    return document
 
 
 def _choices(root: Field) -> dict[str, Choice] | None:

@@ -7,6 +7,8 @@ from difflib import get_close_matches
 from itertools import takewhile
 from typing import Final
 
+from raftsim.scenario.language.schema import BOOLEAN, NAME, SELECTOR, TEXT, Schema, object_with, one_or_list
+
 RESTARTS: Final = ("restart", "reboot", "upgrade")  # restart servers one at a time, stopping any that are up
 STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # shorthand -> expansion; uppercase words are placeholders
     **{f"{word} SERVER": ("stop SERVER", "start SERVER") for word in RESTARTS},
@@ -18,6 +20,12 @@ UNSUPPORTED: Final = {
     "drain": "'drain' moves work off client nodes and doesn't affect the servers, so you can omit it",
 }
 WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *UNSUPPORTED})
+# The schemas of the shorthand that scenario files accept. In a file, `restart` is a regular step.
+FILE_SHORTHAND: Final[Mapping[str, Schema]] = {
+    **{word: object_with({word: SELECTOR}, required=(word,)) for word in RESTARTS if word != "restart"},
+    "add": object_with({"add": one_or_list(NAME), "zone": TEXT, "voter": BOOLEAN}, required=("add",)),
+    "replace": object_with({"replace": NAME, "with": NAME, "zone": TEXT}, required=("replace", "with")),
+}
 _STOPS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
 _STARTS: Final = frozenset({"start", "restart"})
 _DESTRUCTIVE: Final = frozenset(  # verbs that discard data or remove members
@@ -45,7 +53,7 @@ class Translator:
         """
         steps = self._expand(words) if set(keys).isdisjoint(words) else None
         for step in [" ".join(words)] if steps is None else steps:
-            self._track(step.split())
+            self.track(step.split())
         return steps
 
     def _expand(self, words: Sequence[str]) -> list[str] | None:
@@ -102,7 +110,8 @@ class Translator:
             return [f"{stop} {values[0]} as restarted", f"{start} restarted"]
         return [f"{step} {' '.join(values)}" for step in (stop, start)]
 
-    def _track(self, words: Sequence[str]) -> None:
+    def track(self, words: Sequence[str]) -> None:
+        """Record which servers a step adds, stops, or starts."""
         verb, *values = words
         if verb == "add":
             self._names.update(takewhile(lambda value: value not in ("zone", "voter"), values))
@@ -110,8 +119,15 @@ class Translator:
             self._down.update(values)
         elif verb in _STOPS and values[-2:] != ["as", "restarted"]:
             self._unknown_servers_down = True
+        elif verb == "calm" or (verb in _STARTS and values == ["all"]):
+            self._down.clear()
         elif verb in _STARTS:
             self._down.difference_update(values)
+
+
+def with_patient_promotion(verb: str, steps: Sequence[str]) -> list[str]:
+    """Make the promotion in an expanded `replace` retry until the new server has caught up. Plans retry every step."""
+    return [f"{step} retry 100ms" if verb == "replace" and step.startswith("promote ") else step for step in steps]
 
 
 def safe_hint(word: str, verbs: Collection[str]) -> str:

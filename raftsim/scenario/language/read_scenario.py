@@ -22,11 +22,13 @@ from raftsim.scenario.language import (
 )
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.read_conditions import condition_schema, conditions
 from raftsim.scenario.language.read_operator_steps import REQUEST
 from raftsim.scenario.language.read_steps import MAX_STEPS, VERBS, steps
 from raftsim.scenario.language.schema import Schema, object_with, one_of, one_or_list
+from raftsim.scenario.language.synonyms import SYNONYMS
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario, ScenarioCluster
 
@@ -93,7 +95,10 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
 def schema() -> Schema:
     """Return the JSON Schema for scenario files as plain data."""
     condition_schemas = {"condition": condition_schema(final=True), "look": condition_schema(final=False)}
-    step = one_of(*(verb.schema(name) for name, verb in VERBS.items()))
+    verbs = {**VERBS, **{synonym: VERBS[name] for synonym, name in SYNONYMS.items()}}
+    step = one_of(
+        *(verb.schema(name) for name, verb in verbs.items()), VERBS["until"].schema("wait"), *FILE_SHORTHAND.values()
+    )
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "raftsim scenario",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from difflib import get_close_matches
 from typing import Any, Final
 
 from raftsim.scenario.language import schema as schemas
@@ -11,19 +12,12 @@ from raftsim.scenario.language.read_basic_steps import BasicSteps
 from raftsim.scenario.language.read_fault_steps import FaultSteps
 from raftsim.scenario.language.read_operator_steps import OperatorSteps
 from raftsim.scenario.language.step_table import step, verbs_of
+from raftsim.scenario.language.synonyms import NEAR_SYNONYMS, SYNONYMS
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.steps.run_phases import Repeat
 
 MAX_STEPS: Final = 200
-_SYNONYMS: Final = {  # terms from the web UI and other tools
-    "freeze": "pause",
-    "kill": "crash",
-    "read": "get",
-    "sleep": "run",
-    "wait": "run",
-    "write": "put",
-}
 
 
 def _repeat(block: Block, field: Field, names: Names) -> Repeat:
@@ -65,7 +59,7 @@ def read_step(field: Field, names: Names) -> Step:
     verbs = [key for key in keys if key.word in VERBS]
     if not verbs:
         word = keys[0].word
-        raise keys[0].problem(f"unknown step {word!r}{did_you_mean(_SYNONYMS.get(word, word), VERBS)}")
+        raise keys[0].problem(f"unknown step {word!r}{_hint(word)}")
     name = verbs[0].word
     verb = VERBS[name]
     for other in verbs[1:]:
@@ -75,6 +69,13 @@ def read_step(field: Field, names: Names) -> Step:
     action = verb.read(block, block.entries[name][1], names)
     names.record_verb(name)
     return Step(verbs[0].line, name, action)
+
+
+def _hint(word: str) -> str:
+    """Return the hint for an unknown verb, which may be a misspelled synonym."""
+    known = {**NEAR_SYNONYMS, **SYNONYMS, **{verb: verb for verb in VERBS}}
+    closest = get_close_matches(word, known, n=1, cutoff=0.7)
+    return did_you_mean(known[closest[0]] if closest else word, VERBS)
 
 
 def _assume_names(field: Field, names: Names) -> None:

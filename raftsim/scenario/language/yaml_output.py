@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from raftsim.scenario.language.read_scenario import KEYS
 from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.standard_verbs import standardize_verbs
 from raftsim.scenario.language.yaml_fields import SECONDS, Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 from raftsim.trace.sentences import printable
@@ -30,9 +31,17 @@ _UNITS: Final = tuple(sorted(SECONDS.items(), key=lambda unit: unit[1]))
 
 
 def read(text: str) -> Any:
-    """Parse a whole scenario or a single YAML value into plain data. Raises Mistake if it's invalid."""
+    """Parse a whole scenario or a single YAML value into plain data. Raises FieldError if it's invalid.
+
+    A scenario's steps use the standard verbs, even if the text uses synonyms or shorthand.
+    """
     root = compose(text)
-    return None if root is None else Field(root, Notes()).plain()
+    if root is None:
+        return None
+    document = Field(root, Notes())
+    if document.is_mapping and any(key.value == "name" for key, _ in root.value):
+        standardize_verbs(document)
+    return document.plain()
 
 
 def write(document: Document, comment: Iterable[str] = ()) -> str:

@@ -17,7 +17,7 @@ from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
 from raftsim.scenario.steps.put_and_get import PATH, Batch, Reads, describe_writes, numbered_writes
 from raftsim.scenario.steps.run_context import Ended, RunContext
-from raftsim.scenario.steps.run_report import INVALID, LIVENESS, VACUOUS
+from raftsim.scenario.steps.run_report import INVALID, VACUOUS
 from raftsim.scenario.steps.server_step import ServerStep
 from raftsim.server.faults.message_match import Comparison
 from raftsim.server.requests import OK
@@ -35,8 +35,8 @@ class Until:
     async def take(self, context: RunContext) -> None:
         if not await context.wait(self.condition.holds, self.within_s):
             measured = self.condition.measured(context.view())
-            raise context.violated(
-                f"until {self.condition.text} timed out after {self.within_s:g} s{measured}", LIVENESS
+            raise context.timed_out(
+                f"until {self.condition.text} timed out after {self.within_s:g} s{measured}", self.within_s
             )
         context.report.expectations += 1
         suffix = ""
@@ -126,7 +126,9 @@ class Restart:
 
     async def take(self, context: RunContext) -> None:
         servers = context.find(
-            self.server, where=lambda name: not context.target.is_up(name), qualifier=" that is down"
+            self.server,
+            where=lambda name: not context.target.is_up(name),
+            qualifier=" that is down. To restart a running server, use 'reboot'",
         )
         for name in servers:
             if self.peer_protocol is not None:
@@ -150,8 +152,8 @@ class Restart:
             halt_reasons = "".join(
                 f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name))
             )
-            raise context.violated(
-                f"restart {self.server.text}: no response within {self.within_s:g} s{halt_reasons}", LIVENESS
+            raise context.timed_out(
+                f"restart {self.server.text}: no response within {self.within_s:g} s{halt_reasons}", self.within_s
             )
         if context.product.readds_running_servers:
             for name in servers:
@@ -222,6 +224,15 @@ def _sender(context: RunContext, via: Selector) -> Callable[[ClientRequest], Tic
     return send
 
 
+def _shortfall(acked: int, required: Comparison | None, count: int, noun: str) -> str:
+    """Return the end of the failure message if the number of acknowledged requests is wrong, or "" if it's right."""
+    if required is not None:
+        return "" if required.holds(acked) else f", but acked must be {required}"
+    if acked == count:
+        return ""
+    return f". By default, every {noun} must succeed. To allow failures, add acked: '>= 0' to the step"
+
+
 @dataclass(frozen=True, slots=True)
 class Put:
     """Send `count` writes to `keys` keys from `clients` clients.
@@ -235,7 +246,7 @@ class Put:
     via: Selector
     wait: bool  # if False, later steps start while the clients are still writing
     within_s: float
-    acked: Comparison  # the required number of acknowledged writes, checked only with `wait`
+    acked: Comparison | None  # the required number of acknowledged writes (None for all), checked only with `wait`
     only: WriteVariable | None = None
 
     async def take(self, context: RunContext) -> None:
@@ -253,10 +264,8 @@ class Put:
             batch.give_up()
         counts = batch.counts()
         failure_reasons = f" ({', '.join(sorted(batch.failures))})" if batch.failures else ""
-        if not self.acked.holds(counts[OK]):
-            raise context.violated(
-                f"put {self._label}: {describe_writes(counts)}{failure_reasons}, but acked must be {self.acked}"
-            )
+        if shortfall := _shortfall(counts[OK], self.acked, self.count, "write"):
+            raise context.violated(f"put {self._label}: {describe_writes(counts)}{failure_reasons}{shortfall}")
         context.report.expectations += 1
         context.say(f"put {self._label} via {self.via.text}  {describe_writes(counts)}{failure_reasons}", verb="put")
 
@@ -278,7 +287,7 @@ class Get:
     via: Selector
     wait: bool
     within_s: float
-    acked: Comparison
+    acked: Comparison | None
     path: str = PATH
     value: str | None = None
 
@@ -293,8 +302,8 @@ class Get:
             context.say(f"get {label}, one every {self.every_s:g} s, in the background", verb="get")
             return
         await context.wait(lambda _: reads.done, self.within_s)
-        if not self.acked.holds(reads.acked):
-            raise context.violated(f"get {label}: {reads.acked} succeeded, but acked must be {self.acked}")
+        if shortfall := _shortfall(reads.acked, self.acked, self.count, "read"):
+            raise context.violated(f"get {label}: {reads.acked} succeeded{shortfall}")
         mismatches = [value for value in reads.values if value != self.value] if self.value is not None else []
         if mismatches:
             raise context.violated(f"get {label}: expected {self.value}, got {mismatches[0] or 'no value'}")

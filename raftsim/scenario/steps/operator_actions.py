@@ -149,8 +149,9 @@ class Join:
         if self.voter:
             ids = [context.target.ids[name] for name in names]
             if not await context.wait(lambda view: all(map(view.is_caught_up, ids)), self.retry_policy.within_s):
-                raise context.violated(
-                    f"{', '.join(names)} didn't catch up within {self.retry_policy.within_s:g} s", LIVENESS
+                raise context.timed_out(
+                    f"{', '.join(names)} didn't catch up within {self.retry_policy.within_s:g} s",
+                    self.retry_policy.within_s,
                 )
             longer_policy = replace(
                 self.retry_policy, retry_s=max(self.retry_policy.retry_s, self.retry_policy.within_s)
@@ -350,7 +351,7 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
     body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
     ticket = context.target.call(name, Call(step.method, target, body, step.token, step.reset_index))
     if not await context.wait(lambda _: ticket.reply is not None, step.within_s) or ticket.reply is None:
-        raise context.violated(f"operator {step.text}: no response within {step.within_s:g} s", LIVENESS)
+        raise context.timed_out(f"operator {step.text}: no response within {step.within_s:g} s", step.within_s)
     return name, ticket.reply
 
 
@@ -408,7 +409,9 @@ async def _retry_until_done(
             if reply is not None:
                 raise context.violated(f"{label} via {name} was rejected: {format_reply(reply)}")
             via = f"via {name}" if name else "(no server available)"
-            raise context.violated(f"{label} {via} didn't complete within {retry_policy.within_s:g} s", LIVENESS)
+            raise context.timed_out(
+                f"{label} {via} didn't complete within {retry_policy.within_s:g} s", retry_policy.within_s
+            )
         context.say(f"{label}: {format_reply(reply)}, retrying", verb=verb)
         await context.spend(lambda _: False, RETRY_DELAY_S)
 

@@ -22,7 +22,7 @@ from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import EffectCount, Held, Target
 from raftsim.scenario.steps.put_and_get import Batch, Reads
 from raftsim.scenario.steps.role_lines import RoleLines
-from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, STOPPED, VIOLATED, Report, with_state
+from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, STOPPED, VIOLATED, Report, with_state
 from raftsim.scenario.steps.timed_actions import TimedActions
 from raftsim.server.status_types import ServerStatus
 
@@ -244,6 +244,12 @@ class RunContext:
 
     def violated(self, reason: str, judge: str = EXPECTATION) -> Ended:
         return Ended(VIOLATED, reason, judge, state=self.view().describe())
+
+    def timed_out(self, reason: str, within_s: float) -> Ended:
+        """Return the failure for a step that exceeded `within_s`, and explain the limit if it's the default."""
+        if within_s == DEFAULT_WITHIN_S:
+            reason += ". That's the default timeout, which you can change with 'within'"
+        return self.violated(reason, LIVENESS)
 
     def _note_members(self, status: ServerStatus) -> None:
         """Record which servers were added or removed in this server's committed configuration.

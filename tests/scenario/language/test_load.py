@@ -58,7 +58,7 @@ BROKEN = {
     ],
     HEAD + "  - operator: {put: /v1/var/a, send: !!int one}\n": ["3:38: error: expected a number, got one"],
     # steps
-    HEAD + "  - wait: 5s\n": ["3:5: error: unknown step 'wait' (did you mean 'run'?)"],
+    HEAD + "  - wiat: 5s\n": ["3:5: error: unknown step 'wiat' (did you mean 'run'?)"],
     HEAD + "  - crsh: leader\n": ["3:5: error: unknown step 'crsh' (did you mean 'crash'?)"],
     HEAD + "  - ? [a]\n    : b\n": [
         f"3:7: error: unknown step '[a]' {KNOWN}",
@@ -289,10 +289,10 @@ BROKEN = {
         "3:10: error: expected a variable, as in 'get: x', or a mapping such as {count: 10, every: 1s}, got 5"
     ],
     # multiple errors, reported in file order
-    HEAD + "  - crash: ld\n  - run: 5\n  - kill: n1\nexpect: {node: nn, role: folower}\n": [
+    HEAD + "  - crash: ld\n  - run: 5\n  - kil: n1\nexpect: {node: nn, role: folower}\n": [
         "3:12: error: unknown server 'ld' (did you mean 'leader'?)",
         "4:10: error: a duration needs a unit, such as 150ms or 5s, got 5",
-        "5:5: error: unknown step 'kill' (did you mean 'crash'?)",
+        "5:5: error: unknown step 'kil' (did you mean 'crash'?)",
         "6:16: error: unknown server 'nn' (did you mean 'n3'?)",
         "6:26: error: unknown value 'folower' (did you mean 'follower'?)",
     ],

@@ -269,7 +269,7 @@ def test_reads_are_sent_at_fixed_times_and_counted() -> None:
     assert ends(alone).verdict == PASS
     wrong = ends(alone.replace("acked: 0", "within: 1s"))
     assert (wrong.verdict, wrong.line) == (VIOLATED, 7)
-    assert wrong.reason.startswith("get 5: 0 succeeded, but acked must be == 5")
+    assert wrong.reason.startswith("get 5: 0 succeeded. By default, every read must succeed")
 
 
 def test_heal_resets_links() -> None:
