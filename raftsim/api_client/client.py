@@ -71,8 +71,9 @@ class ApiError(Exception):
 class Unreachable(ApiError):
     """Raised when no server responds at `address`."""
 
-    def __init__(self, message: str, address: str, *, hint: str = "") -> None:
+    def __init__(self, message: str, address: str, *, hint: str = "", timed_out: bool = False) -> None:
         super().__init__(message, hint=hint)
+        self.timed_out = timed_out
         self.address = address
 
 
@@ -253,7 +254,8 @@ class Client:
         try:
             yield connection
         except TimeoutError as error:
-            raise Unreachable(f"no response from {self.address} within {timeout_s:g} s", self.address) from error
+            message = f"no response from {self.address} within {timeout_s:g} s"
+            raise Unreachable(message, self.address, timed_out=True) from error
         except OSError as error:
             reason, hint = self._connector.explain(error)
             message = f"can't reach {self.address}: {reason}"
@@ -357,7 +359,7 @@ def reported(prefix: str) -> Iterator[None]:
     try:
         yield
     except Unreachable as error:
-        raise NoServer(f"{prefix}: {error}", error.address) from error
+        raise NoServer(f"{prefix}: {error}", error.address, timed_out=error.timed_out) from error
     except ApiError as error:
         raise Failure(f"{prefix}: {error}", error.hint) from error
 

@@ -23,10 +23,11 @@ class Failure(Exception):
 
 
 class NoServer(Failure):
-    """Raised to abort a command because no server responded at `address`."""
+    """Raised to abort a command because no server responded at `address`. After a timeout, one may still be running."""
 
-    def __init__(self, message: str, address: str) -> None:
+    def __init__(self, message: str, address: str, *, timed_out: bool) -> None:
         super().__init__(message)
+        self.timed_out = timed_out
         self.address = address
 
 

@@ -174,6 +174,8 @@ def _show_failure(error: Failure, args: list[str]) -> None:
     show_error(error.message, args)
     if _is_job_command(args) or args[:1] == ["node"]:
         _suggest(args)
+    elif args[:1] == ["show"]:  # Its argument may not be a scenario at all, as in `show peers`.
+        _suggest(args, known_words=1)
     if hint := hint_for(error, args):
         show_hint(escaped(hint, keep="\n"), even_if_piped=True)
     elif error.hint:

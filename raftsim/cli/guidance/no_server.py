@@ -23,13 +23,15 @@ def hint_for(error: Failure, args: Sequence[str]) -> str:
     """Return the hint for an error from the command line `args`, or "" if the error isn't about a missing server."""
     if isinstance(error, NoServer):
         has_flag = any(arg.lstrip("-").partition("=")[0] == "address" for arg in args if arg.startswith("-"))
-        return _unreachable_hint(error.address, has_flag=has_flag)
+        fallback = "" if error.timed_out else f"is the server running? {_START_DEMO}"
+        return _unreachable_hint(error.address, has_flag=has_flag) or fallback
     if isinstance(error.__context__, NoCluster):
         return _no_cluster_hint()
     return ""
 
 
 def _unreachable_hint(address: str, *, has_flag: bool) -> str:
+    """Return the hint about the most relevant local cluster, or "" if there isn't one."""
     clusters = _local_clusters()
     running = [cluster for cluster in clusters if _is_running(cluster)]
     # A running cluster comes first, because a stopped one may have been created with the same ports.
@@ -42,7 +44,7 @@ def _unreachable_hint(address: str, *, has_flag: bool) -> str:
             for cluster in running[:_CLUSTERS_SHOWN]
         )
     stopped = [cluster for cluster in clusters if _node_at(cluster, address)]
-    return _stopped_hint(stopped[0]) if stopped else f"is the server running? {_START_DEMO}"
+    return _stopped_hint(stopped[0]) if stopped else ""
 
 
 def _server_down_hint(cluster: LocalCluster, node: ClusterNode, *, has_flag: bool) -> str:

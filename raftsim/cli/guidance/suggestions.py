@@ -13,7 +13,7 @@ import click
 
 from raftsim.cli.arguments.go_style_options import GoGroup
 from raftsim.cli.guidance.complete_command import complete_command
-from raftsim.cli.guidance.vocabulary import FILLERS, PHRASES, SERVER, SYNONYMS
+from raftsim.cli.guidance.vocabulary import FILLERS, PADDING, PHRASES, SERVER, SYNONYMS
 
 _MOST_SUGGESTIONS: Final = 3
 _SHORTEST_TYPO: Final = 4  # Shorter words are too similar to each other.
@@ -41,6 +41,7 @@ class _Rank(NamedTuple):
     uses_server: bool  # the user specified a server, and the command acts on one
     is_specific: bool  # the match doesn't rely on filler words alone
     named_groups: int  # how many of the command's groups, such as `cluster`, the user typed
+    required_words: int
     is_full_path: bool  # the user typed a subcommand along with all of its groups
     is_phrase: bool
     shallowness: int  # A typo more likely refers to a top-level command.
@@ -131,7 +132,7 @@ def _best(patterns: Sequence[_Pattern], words: Sequence[str], known_words: int) 
 def _match(pattern: _Pattern, words: Sequence[str], *, typos: bool) -> _Match | None:
     """Match the leading words against a pattern. The words after them become the command's arguments."""
     missing = list(pattern.required)
-    context = FILLERS.union(*pattern.required, *(name.split("-") for name in pattern.path))
+    context = FILLERS.union(PADDING, *pattern.required, *(name.split("-") for name in pattern.path))
     servers: list[str] = []
     count = 0
     for word in words:
@@ -156,6 +157,7 @@ def _match(pattern: _Pattern, words: Sequence[str], *, typos: bool) -> _Match | 
         uses_server=bool(servers) and pattern.takes_server,
         is_specific=bool(specific),
         named_groups=len(FILLERS.intersection(pattern.path, words[:count])),
+        required_words=len(pattern.required),
         is_full_path=len(pattern.path) > 1 and set(pattern.path) <= set(words[:count]),
         is_phrase=pattern.is_phrase and not typos,
         shallowness=-len(pattern.path) if typos else 0,
@@ -178,7 +180,7 @@ def _consume(
 
 
 def _is_one_of(word: str, known: Collection[str], *, typos: bool) -> bool:
-    if word in known or word.removesuffix("s") in known or f"{word}s" in known:
+    if word in known or word.removesuffix("s") in known or (f"{word}s" in known and word not in FILLERS):
         return True
     return typos and any(_is_typo(word, candidate) for candidate in known)
 

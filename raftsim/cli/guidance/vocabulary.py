@@ -8,8 +8,10 @@ from typing import Final
 SERVER: Final = re.compile(r"n\d+|leader|follower")
 # Words that don't narrow down which command is meant.
 FILLERS: Final = frozenset(
-    "all is the cluster node server operator raft raftsim nomad consul etcd etcdctl docker compose".split()  # noqa: SIM905
+    "all cluster node server operator raft raftsim nomad consul etcd etcdctl docker compose".split()  # noqa: SIM905
 )
+# Words that can be skipped, as in `show logs` or `current leader`.
+PADDING: Final = frozenset({"bring", "current", "describe", "display", "is", "my", "print", "show", "the", "who"})
 # The subcommands that are interchangeable once the group is known, as in `acl token rm`.
 SYNONYMS: Final = (
     frozenset({"delete", "del", "destroy", "purge", "remove", "rm"}),
@@ -39,12 +41,12 @@ PHRASES: Final = {
     "operator raft list-peers": (
         "peer|leader|voter|quorum",
         "list|ls|show|get|status|who peer|leader|voter",
-        "raft status|configuration",
+        "raft status|info|configuration",
     ),
     "operator raft add-peer": ("add member",),
     "operator raft promote-peer": ("promote", "promote member"),
     "operator raft demote-peer": ("demote", "demote member"),
-    "operator raft remove-peer": ("remove|leave|evict", "remove|rm|delete peer|member|node|server|SERVER"),
+    "operator raft remove-peer": ("remove|leave|evict", "remove|rm|delete|drop peer|member|node|server|SERVER"),
     "operator raft transfer-leadership": (
         "transfer|stepdown|elect|election",
         "step down",
@@ -57,7 +59,7 @@ PHRASES: Final = {
     "operator autopilot health": ("autopilot state|status",),
     "operator gossip keyring generate": ("keygen",),
     "operator api": ("curl|http",),
-    "server members": ("member", "list|ls|show|get member|node|server"),
+    "server members": ("member|servers", "list|ls|show|get member|node|server"),
     "var put": ("put|set|write", "kv|key|variable put|set|write"),
     "var get": ("get|read", "kv|key|variable get|read"),
     "var list": ("kv|key|variable", "kv|key|variable list|ls|export"),

@@ -94,7 +94,7 @@ def unreachable_error(observations: Sequence[Observation]) -> ApiError:
     given = [observation for observation in observations if observation.source is Source.GIVEN]
     message, first = "; ".join(observation.error for observation in given), given[0]
     if first.reach in (Reach.REFUSED, Reach.SILENT, Reach.UNREACHABLE):
-        return Unreachable(message, first.address, hint=first.hint)
+        return Unreachable(message, first.address, hint=first.hint, timed_out=first.reach is Reach.SILENT)
     return ApiError(message, hint=first.hint)
 
 
