@@ -10,7 +10,7 @@ import { OwnRaftPanel } from "./own_raft/own_raft_panel.js";
 import { byId, setAttributes, setText } from "./page/dom.js";
 import { count } from "./page/number_format.js";
 import { openOtherTrace, openTrace, playRun, prepareRuns, startTest, watchLoading } from "./page/server_requests.js";
-import { urlValue } from "./page/url_state.js";
+import { detachFromUrl, urlValue } from "./page/url_state.js";
 import { ClusterStart } from "./panels/cluster_start.js";
 import { help, listen } from "./panels/keys.js";
 import { LecturerWindow } from "./panels/lecturer_window.js";
@@ -96,10 +96,11 @@ const bytes = (file) => /** @type {ReadableStream<Uint8Array<ArrayBuffer>>} */ (
 
 /** Show the first file, and compare it with the second if there is one. @param {ArrayLike<File>} files */
 async function openFiles({ 0: file, 1: other }) {
+  if (!file) return;
   byId("long")?.remove(); // the previous run's part selector
-  // A reload can't reopen a local file.
-  if (file && params.has("run")) history.replaceState(null, "", location.pathname);
-  if (file) await show(bytes(file));
+  tour.leave();
+  detachFromUrl();
+  await show(bytes(file));
   if (other) await secondRun.add(bytes(other));
 }
 

@@ -12,6 +12,7 @@ import { LEADER_ACTIONS, repairs, splitVote } from "./cluster_actions.js";
 import { cancelLast, doAfterDelay } from "./delayed_actions.js";
 import { MessageControls } from "./message_controls.js";
 import { PartitionControls } from "./partition_controls.js";
+import { ReadOnlyNotice } from "./read_only_notice.js";
 import { faultActions, nextLeader, serverActions, timeOut } from "./server_actions.js";
 
 /** @typedef {import("../page/server_requests.js").Step} Step */
@@ -32,6 +33,8 @@ export class ActionsPanel {
   #script = "";
   #drawn = "";
   #faults = 0;
+  /** Set if the backend doesn't allow any actions. @type {ReadOnlyNotice | undefined} */
+  #readOnly;
   #chosen = "";
   /** The server whose first action button should receive focus once it's drawn. */
   #focusServer = "";
@@ -49,16 +52,19 @@ export class ActionsPanel {
   }
 
   async #start() {
-    const { steps = [], script = "", holds = {}, error = "" } = await fetchActions();
+    const { steps = [], script = "", holds = {} } = await fetchActions();
     this.#steps = new Set(steps);
-    if (!steps.length) return void (error && setText(byId("news"), error));
+    if (!steps.length) {
+      this.#readOnly = new ReadOnlyNotice();
+      return this.draw();
+    }
     for (const [id, act] of Object.entries({
       split: () => this.#onCluster("Split the vote", splitVote),
-      repair: () => this.#onCluster("Repair everything", repairs),
+      repair: () => this.#onCluster("Heal and restart all", repairs),
       unchoose: () => this.choose(this.#chosen),
       mend: () => this.#runStep("Heal all links", { heal: "all" }),
       join: () => this.#runStep("Add a server", { join: 1 }),
-      align: () => this.#runStep("Time out all", timeOut("all")),
+      align: () => this.#runStep("Time out all servers", timeOut("all")),
       spread: () => {
         const moment = this.moment();
         const name = moment && nextLeader(moment.run);
@@ -88,6 +94,7 @@ export class ActionsPanel {
   /** Redraw the panel. This also runs before every action, because a newly selected server may not be drawn yet. */
   draw() {
     const moment = this.moment();
+    if (moment) this.#readOnly?.draw(moment.run);
     if (!this.#steps.size || !moment) return;
     const { run, chosen, live, returns } = moment;
     setAttributes(byId("player"), { "data-acts": run.served });
@@ -131,6 +138,7 @@ export class ActionsPanel {
   #drawActions(chosen, run, state) {
     setText(byId("whom"), state && `${chosen}, ${state}`);
     setAttributes(byId("of-server"), { hidden: !state });
+    setAttributes(byId("select-hint"), { hidden: !!state });
     const focusedIndex = [...byId("verbs").children].indexOf(document.activeElement);
     byId("verbs").replaceChildren(...this.#actions.map((action) => this.#button(action)));
     byId("verbs").children[focusedIndex]?.focus();
@@ -180,7 +188,7 @@ export class ActionsPanel {
     if (event.type === "contextmenu" && server.getAttribute("aria-pressed") !== "true") {
       server.dispatchEvent(new MouseEvent("click", { bubbles: true }));
     }
-    this.#focusServer = server.querySelector(".name")?.textContent ?? "";
+    this.#focusServer = server.getAttribute("data-name") ?? "";
     if (this.#focusServer === this.#chosen) this.#focusActions(); // otherwise, its actions aren't drawn yet
   };
 
@@ -250,9 +258,16 @@ export class ActionsPanel {
     const result = await response;
     const { told: description, error, script, holds } = result;
     setAttributes(byId("done"), { class: error ? "refused" : null });
-    setText(byId("done"), error ?? `${description}.`);
+    setText(byId("done"), this.#asSentence(error ?? description ?? ""));
     if (script !== undefined) this.#showScript(script, holds);
     return result;
+  }
+
+  /** Capitalize a reply, unless it starts with a server's name, and end it with a period. @param {string} reply */
+  #asSentence(reply) {
+    const startsWithName = this.moment()?.run.names.ids.has(reply.split(/[\s:,']/)[0]);
+    const text = startsWithName ? reply : reply.charAt(0).toUpperCase() + reply.slice(1);
+    return /[.?!]$/.test(text) ? text : `${text}.`;
   }
 
   /** Return a URL that replays the script in virtual time. @param {string} seed */

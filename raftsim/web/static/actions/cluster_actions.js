@@ -63,5 +63,5 @@ export function repairs({ present, names }) {
     ...(pausedServers.length ? [{ resume: pausedServers }] : []),
     ...(down.length ? [{ restart: down }] : []),
   ];
-  return steps.length ? { steps } : { steps, message: "Nothing to repair" };
+  return steps.length ? { steps } : { steps, message: "Nothing to heal or restart" };
 }

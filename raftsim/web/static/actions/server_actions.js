@@ -24,17 +24,17 @@ export function serverActions(name, run) {
   const isNonVoter = config?.learners.includes(id);
   const isIsolated = [...servers.keys()].every((other) => other === name || cuts.has(`${other} ${name}`));
   return [
-    up ? { label: "Kill", step: { crash: name }, key: "x" } : { label: "Start", step: { restart: name }, key: "x" },
+    up ? { label: "Kill", step: { crash: name }, key: "x" } : { label: "Restart", step: { restart: name }, key: "x" },
     up && !paused && { label: "Pause", step: { pause: name }, key: "p" },
     paused && { label: "Resume", step: { resume: name }, key: "p" },
     isIsolated
-      ? { label: "Heal links", step: { heal: "all" }, key: "i" }
+      ? { label: "Heal all links", step: { heal: "all" }, key: "i" }
       : up && { label: "Isolate", step: { isolate: name }, key: "i" },
     up && mayVote && role !== "leader" && { label: "Make leader", step: { transfer: name } },
-    isNonVoter && { label: "Promote", step: { promote: name } },
+    isNonVoter && { label: "Promote to voter", step: { promote: name } },
     mayVote || isNonVoter
-      ? { label: "Remove", step: { remove: name }, irreversible: true }
-      : { label: "Add back", step: { change: { [name]: "non-voter" } } },
+      ? { label: "Remove peer", step: { remove: name }, irreversible: true }
+      : { label: "Add as non-voter", step: { change: { [name]: "non-voter" } } },
   ].filter((action) => !!action);
 }
 
@@ -70,11 +70,11 @@ const isVoter = (name, names, config) => !config || config.voters.includes(names
  */
 export const faultActions = (node) => [
   { label: "Time out", step: timeOut(node) },
-  { label: "Fast clock", step: { clock: { node, rate: 2 } } },
-  { label: "Normal clock", step: { clock: { node, rate: 1 } } },
+  { label: "Speed up clock", step: { clock: { node, rate: 2 } } },
+  { label: "Reset clock speed", step: { clock: { node, rate: 1 } } },
   { label: "Stall disk", step: { disk: { node, stall: "forever" } } },
   { label: "Fail syncs", step: { disk: { node, fail: "sync" } } },
-  { label: "Read-only disk", step: { disk: { node, read_only: true } } },
+  { label: "Make disk read-only", step: { disk: { node, read_only: true } } },
   { label: "Repair disk", step: { disk: { node, mend: true } } },
   { label: "Wipe disk", step: { wipe: node }, irreversible: true },
 ];

@@ -6,7 +6,7 @@
  * `EntryVariants` assigns a number to each distinct entry.
  */
 
-import { assignment } from "../trace/commands.js";
+import { assignment, command, variableWrite } from "../trace/commands.js";
 
 /** @typedef {{from: number, term: number, variant: number}} Part the entries from index `from` to the next part */
 /**
@@ -16,10 +16,11 @@ import { assignment } from "../trace/commands.js";
 /** @typedef {{term: number, variant: number}} Place */
 
 const MAX_ENTRIES = 1_000_000; // how many entries to remember before evicting the oldest
-const MAX_WRITES = 2000; // how many write commands to remember
-const WRITE = 1; // entry kind
+const MAX_WRITES = 20_000; // how many write commands to remember
+const NOOP = 0; // entry kinds
+const WRITE = 1;
 export const CONFIG = 2;
-const MAX_WRITE_DIGITS = 400; // maximum length of a write to remember, in hex digits
+const MAX_WRITE_DIGITS = 1000; // maximum length of a write to remember, in hex digits
 const SEARCH_DEPTH = 30; // how many entries to search for the last write
 
 /** @type {Log} */
@@ -110,16 +111,40 @@ export class EntryVariants {
     return assignment(this.#writes.get(`${index} ${term} ${variant}`) ?? "");
   }
 
-  /** Return whether an entry is a configuration entry. @param {number} index @param {Place} place */
-  isConfig(index, { term, variant }) {
-    return !!this.#entries.get(`${index} ${term}`)?.[variant]?.startsWith(`${CONFIG} `);
+  /**
+   * Return an entry's kind and what it writes, for display. Returns null if the entry is unknown.
+   * @param {number} index @param {Place} place
+   * @returns {import("../trace/commands.js").Write & {kind: "members" | "no-op" | "command"} | null}
+   */
+  describe(index, { term, variant }) {
+    const digest = this.#entries.get(`${index} ${term}`)?.[variant];
+    if (!digest) return null;
+    const [kind, digits] = digest.split(" ").map(Number);
+    if (kind === CONFIG) return { kind: "members", key: "", value: "peers" };
+    if (kind === NOOP) return { kind: "no-op", key: "", value: "no-op" };
+    const data = this.#writes.get(`${index} ${term} ${variant}`);
+    const other = () => ({ key: "", value: data ? command(data) : `${digits >> 1} bytes` });
+    return { kind: "command", ...(variableWrite(data ?? "") ?? other()) };
   }
 
-  /** Return the last write that a server applied, for display. @param {Log} log @param {number} applied */
+  /**
+   * Return the last write to a variable that a server applied, or null if it's unknown.
+   * @param {Log} log @param {number} applied
+   */
+  lastWrite(log, applied) {
+    for (let index = applied; index > Math.max(log.base, applied - SEARCH_DEPTH); index--) {
+      const place = at(log, index); // a trace may record applied entries but not the log
+      const write = place && variableWrite(this.#writes.get(`${index} ${place.term} ${place.variant}`) ?? "");
+      if (write) return write;
+    }
+    return null;
+  }
+
+  /** Return the last short write that a server applied, such as "x = 5". @param {Log} log @param {number} applied */
   value(log, applied) {
     for (let index = applied; index > Math.max(log.base, applied - SEARCH_DEPTH); index--) {
       const place = at(log, index);
-      const text = place && this.text(index, place); // a trace may record applied entries but not the log
+      const text = place && this.text(index, place);
       if (text) return text;
     }
     return "";

@@ -1,5 +1,6 @@
 /** Describes the quorum: who the voters are, how many votes are required, and how many failures are tolerated. */
 
+import { count } from "../page/number_format.js";
 import { activeFaults } from "./active_faults.js";
 import { agree, at, EMPTY } from "./log.js";
 
@@ -8,6 +9,7 @@ import { agree, at, EMPTY } from "./log.js";
 /** @typedef {import("../trace/names.js").Names} Names */
 
 const MAX_LISTED = 7; // maximum number of servers to list by name; longer lists are shown as a count
+const MAX_LISTED_LENGTH = 40; // maximum total length of the listed names
 
 /**
  * Return the most recently appended configuration that a server is using. Running servers take precedence over dead
@@ -26,7 +28,9 @@ export function quorumText({ voters, outgoing, learners }, state, names) {
   const toNames = (/** @type {string[]} */ ids) => ids.map((id) => names.of(id)).sort();
   const halves = [voters, outgoing].filter((half) => half.length).map(toNames);
   const list = (/** @type {string[]} */ half) =>
-    half.length > MAX_LISTED ? `${half.length} servers` : half.join(", ");
+    half.length > MAX_LISTED || half.join("").length > MAX_LISTED_LENGTH
+      ? count(half.length, "server")
+      : half.join(", ");
   const required = halves.map((half) => `${majority(half)} of ${list(half)}`).join(", and ");
   const tolerated = failuresTolerated(halves, state);
   const tolerance =
@@ -38,6 +42,15 @@ export function quorumText({ voters, outgoing, learners }, state, names) {
   const nonVoters = `Non-voter${learners.length > 1 ? "s" : ""}: ${list(toNames(learners))}.`;
   const label = outgoing.length ? "Quorum during the membership change" : "Quorum";
   return `${label}: ${required}. ${tolerance}.${learners.length ? ` ${nonVoters}` : ""}`;
+}
+
+/**
+ * Return how many more failures the cluster can tolerate. The result is negative if there's no quorum.
+ * @param {{voters: string[], outgoing: string[]}} config @param {State} state @param {Names} names
+ */
+export function faultTolerance({ voters, outgoing }, state, names) {
+  const halves = [voters, outgoing].filter((half) => half.length).map((half) => half.map((id) => names.of(id)));
+  return failuresTolerated(halves, state);
 }
 
 /**

@@ -1,7 +1,10 @@
 /** Sets up a canvas at the screen's resolution and reads the theme colors for drawing on it. */
 
+import { ellipsize } from "../page/short_text.js";
+
 /** @typedef {Record<string, string>} Colors */
 
+const MIN_CHARACTER_WIDTH = 2;
 const NAMES = [
   "ink",
   "quiet",
@@ -47,8 +50,20 @@ export function drawLine(context, start, end) {
   context.stroke();
 }
 
+/**
+ * Shorten text with an ellipsis until it fits in `width`, using the context's current font.
+ * @param {CanvasRenderingContext2D} context @param {string} text @param {number} width
+ */
+export function fitText(context, text, width) {
+  let limit = Math.min(text.length, Math.ceil(width / MIN_CHARACTER_WIDTH));
+  while (limit > 1 && context.measureText(ellipsize(text, limit)).width > width) limit -= 1;
+  return ellipsize(text, limit);
+}
+
+export const isPresenting = () => document.body.hasAttribute("data-presents");
+
 /** Return the kind of lesson being presented (`plain`, `lesson`, or `lecture`), or an empty string if there is none. */
-export const lessonKind = () => (document.body.hasAttribute("data-presents") && document.body.dataset.tour) || "";
+export const lessonKind = () => (isPresenting() && document.body.dataset.tour) || "";
 
 /** @type {Colors | null} */
 let cached = null;

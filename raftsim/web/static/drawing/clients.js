@@ -1,12 +1,12 @@
 /**
- * Draws up to two clients in the top corners of the diagram, along with their requests in flight and each server's
- * current value.
+ * Draws up to two clients in the top corners of the diagram, along with their requests in flight. In
+ * presentation mode, it also draws each server's current value.
  *
  * A trace records only when a server receives a request and when it responds, so the request is animated just before
  * the first event and the response just after the second.
  */
 
-import { colors, drawLine } from "./canvas.js";
+import { colors, drawLine, fitText, isPresenting } from "./canvas.js";
 import { CENTER, CROWDED_ABOVE, RADIUS, WIDTH } from "./geometry.js";
 import { pointBetween } from "./moving_messages.js";
 
@@ -17,14 +17,14 @@ import { pointBetween } from "./moving_messages.js";
 
 const HALF = { width: 54, height: 18 }; // half the size of a client's box
 const FONT = 16;
+/** The space that a client and its caption take in a top corner. */
+export const CLIENT_CORNER = { width: 2 * HALF.width + 4, height: 2 * HALF.height + FONT + 8 };
+const MAX_PILL_WIDTH = 150;
 const BOLD = `650 ${FONT}px system-ui, sans-serif`;
 const PILL = { height: 11, margin: 5 };
 const VALUE_OFFSET = RADIUS + 19; // distance from a server's center to its value
 // Maximum number of requests for which clients are drawn. A run with more is treated as a load test.
 const MAX_REQUESTS = 100;
-
-/** Remove the spaces from a write such as "x = 5". @param {string} write */
-export const short = (write) => write.replace(" = ", "=");
 
 /**
  * Return the requests to draw. In a lecture, this excludes the requests made by the final checks.
@@ -37,28 +37,42 @@ export function sceneCalls({ history: { staged }, markers }) {
 
 /**
  * @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points
- * @param {number} top the diagram's top edge
+ * @param {{left: number, top: number, wide: number}} area the diagram's visible area
  */
-export function drawClients(context, moment, points, top) {
-  const { run, axis, seq, place, state } = moment;
+export function drawClients(context, moment, points, area) {
+  const { run, axis, seq, place } = moment;
   const calls = sceneCalls(run);
   if (!calls.length || calls.length > MAX_REQUESTS || points.size > CROWDED_ABOVE) return;
   context.textAlign = "center";
   context.globalAlpha = 1;
-  for (const [name, { up, log, applied }] of state.servers) {
-    const { x, y, size } = /** @type {Place} */ (points.get(name));
-    const text = up && short(run.variants.value(log, applied));
-    const side = x < CENTER.x - 1 ? -1 : 1;
-    if (text) drawPill(context, { x: x + side * VALUE_OFFSET * size, y: y - 14 }, text, side, "committed", false);
-  }
+  if (isPresenting()) drawValues(context, moment, points, area);
   for (const client of new Set(calls.map(({ client }) => client))) {
     const call = calls.findLast((request) => request.client === client && hasStarted(request, moment));
     const x = client ? WIDTH - HALF.width - 2 : HALF.width + 2;
-    const center = { x, y: top + HALF.height + FONT + 6, size: 0.5 };
+    const center = { x, y: area.top + HALF.height + FONT + 6, size: 0.5 };
     const isOver = !!call && isAnswered(call, seq) && (!call.answer || axis.of(call.to) + 1 <= place);
     drawClient(context, center, call, isOver);
     const server = call && points.get(call.node);
     if (server && !isOver) drawRequest(context, center, server, call, moment);
+  }
+}
+
+/**
+ * Draw each server's value next to it, on the outside of the ring. The key is omitted if both don't fit.
+ * @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points
+ * @param {{left: number, wide: number}} area
+ */
+function drawValues(context, { run, state }, points, { left, wide }) {
+  context.font = BOLD;
+  for (const [name, { up, log, applied }] of state.servers) {
+    const write = up && run.variants.value(log, applied).replace(" = ", "=");
+    if (!write) continue;
+    const { x, y, size } = /** @type {Place} */ (points.get(name));
+    const side = x < CENTER.x - 1 ? -1 : 1;
+    const start = x + side * VALUE_OFFSET * size;
+    const space = (side < 0 ? start - left : left + wide - start) - PILL.margin - PILL.height;
+    const text = context.measureText(write).width <= space ? write : write.slice(write.indexOf("=") + 1);
+    drawPill(context, { x: start, y: y - 14 }, fitText(context, text, space), side, "committed", false);
   }
 }
 
@@ -83,8 +97,8 @@ const isAnswered = ({ to }, seq) => to > 0 && to <= seq;
 function drawClient(context, { x, y }, call, isOver) {
   const { ink, card, quiet } = colors();
   context.fillStyle = card;
-  context.strokeStyle = ink;
-  context.lineWidth = 2;
+  context.strokeStyle = quiet;
+  context.lineWidth = 1.5;
   context.beginPath();
   context.rect(x - HALF.width, y - HALF.height, 2 * HALF.width, 2 * HALF.height);
   context.fill();
@@ -94,7 +108,9 @@ function drawClient(context, { x, y }, call, isOver) {
   context.fillText("client", x, y - HALF.height - 6);
   context.fillStyle = ink;
   context.font = BOLD;
-  if (call) context.fillText(isOver ? call.answer || "no reply" : call.says, x, y + 6);
+  if (!call) return;
+  const text = isOver ? call.answer || "no reply" : call.says;
+  context.fillText(fitText(context, text, 2 * HALF.width - 6), x, y + 6);
 }
 
 /** @param {CanvasRenderingContext2D} context @param {Point} client @param {Place} server @param {Call} call @param {Moment} moment */
@@ -104,7 +120,7 @@ function drawRequest(context, client, server, call, { run, axis, seq, place }) {
   const isWrong = violation && from <= violation.time && violation.time <= to && run.node(violation.seq) === call.node;
   const isResponse = isAnswered(call, seq);
   const progress = isResponse ? 1 - (place - axis.of(call.to)) : Math.min(1, 1 + place - axis.of(call.from));
-  const text = isResponse ? call.answer : call.says;
+  const text = fitText(context, isResponse ? call.answer : call.says, MAX_PILL_WIDTH);
   const clearance = context.measureText(text).width / 2 + PILL.height - 4; // keeps the label clear of the server
   const edge = { ...server, size: server.size + clearance / RADIUS };
   const [start, end, point] = [0, 1, progress].map((fraction) => pointBetween(client, edge, fraction, 0));
@@ -115,7 +131,14 @@ function drawRequest(context, client, server, call, { run, axis, seq, place }) {
   context.lineWidth = 1.5;
   drawLine(context, start, end);
   context.globalAlpha = 1;
-  drawPill(context, point, text, 0, color, true);
+  drawPill(
+    context,
+    { x: Math.max(clearance + 6, Math.min(point.x, WIDTH - clearance - 6)), y: point.y },
+    text,
+    0,
+    color,
+    true,
+  );
 }
 
 /**

@@ -4,9 +4,10 @@ import { newServer } from "../cluster/cluster_state.js";
 import { leaseLeft } from "../cluster/leader_lease.js";
 import { newestConfig, quorumText, votesText } from "../cluster/quorum.js";
 import { classNames, h, setAttributes, setText, svg } from "../page/dom.js";
+import { shortNames, shortWrite } from "../page/short_text.js";
 import { timerEnd } from "../run/elections.js";
-import { clearCanvas, colors, lessonKind } from "./canvas.js";
-import { drawClients } from "./clients.js";
+import { clearCanvas, colors, isPresenting, lessonKind } from "./canvas.js";
+import { CLIENT_CORNER, drawClients } from "./clients.js";
 import { SvgContext, styledCopy } from "./diagram_file.js";
 import { CENTER, CROWDED_ABOVE, LABEL, RADIUS, SHAPES, serverPoints, WIDTH } from "./geometry.js";
 import { linkFaults, linkLine, linkSentences } from "./link_faults.js";
@@ -27,6 +28,10 @@ const PROGRAM = { ...newServer(), up: true, role: "program" };
 const MARGIN = 6; // space above and below the diagram
 const PLAIN_MARGIN = 14; // labels sit farther out in the opening lessons
 const SERVER_CLEARANCE = 70; // side and top margins around a server's center, where it has no label
+const MAX_NAME_LENGTH = 12;
+const MAX_VALUE_LENGTH = 14;
+const NAME_CHARACTER_WIDTH = 11; // a generous average
+const VALUE_HEIGHT = 17; // the label's extra line, on the side that faces away from the server
 
 export class ClusterDiagram {
   /**
@@ -75,7 +80,7 @@ export class ClusterDiagram {
     this.#drawElectionTimers(context, moment, points);
     drawLeases(context, moment, points);
     drawDots(context, moment, points);
-    if (lessonKind() !== "plain") drawClients(context, moment, points, visibleArea(moment, points).top);
+    if (lessonKind() !== "plain") drawClients(context, moment, points, visibleArea(moment, points));
   }
 
   /** Return the whole diagram as a single SVG element. @param {Moment} moment */
@@ -97,7 +102,7 @@ export class ClusterDiagram {
     const isVoter = voterTest(newestConfig([...state.servers.values()]), run);
     // In the opening lessons, the user has to compare the timers, so draw them with more contrast.
     context.strokeStyle = colors()[lessonKind() === "plain" ? "ink" : "follower"];
-    const isLarge = document.body.hasAttribute("data-presents");
+    const isLarge = isPresenting();
     context.lineWidth = isLarge ? 5 : 3;
     context.lineCap = "round";
     context.globalAlpha = isLarge ? 0.8 : 0.55;
@@ -127,18 +132,27 @@ export class ClusterDiagram {
     const config = newestConfig([...state.servers.values()]);
     const end = Math.max(1, ...[...state.servers.values()].map((server) => server.log.last));
     const votes = voterTest(config, run);
+    const names = shortNames([...points.keys()], MAX_NAME_LENGTH);
     for (const [name, server] of state.servers) {
       const place = /** @type {Place} */ (points.get(name));
       const isPlain = lessonKind() === "plain";
       const hideRole = isPlain && server.up && (server.role === "follower" || points.size === 1);
       const text = hideRole ? "" : roleText(server, points.size > CROWDED_ABOVE);
       const inside = isPlain ? (server.up && run.variants.value(server.log, server.commit)) || "" : String(server.term);
-      const around = { place, end, text, inside, votes: votes(name), signs: serverStatus(name, moment) };
+      const write = server.up && showsValues(points) && run.variants.lastWrite(server.log, server.applied);
+      const texts = {
+        shortName: names.get(name) ?? name,
+        text,
+        inside,
+        value: write ? shortWrite(write, MAX_VALUE_LENGTH) : "",
+      };
+      const around = { place, end, ...texts, votes: votes(name), signs: serverStatus(name, moment) };
       this.#drawServer(name, server, moment.chosen === name, around);
     }
     for (const name of state.clients) {
       const place = /** @type {Place} */ (points.get(name));
-      const around = { place, end, text: "program", inside: "", votes: true, signs: [] };
+      const texts = { shortName: names.get(name) ?? name, text: "program", inside: "", value: "" };
+      const around = { place, end, ...texts, votes: true, signs: [] };
       this.#drawServer(name, PROGRAM, moment.chosen === name, around);
     }
     this.#drawLinkFaults(moment, points);
@@ -160,10 +174,10 @@ export class ClusterDiagram {
 
   /**
    * @param {string} name @param {Server} server @param {boolean} chosen
-   * @param {{place: Place, end: number, text: string, inside: string, votes: boolean,
-   *   signs: import("./server_status.js").Status[]}} around
+   * @param {{place: Place, end: number, shortName: string, text: string, inside: string, value: string,
+   *   votes: boolean, signs: import("./server_status.js").Status[]}} around
    */
-  #drawServer(name, server, chosen, { place, end, text, inside, votes, signs }) {
+  #drawServer(name, server, chosen, { place, end, shortName, text, inside, value, votes, signs }) {
     let parts = this.#servers.get(name);
     if (!parts) {
       parts = serverElements(name, () => this.choose(name));
@@ -186,7 +200,10 @@ export class ClusterDiagram {
     setText(parts.term, inside);
     setAttributes(parts.last, { width: (GAUGE_WIDTH * server.log.last) / end });
     setAttributes(parts.commit, { width: (GAUGE_WIDTH * Math.min(server.commit, server.log.last)) / end });
+    setText(parts.name, shortName);
     setText(parts.role, text);
+    setText(parts.value, value);
+    setAttributes(parts.value, { y: place.label.y < 0 ? -5 - VALUE_HEIGHT : 13 + VALUE_HEIGHT });
     parts.badges.draw(signs);
     setText(parts.mark, !server.up ? "✕" : server.paused ? "❚❚" : "");
   }
@@ -211,14 +228,39 @@ function drawLeases(context, { state, time, run }, points) {
   }
 }
 
-/** Return the visible area of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
+/**
+ * Return whether the labels include each server's last write. A projector has no height to spare for that line.
+ * @param {Map<string, Place>} points
+ */
+const showsValues = (points) => points.size <= CROWDED_ABOVE && !isPresenting();
+
+/** Return the area of the diagram that contains all of its labels. @param {Moment} moment @param {Map<string, Place>} points */
 function visibleArea({ run }, points) {
-  const labelCenters = [CENTER.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
-  const margin = LABEL.height / 2 + (run.zones.size ? ZONE_MARGIN : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
-  const top = Math.min(Math.min(...labelCenters) - margin, CENTER.y - SERVER_CLEARANCE);
-  const reach = Math.max(SERVER_CLEARANCE, ...[...points.values()].map(({ x }) => x - CENTER.x)) + SERVER_CLEARANCE;
-  const wide = lessonKind() === "plain" ? 2 * reach : WIDTH;
-  return { left: CENTER.x - wide / 2, top, wide, high: Math.max(...labelCenters) + margin - top };
+  const isPlain = lessonKind() === "plain";
+  const labels = [...points].map(([name, place]) => labelBox(name, place, showsValues(points)));
+  const valueMargin = showsValues(points) ? VALUE_HEIGHT : 0;
+  const margin = LABEL.height / 2 + (run.zones.size ? ZONE_MARGIN : isPlain ? PLAIN_MARGIN : MARGIN + valueMargin);
+  const belowClients = labels.filter(({ reach }) => valueMargin && reach > WIDTH / 2 - CLIENT_CORNER.width);
+  const top = Math.min(
+    CENTER.y - SERVER_CLEARANCE,
+    ...labels.map(({ y }) => y - margin),
+    ...belowClients.map(({ y }) => y - LABEL.height / 2 - valueMargin - CLIENT_CORNER.height),
+  );
+  const bottom = Math.max(CENTER.y, ...labels.map(({ y }) => y)) + margin;
+  const serverReach = Math.max(SERVER_CLEARANCE, ...[...points.values()].map(({ x }) => x - CENTER.x));
+  const wide =
+    2 * (isPlain ? serverReach + SERVER_CLEARANCE : Math.max(WIDTH / 2, ...labels.map(({ reach }) => reach)));
+  return { left: CENTER.x - wide / 2, top, wide, high: bottom - top };
+}
+
+/**
+ * Return a label's vertical center, and how far it extends sideways from the diagram's center.
+ * @param {string} name @param {Place} place @param {boolean} hasValue
+ */
+function labelBox(name, { x, y, label }, hasValue) {
+  const characters = hasValue ? MAX_NAME_LENGTH : Math.min(name.length, MAX_NAME_LENGTH);
+  const width = characters * NAME_CHARACTER_WIDTH;
+  return { y: y + label.y, reach: Math.abs(x + label.x - CENTER.x) + (label.side ? width : width / 2) };
 }
 
 /**
@@ -248,7 +290,9 @@ function serverElements(name, choose) {
     shape: svg("path", { class: "shape" }),
     term: svg("text", { class: "term", y: 11 }),
     mark: svg("text", { class: "mark", x: 27, y: -20 }),
+    name: svg("text", { class: "name", y: -3 }),
     role: svg("text", { class: "role", y: 13 }),
+    value: svg("text", { class: "value" }),
     last: svg("rect", { class: "last", ...gauge }),
     commit: svg("rect", { class: "commit", ...gauge }),
     badges: new StatusIcons(),
@@ -275,7 +319,7 @@ function serverElements(name, choose) {
     commit,
     badges.group,
   );
-  label.append(svg("text", { class: "name", y: -3 }, name), role);
-  group.append(body, label);
+  label.append(parts.name, role, parts.value);
+  group.append(svg("title", {}, name), body, label);
   return { group, ...parts };
 }

@@ -2,7 +2,8 @@
 
 import { hostNames } from "../cluster/cluster_state.js";
 import { duration } from "../page/number_format.js";
-import { clearCanvas, colors } from "./canvas.js";
+import { shortNames } from "../page/short_text.js";
+import { clearCanvas, colors, fitText } from "./canvas.js";
 import { TimelineMessages } from "./timeline_messages.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
@@ -12,7 +13,11 @@ import { TimelineMessages } from "./timeline_messages.js";
  */
 /** @typedef {{context: CanvasRenderingContext2D, width: number, height: number}} Canvas */
 
-const LEFT = 34; // space for server names
+const NAME_FONT = "600 12px system-ui, sans-serif";
+const NAME_GAP = 12; // space between the server names and the lanes
+const MAX_NAME_LENGTH = 12;
+const TALL_LANE = 40; // minimum lane height that leaves space for a term label above the bar
+const TIME_SPACING = 110; // distance between time labels
 const FOOTER_HEIGHT = 20; // space for time labels
 const AHEAD = 0.35; // fraction of the width that shows upcoming events
 const CLICK_RADIUS = 12; // how close a click must be to an event, in pixels
@@ -22,6 +27,8 @@ export class Timeline {
   /** The visible width, in axis units. */
   width = 40;
   #from = 0;
+  /** The width of the server names, as of the last redraw. */
+  #left = 0;
   /** Pixels per axis unit, as of the last redraw. */
   #scale = 1;
   /**
@@ -71,7 +78,7 @@ export class Timeline {
         if (scrolls) return; // let the page scroll
         event.preventDefault();
         if (event.ctrlKey)
-          this.zoom(Math.exp(event.deltaY / 200), (event.offsetX - LEFT) / (canvas.clientWidth - LEFT));
+          this.zoom(Math.exp(event.deltaY / 200), (event.offsetX - this.#left) / (canvas.clientWidth - this.#left));
         else this.#from += (event.deltaX || event.deltaY) / this.#scale;
         changed();
       },
@@ -106,7 +113,8 @@ export class Timeline {
       this.#from =
         place - this.width * (place > scrollLimit && place - scrollLimit < this.width / 4 ? 1 - AHEAD / 2 : 1 - AHEAD);
     }
-    this.#from = Math.max(axis.begin - 1, Math.min(this.#from, axis.end + 2 - this.width * 0.3));
+    const filled = moment.run.live ? 0.3 : 1; // a recorded run needs no space for new events
+    this.#from = Math.max(axis.begin - 1, Math.min(this.#from, axis.end + 2 - this.width * filled));
     this.#seq = seq;
     this.#moment = moment;
     const band = this.#drag?.marks ? [this.#time(this.#drag.x), this.#time(this.#drag.now)] : selection;
@@ -115,29 +123,50 @@ export class Timeline {
     if (!canvas) return;
     const { context } = canvas;
     const names = hostNames(moment.state);
+    this.#drawNames(canvas, names);
     context.save();
     context.beginPath();
-    context.rect(LEFT, 0, canvas.width, canvas.height);
+    context.rect(this.#left, 0, canvas.width, canvas.height);
     context.clip();
     if (band) this.#drawInterval(canvas, band);
-    for (const [lane, name] of names.entries()) this.#drawLane(canvas, name, lane, names.length);
-    const [width, height] = [canvas.width - LEFT, canvas.height - FOOTER_HEIGHT];
-    this.#messages.draw(context, LEFT, moment, { from: this.#from, scale: this.#scale, width, height }, this.beats);
+    const terms = names.flatMap((name, lane) => this.#drawLane(canvas, name, lane, names.length));
+    const [width, height] = [canvas.width - this.#left, canvas.height - FOOTER_HEIGHT];
+    this.#messages.draw(
+      context,
+      this.#left,
+      moment,
+      { from: this.#from, scale: this.#scale, width, height },
+      this.beats,
+    );
+    for (const label of terms) drawTerm(context, label);
     this.#drawTimes(canvas);
-    context.fillStyle = colors().ink;
-    for (const { time, word } of bookmarks) {
-      const x = this.#x(axis.at(time));
-      context.fillRect(x, 0, 1, canvas.height - FOOTER_HEIGHT);
-      context.fillText(`⚑ ${word}`, x - 2, 9);
-    }
+    for (const bookmark of bookmarks) this.#drawBookmark(canvas, bookmark);
     context.fillStyle = colors().accent;
     context.fillRect(this.#x(place) - 1, 0, 2, canvas.height - FOOTER_HEIGHT + 4);
     context.restore();
-    context.font = "600 12px system-ui, sans-serif";
-    names.forEach((name, lane) => {
-      context.fillStyle = name === moment.chosen ? colors().accent : colors().ink;
-      context.fillText(name, 2, this.#y(canvas, lane, names.length) + 4, LEFT - 6);
-    });
+  }
+
+  /** Draw the server names, and give the rest of the width to the lanes. @param {Canvas} canvas @param {string[]} names */
+  #drawNames(canvas, names) {
+    const { context } = canvas;
+    const labels = [...shortNames(names, MAX_NAME_LENGTH).values()];
+    context.font = NAME_FONT;
+    this.#left = Math.ceil(Math.max(0, ...labels.map((label) => context.measureText(label).width))) + NAME_GAP;
+    this.#scale = (canvas.width - this.#left) / this.width;
+    for (const [lane, label] of labels.entries()) {
+      context.fillStyle = names[lane] === this.#moment?.chosen ? colors().accent : colors().ink;
+      context.fillText(label, 1, this.#y(canvas, lane, names.length) + 4);
+    }
+  }
+
+  /** @param {Canvas} canvas @param {Bookmark} bookmark */
+  #drawBookmark({ context, width, height }, { time, word }) {
+    const x = this.#x(/** @type {Moment} */ (this.#moment).axis.at(time));
+    if (x < this.#left || x > width) return;
+    context.fillStyle = colors().ink;
+    context.fillRect(x, 0, 1, height - FOOTER_HEIGHT);
+    const text = fitText(context, `⚑ ${word}`, width - this.#left);
+    context.fillText(text, Math.max(this.#left, Math.min(x - 2, width - context.measureText(text).width)), 10);
   }
 
   /**
@@ -148,7 +177,7 @@ export class Timeline {
   #isOutdated(band, bookmarks) {
     const { run, axis, place, state, chosen } = /** @type {Moment} */ (this.#moment);
     const { clientWidth: width, clientHeight: height } = this.canvas;
-    this.#scale = (width - LEFT) / this.width;
+    this.#scale = (width - this.#left) / this.width;
     const pixels = [this.#from, place].map((at) => Math.round(at * this.#scale * devicePixelRatio));
     const marks = [String(band), bookmarks.map(({ time, word }) => `${time} ${word}`).join("\n")];
     const settings = [run.first, run.count, axis, this.width, this.beats, chosen, hostNames(state).length, colors()];
@@ -160,13 +189,13 @@ export class Timeline {
 
   /** @param {number} place */
   #x(place) {
-    return LEFT + (place - this.#from) * this.#scale;
+    return this.#left + (place - this.#from) * this.#scale;
   }
 
   /** Return the time at an x coordinate. @param {number} x */
   #time(x) {
     const { axis } = /** @type {Moment} */ (this.#moment);
-    return axis.time(Math.max(axis.begin, Math.min(this.#from + (x - LEFT) / this.#scale, axis.end)));
+    return axis.time(Math.max(axis.begin, Math.min(this.#from + (x - this.#left) / this.#scale, axis.end)));
   }
 
   /** @param {Canvas} canvas @param {number[]} selection the selected interval, in seconds */
@@ -185,7 +214,7 @@ export class Timeline {
   }
 
   /**
-   * Draw a server's roles as bars, labeling the start of each new term.
+   * Draw a server's roles as bars. Returns a label for the start of each term, to draw on top of the messages.
    * @param {Canvas} canvas @param {string} name @param {number} lane @param {number} count
    */
   #drawLane(canvas, name, lane, count) {
@@ -194,11 +223,13 @@ export class Timeline {
     const [y, spans] = [this.#y(canvas, lane, count), run.history.spans.get(name) ?? []];
     const first = Math.max(
       0,
-      spans.findLastIndex((span) => this.#x(axis.of(span.seq)) < LEFT),
+      spans.findLastIndex((span) => this.#x(axis.of(span.seq)) < this.#left),
     );
+    const isTall = (canvas.height - FOOTER_HEIGHT) / count >= TALL_LANE;
+    const labels = [];
     for (let index = first; index < spans.length; index++) {
       const { seq, role, term } = spans[index];
-      const from = Math.max(LEFT, this.#x(axis.of(seq)));
+      const from = Math.max(this.#left, this.#x(axis.of(seq)));
       const to = index + 1 < spans.length ? this.#x(axis.of(spans[index + 1].seq)) : this.#x(axis.end);
       if (from > width) break;
       const style = BARS[role] ?? BARS.follower;
@@ -206,12 +237,12 @@ export class Timeline {
       context.globalAlpha = style.alpha;
       context.fillRect(from, y - style.high / 2, Math.max(1, to - from), style.high);
       context.globalAlpha = 1;
-      if (term !== spans[index - 1]?.term && to - from > 14) {
-        context.fillStyle = colors().quiet;
-        context.font = "10px system-ui, sans-serif";
-        context.fillText(String(term), from + 3, y - 10);
-      }
+      if (index > first && term === spans[index - 1].term) continue;
+      const nextTerm = spans.find((span, later) => later > index && span.term !== term);
+      const space = Math.min(width, this.#x(nextTerm ? axis.of(nextTerm.seq) : axis.end)) - from;
+      labels.push({ term, x: from, y: isTall ? y - 13 : y, space });
     }
+    return labels;
   }
 
   /** Draw the time labels below the lanes. @param {Canvas} canvas */
@@ -219,11 +250,13 @@ export class Timeline {
     const { axis } = /** @type {Moment} */ (this.#moment);
     context.fillStyle = colors().quiet;
     context.font = "11px system-ui, sans-serif";
-    for (let x = LEFT + 50; x < width - 20; x += 110) {
-      const place = this.#from + (x - LEFT) / this.#scale;
+    for (let x = this.#left + 50; x < width; x += TIME_SPACING) {
+      const place = this.#from + (x - this.#left) / this.#scale;
       if (place < axis.begin || place > axis.end) continue;
+      const text = axis.time(place) ? duration(axis.time(place)) : "0";
+      if (x + 4 + context.measureText(text).width > width) break;
       context.fillRect(x, height - FOOTER_HEIGHT + 2, 1, 4);
-      context.fillText(axis.time(place) ? duration(axis.time(place)) : "0", x + 4, height - 5);
+      context.fillText(text, x + 4, height - 5);
     }
   }
 
@@ -238,7 +271,7 @@ export class Timeline {
     const names = hostNames(state);
     const name = names[Math.floor((y / (this.canvas.clientHeight - FOOTER_HEIGHT)) * names.length)];
     const radius = CLICK_RADIUS / this.#scale;
-    const place = this.#from + (x - LEFT) / this.#scale;
+    const place = this.#from + (x - this.#left) / this.#scale;
     let [best, distance] = [0, radius];
     for (let seq = axis.seqAt(place - radius); seq <= run.count && axis.of(seq) < place + radius; seq++) {
       const offset = Math.abs(axis.of(seq) - place);
@@ -246,6 +279,20 @@ export class Timeline {
     }
     return best || axis.seqAt(place);
   }
+}
+
+/**
+ * Label the start of a term with the longest text that fits in `space`.
+ * @param {CanvasRenderingContext2D} context @param {{term: number, x: number, y: number, space: number}} label
+ */
+function drawTerm(context, { term, x, y, space }) {
+  context.font = "10px system-ui, sans-serif";
+  const text = [`term ${term}`, String(term)].find((text) => context.measureText(text).width + 8 < space);
+  if (!text) return;
+  context.fillStyle = colors().card;
+  context.fillRect(x + 2, y - 6, context.measureText(text).width + 4, 12);
+  context.fillStyle = colors().quiet;
+  context.fillText(text, x + 4, y + 3.5);
 }
 
 /** @type {Record<string, {color: string, alpha: number, high: number}>} */

@@ -160,7 +160,7 @@ class Picture {
       const toX = x + (this.#x(arrival) - x) * fraction;
       const toY = y + ((this.#lanes.get(run.node(arrival)) ?? 0) - y) * fraction;
       context.strokeStyle = context.fillStyle = colors()[isLost ? "fault" : (LINE_COLORS[letter] ?? "quiet")];
-      context.globalAlpha = letter === HEARTBEAT ? 0.35 : 0.8;
+      context.globalAlpha = letter === HEARTBEAT ? 0.12 : 0.8;
       context.beginPath();
       context.moveTo(x, y);
       context.lineTo(toX, toY);

@@ -29,9 +29,9 @@ export function threeServers(run, guess) {
   return [
     stop(
       waiting,
-      `With three servers, you can keep three copies. To keep those copies in sync, the servers elect a leader. Each
-      one starts a random countdown, shown as a shrinking arc, and asks for votes when it runs out. Click the server you
-      think will ask first.`,
+      `With three servers, you can keep three copies. To keep those copies in sync, the servers elect a leader. The arc
+      around each server is a random countdown. The arcs shrink at the same speed, and a server asks for votes when its
+      arc is gone. Click the server you think will ask first.`,
       { clickable: [...run.names.ids.keys()] },
     ),
     stop(

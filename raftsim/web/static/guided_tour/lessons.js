@@ -3,6 +3,7 @@
 import { at } from "../cluster/log.js";
 import { oneServer, threeServers } from "./first_minute.js";
 import { LECTURES } from "./lectures.js";
+import { quizStops } from "./quizzes.js";
 
 /** @typedef {import("./stops.js").Lesson} Lesson */
 /** @typedef {import("./task.js").Facts} Facts */
@@ -98,7 +99,7 @@ export const LESSONS = [
         cluster can survive two.`,
     },
   },
-  ...LECTURES.map((lecture) => ({ ...lecture, ...LECTURE_EXTRAS[lecture.name] })),
+  ...LECTURES.map((lecture) => ({ ...lecture, stops: quizStops, ...LECTURE_EXTRAS[lecture.name] })),
 ];
 
 /** Maps lesson names from earlier releases to current ones, so old links still work. @type {Record<string, string>} */

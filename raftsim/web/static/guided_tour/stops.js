@@ -10,12 +10,13 @@ import { sceneCalls } from "../drawing/clients.js";
  * - `label`: the label of the Next button
  * - `clickable`: the servers that advance the lesson when clicked, replacing the Next button
  * - `choices`: the button labels for a decision
+ * - `guesses`: the answers to a question, any of which advances the lesson
  * - `retryLabel`: the label of a button that returns to the decision or restarts the challenge
  * - `transitionText`: the text shown while playing up to this stop, which then happens in real time
  * - `isQuestion`: whether the next stop gives the answer
  * - `note`: the speaker notes
- * @typedef {{seq: number, text: string, label: string, clickable: string[], choices: string[], retryLabel: string,
- *   transitionText: string, isQuestion: boolean, note: string}} Stop
+ * @typedef {{seq: number, text: string, label: string, clickable: string[], choices: string[], guesses: string[],
+ *   retryLabel: string, transitionText: string, isQuestion: boolean, note: string}} Stop
  */
 /**
  * `run` is the name of the lesson's run. A lesson without `stops` is a lecture. With `isPlain`, the diagram shows only
@@ -31,6 +32,7 @@ const DEFAULTS = {
   label: "",
   clickable: [],
   choices: [],
+  guesses: [],
   retryLabel: "",
   transitionText: "",
   isQuestion: false,

@@ -70,7 +70,7 @@ export class Tour {
   /**
    * @param {number} lessonIndex the lesson's index
    * @param {number} stopIndex the stop's index
-   * @param {string} [clicked] the server that the user clicked to get here
+   * @param {string} [clicked] the server or answer that the user clicked to get here
    */
   async go(lessonIndex, stopIndex, clicked = "") {
     const lesson = this.course.lessons[lessonIndex];
@@ -222,9 +222,9 @@ export class Tour {
   /** The label of the Next button, or "" to hide it. */
   get #nextLabel() {
     const { lessons, isLecture, play } = this.course;
-    const { label, clickable, choices, retryLabel } = this.#stops[this.#stopIndex];
+    const { label, clickable, choices, guesses, retryLabel } = this.#stops[this.#stopIndex];
     const remaining = this.#stops.length - 1 - this.#stopIndex;
-    if (label || choices.length || (clickable.length && !this.#task)) return label;
+    if (label || choices.length || guesses.length || (clickable.length && !this.#task)) return label;
     if (remaining || (retryLabel && this.#hasNext))
       return remaining === 1 && play && lessons[this.#lesson].task ? "Now you try" : "Next";
     return this.#hasNext ? `Next: ${lessons[this.#lesson + 1].title}` : isLecture ? "" : "Finish the tour";
@@ -233,7 +233,7 @@ export class Tour {
   #drawCard() {
     const { isLecture, lessons } = this.course;
     const { title, isPlain, unnamed = [] } = lessons[this.#lesson];
-    const { isQuestion, choices, retryLabel } = this.#stops[this.#stopIndex];
+    const { isQuestion, choices, guesses, retryLabel } = this.#stops[this.#stopIndex];
     const hadFocus = byId("tour").hidden || byId("tour").contains(document.activeElement);
     const captions = this.#stops.slice(0, this.#stopIndex + 1).map(({ text }) => text);
     setAttributes(document.body, {
@@ -241,12 +241,14 @@ export class Tour {
       "data-unnamed": unnamed.filter((keyword) => !captions.some((text) => text.includes(` ${keyword}`))).join(" "),
     });
     setText(byId("tour-title"), title);
+    setText(byId("tour-progress"), `${this.#stopIndex + 1} of ${this.#stops.length}`);
     setAttributes(byId("tour-text"), { class: isQuestion && "question" });
     byId("tour-room").replaceChildren(...this.#stops.map(({ text }) => h("p", {}, text)));
     const button = (/** @type {string} */ label, /** @type {() => void} */ click) =>
       h("button", { type: "button", click }, label);
     byId("tour-choices").replaceChildren(
       ...choices.map((label, choice) => button(label, () => this.#decide(choice))),
+      ...guesses.map((guess) => button(guess, () => void this.go(this.#lesson, this.#stopIndex + 1, guess))),
       retryLabel && button(retryLabel, () => void this.go(this.#lesson, this.#task ? this.#stopIndex : 0)),
     );
     const label = this.#nextLabel;

@@ -66,9 +66,9 @@ const PAGE_KEYS = ["PageDown", "PageUp"];
 const ACTION_KEYS = {
   x: ["do x", "kill or restart the selected server, or kill the leader if none is selected"],
   p: ["do p", "pause or resume the selected server"],
-  i: ["do i", "isolate or reconnect the selected server, or isolate the leader if none is selected"],
+  i: ["do i", "isolate the selected server or heal its links, or isolate the leader if none is selected"],
   h: ["do h", "heal all links"],
-  H: ["do H", "repair everything: restart or resume all servers and clear all link, disk, and clock faults"],
+  H: ["do H", "heal all links, restart or resume all servers, and clear all disk and clock faults"],
   a: ["do a", "split the vote: isolate the leader and make the other servers request votes simultaneously"],
   A: ["do A", "start an election only on the server with the most up-to-date log"],
   r: ["do r", "write or read as a client"],
@@ -182,7 +182,8 @@ export function help() {
         ]),
         h("h3", {}, "Logs"),
         list([
-          ["3", "an entry from term 3; a solid border means this server knows it's committed"],
+          ["t3 x=5", "an entry from term 3 that writes x = 5; click it to see its history"],
+          ["solid border", "this server knows that the entry is committed"],
           ["◣", "not yet on disk"],
           ["◂", "the leader knows that the logs match up to here"],
         ]),

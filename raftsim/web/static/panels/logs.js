@@ -1,9 +1,9 @@
 /** Shows all servers' logs side by side, aligned by index. A long range of similar entries collapses into one row. */
 
 import { quorumParts } from "../cluster/quorum.js";
-import { short } from "../drawing/clients.js";
-import { byId, h, setText } from "../page/dom.js";
+import { byId, h, setAttributes, setText } from "../page/dom.js";
 import { digits } from "../page/number_format.js";
+import { shortKey, shortNames } from "../page/short_text.js";
 import { logRanges, rows } from "./log_rows.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
@@ -11,6 +11,8 @@ import { logRanges, rows } from "./log_rows.js";
 /** @typedef {import("../cluster/log.js").Place} Place */
 
 const SINGLE_ROWS = 12; // how many of the newest entries get their own row
+const HEADER_LENGTH = 56; // how many characters the server names share in the header
+const MAX_INLINE_KEY = 2; // maximum length of a key that each cell repeats
 
 export class Logs {
   #drawn = "";
@@ -51,31 +53,36 @@ export class Logs {
     const drawn = JSON.stringify([columns, entries, match, searched, empty]);
     if (drawn === this.#drawn) return;
     this.#drawn = drawn;
+    const names = shortNames([...state.servers.keys()], Math.max(5, Math.floor(HEADER_LENGTH / servers.length)));
+    const keys = entries.map((row) => rowKey(run, row));
     const head = h(
       "tr",
       {},
       h("th", { scope: "col" }, "Index"),
       ...columns.map(([name, role, isChosen]) =>
-        h("th", { scope: "col", class: `${role}${isChosen ? " chosen" : ""}` }, String(name)),
+        h("th", { scope: "col", class: `${role}${isChosen ? " chosen" : ""}`, title: name }, names.get(String(name))),
       ),
     );
-    const body = entries.map(({ from, to, cells }) => {
+    const body = entries.map(({ from, to, cells }, row) => {
       const label = from === to ? indexButton(from, from === searched) : `${digits(from)} … ${digits(to)}`;
+      const key = keys[row] && h("span", { class: "key", title: keys[row] }, shortKey(keys[row]));
       const all = cells.map((cell, column) =>
         entry(cell, match[column] >= from && match[column] <= to, (place) =>
-          content(run, from === to ? from : 0, place),
+          content(run, from === to ? from : 0, place, keys[row]),
         ),
       );
       return h(
         "tr",
         { class: from === to ? null : "many", "data-index": from },
-        h("th", { scope: "row" }, label),
+        h("th", { scope: "row" }, h("div", {}, label, key || null)),
         ...all,
       );
     });
-    const caption = h("caption", { class: "sr" }, "The term of each entry in each server's log");
+    setAttributes(this.place, { "data-keys": keys.some(Boolean) });
+    const caption = h("caption", { class: "sr" }, "The value and term of each entry in each server's log");
     const table = h("table", {}, caption, h("thead", {}, head), h("tbody", {}, ...body));
     this.place.style.setProperty("--rows", String(body.length + 1)); // lets the CSS scale the text to fill a projector
+    this.place.style.setProperty("--digits", String(digits(entries.at(-1)?.to ?? 0).length));
     this.place.style.setProperty("--columns", String(columns.length + 1));
     const buttons = () => [...this.place.querySelectorAll("button")];
     const focused = buttons().find((button) => button === document.activeElement)?.value;
@@ -91,6 +98,16 @@ export class Logs {
     if (this.#grown && this.#atEnd) this.place.scrollTop = this.place.scrollHeight;
     this.#grown = false;
   }
+}
+
+/**
+ * Return the key that a row's newest entry writes, or "" if its cells show the key themselves.
+ * @param {import("../run/run.js").Run} run @param {import("./log_rows.js").LogRange} row
+ */
+function rowKey({ variants }, { from, to, cells }) {
+  const entries = from === to ? cells.flatMap((cell) => (cell?.known ? [cell] : [])) : [];
+  const keys = entries.sort((a, b) => b.term - a.term).map((cell) => variants.describe(from, cell)?.key ?? "");
+  return keys.find((key) => key.length > MAX_INLINE_KEY) ?? "";
 }
 
 /**
@@ -113,24 +130,37 @@ function entry(cell, match, content) {
   const { term, committed, applied, durable, known, gone } = cell;
   const marks = [committed && "committed", applied && "applied", known && !durable && "volatile", match && "match"];
   const struck = gone === null ? null : h("del", { title: "Just truncated" }, ...content(gone));
-  if (!known) return h("td", { class: struck ? "none" : "snapshot" }, struck ?? "snapshot");
+  if (!known)
+    return h(
+      "td",
+      { class: struck ? "none" : "snapshot" },
+      h("div", { class: "cell" }, struck ?? h("span", { class: "write" }, "snapshot")),
+    );
   const classes = marks.filter(Boolean).join(" ");
   const spokenStatus = h(
     "span",
     { class: "sr" },
     ` ${committed ? "committed" : "not committed"}${durable ? "" : ", not on disk yet"}`,
   );
-  return h("td", { class: `entry t${term % 6} ${classes}` }, struck, ...content(cell), spokenStatus);
+  return h(
+    "td",
+    { class: `entry t${term % 6} ${classes}` },
+    h("div", { class: "cell" }, struck, ...content(cell)),
+    spokenStatus,
+  );
 }
 
 /**
- * Render an entry's term. In presentation mode, there's also space to show its value above the term.
+ * Render an entry's value and term.
  * @param {import("../run/run.js").Run} run @param {number} index the entry's index, or 0 for a range
- * @param {Place} place
+ * @param {Place} place @param {string} shownKey the key in the row's header, which the cell doesn't repeat
  */
-function content({ variants }, index, place) {
+function content({ variants }, index, place, shownKey) {
   const term = h("small", {}, place.term + "′".repeat(place.variant));
-  if (variants.isConfig(index, place)) return [h("span", { class: "write members" }, "peers"), term];
-  const write = variants.text(index, place);
-  return write ? [h("span", { class: "write" }, short(write)), term] : [term];
+  const write = variants.describe(index, place);
+  if (!write) return [term];
+  const { kind, key, value } = write;
+  const title = `${key ? `${key} = ${value}` : value} (term ${place.term})`;
+  const text = key && key !== shownKey ? `${shortKey(key)}=${value}` : value;
+  return [h("span", { class: `write ${kind}`, title }, text), term];
 }

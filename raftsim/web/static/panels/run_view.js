@@ -15,6 +15,7 @@ import { EventsPanel } from "./events_panel.js";
 import { failureSummary } from "./failure_summary.js";
 import { HeadlineBanner } from "./headline_banner.js";
 import { IntervalStatistics } from "./interval_statistics.js";
+import { KeyFigures } from "./key_figures.js";
 import { Linearizability } from "./linearizability.js";
 import { Logs } from "./logs.js";
 import { Search } from "./search.js";
@@ -72,7 +73,7 @@ export class RunView {
     this.linearizability = new Linearizability(byId("seen"), run, go);
     const { headline, diagram, logs, events, table, speed } = this;
     const others = [this.checks, this.linearizability, this.interval, this.bookmarks, this.sound];
-    this.panels = [headline, diagram, logs, events, table, speed, ...others];
+    this.panels = [headline, new KeyFigures(), diagram, logs, events, table, speed, ...others];
     this.#addListeners();
     this.search = new Search(player, this.#closed.signal);
   }
@@ -85,6 +86,7 @@ export class RunView {
       player.draw(true);
       this.timeline.width = LIVE_S / player.axis.unit_s;
       byId("even").checked = true;
+      this.timeline.beats = byId("beats").checked = true; // an idle cluster sends nothing else
       player.follow();
       return;
     }
@@ -252,10 +254,7 @@ export class RunView {
     if (live || lost) {
       const where = this.clock ? `seed ${header.seed}` : "on this machine";
       setText(byId("title"), this.clock ? "Simulation" : "Live cluster");
-      setText(
-        byId("facts"),
-        `${count(this.run.present.servers.size, "server")}, ${where}; keeps the last five minutes`,
-      );
+      setText(byId("facts"), `${count(this.run.present.servers.size, "server")}, ${where}`);
       setAttributes(byId("alarm"), { hidden: true });
       setAttributes(byId("now"), { hidden: lost });
       return;

@@ -5,6 +5,9 @@
 
 import { decode } from "./msgpack.js";
 
+/** What a log entry writes. `key` is a variable's path, or "" if `value` describes a different kind of entry. */
+/** @typedef {{key: string, value: string}} Write */
+
 const MAX_DECODED_BYTES = 10_000; // maximum size of a command to decode; only the length of a larger command is shown
 const MAX_CHARACTERS = 100; // maximum length of a description before it's truncated
 const MAX_LABEL_LENGTH = 14; // maximum length of a value's label in the diagram
@@ -40,6 +43,23 @@ export function assignment(data) {
     return verb === "put" && items instanceof Map && items.size === 1 ? valueText(name, ...items.values()) : "";
   } catch {
     return "";
+  }
+}
+
+/**
+ * Return the variable and value that a command writes, or null if it's a different kind of command.
+ * @param {string} data hex-encoded @returns {Write | null}
+ */
+export function variableWrite(data) {
+  try {
+    const outer = bytes(data);
+    const inner = outer[0] === PREFIX ? /** @type {any[]} */ (decode(outer.subarray(1)))[3] : outer;
+    const [verb, , key, items] = /** @type {any[]} */ (decode(inner));
+    if (verb !== "put" || !(items instanceof Map)) return null;
+    const values = items.size === 1 ? [...items.values()] : [...items].map((item) => item.join(":"));
+    return { key: String(key), value: values.join(" ") };
+  } catch {
+    return null;
   }
 }
 
