@@ -138,6 +138,7 @@ KEYS: Final[dict[str, Key]] = {
     "raftsim.faults": Key(checks.boolean, default=False),
     "raftsim.owner": Key(checks.digest, secret=True),
     "raftsim.same_origin": Key(checks.boolean, default=False),
+    "raftsim.live_view_file": Key(checks.path),
     "raftsim.machine": Key(checks.factory, default="raftsim.machine.standard:standard_machine"),
     "raftsim.http_max_conns": Key(checks.integer(1, checks.MAX_CONNECTIONS), default=4096, live=True),
     "raftsim.http_max_head": Key(checks.integer(1 << 10, 1 << 20), default=16 << 10),

@@ -94,6 +94,10 @@ class ServerInfo(Protocol):
         """The injected faults, or None if this server was started without -faults."""
 
     @property
+    def live_view(self) -> str:
+        """The URL of the web UI that shows this cluster, or "" if there is none."""
+
+    @property
     def events(self) -> Events:
         """Recent changes to this server's state machine."""
 

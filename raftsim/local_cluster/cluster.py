@@ -335,6 +335,15 @@ class LocalCluster:
         for name in names:
             action_log.note(self.directory, action_log.Action(time.time(), what, name))
 
+    def link_live_view(self, url: str) -> None:
+        """Make the status page of every server, including servers that start later, link to this URL."""
+        with suppress(OSError):  # the cluster works without the link
+            self._live_view_path.write_text(url)
+
+    @property
+    def _live_view_path(self) -> Path:
+        return self.directory.absolute() / "live-view"
+
     def _log_node_action(self, what: str, node: ClusterNode) -> str:
         """Log an action on one node and return the node's name."""
         self._log_action(what, node.plan.name)
@@ -349,6 +358,8 @@ class LocalCluster:
             config["tls"] = self._certificates.agent_block()
         if self.credentials.token:
             config["raftsim"]["owner"] = digest(self.credentials.token)
+        if self._tied or self.owner():
+            config["raftsim"]["live_view_file"] = str(self._live_view_path)
         key = read_secret(self.directory / GOSSIP_KEY)
         if key and "encrypt" not in config["server"]:
             config["server"]["encrypt"] = key

@@ -146,6 +146,7 @@ class FakeAgent:
     outcome: Outcome = field(default_factory=lambda: Outcome(OK))
     raft_protocol: int = 2
     faults: FakeFaults | None = None
+    live_view: str = ""
     acl: AclInfo | None = None
     state: dict[str, Any] = field(default_factory=status_of)
     others: list[dict[str, Any]] = field(default_factory=list)  # members beside this server

@@ -75,6 +75,15 @@ def test_the_stops_of_each_lesson_are_in_order(told: dict[str, Any]) -> None:
 
 
 @pytest.mark.slow
+def test_only_open_questions_have_no_answers_to_pick(told: dict[str, Any]) -> None:
+    stops = [stop for name in SOLUTIONS for stop in told["stops"][name]]
+    assert [stop["text"] for stop in stops if stop["isQuestion"] and not stop["guesses"]] == [
+        "What would have protected the entry?",
+        "Why not just swap the member list on every server?",
+    ]
+
+
+@pytest.mark.slow
 def test_the_answer_follows_its_question(told: dict[str, Any]) -> None:
     assert ("The network heals. Whose entry survives?", "The one from the newer term") in [
         (question, answer.partition(".")[0]) for question, answer in pairwise(texts(told, "conflict"))

@@ -66,7 +66,7 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None) -> N
         with (
             HttpPorts(http_ports, acl=scenario.cluster.acl) as ports,
             closing(RewindableCluster(scenario, seed, ports, print_line, print_verdict)) as history,
-            serve_page(history.follow, history, history.pace, history) as ui_url,
+            serve_page(history.follow, history, history.pace, history, link=ports.link_live_view) as ui_url,
         ):
             _show_banner(history.present.target, ports, scenario, seed, ui_url)
             while True:

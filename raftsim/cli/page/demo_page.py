@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
@@ -15,12 +15,17 @@ if TYPE_CHECKING:
 
 @contextmanager
 def serve_page(
-    feed: Feed, runner: StepRunner | None = None, clock: Clock | None = None, past: TimeTravel | None = None
+    feed: Feed,
+    runner: StepRunner | None = None,
+    clock: Clock | None = None,
+    past: TimeTravel | None = None,
+    *,
+    link: Callable[[str], None] = lambda _: None,
 ) -> Iterator[str]:
     """Serve the web UI and yield its URL.
 
     The UI shows the events from `feed`. Its buttons use `runner` to run steps, `clock` to pause time, and `past` to
-    rewind.
+    rewind. `link` is called with the read-only URL, which has no token.
     """
     from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.cli.page.background_commands import BackgroundCommands
@@ -33,6 +38,7 @@ def serve_page(
         # A signal that arrives while a thread is starting can leave one of Python's locks held.
         with DeferredSignals():
             stack.enter_context(server)
+        link(server.url.partition("#")[0])
         yield server.url
 
 

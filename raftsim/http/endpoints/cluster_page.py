@@ -6,22 +6,28 @@ it in a frame.
 
 from __future__ import annotations
 
+import re
 from base64 import b64encode
 from functools import cache
 from hashlib import sha256
 from pathlib import Path
+from typing import Final
 
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 
 _DISABLED = b"<html><p>Nomad UI is disabled</p></html>"  # Nomad's response with `ui { enabled = false }`
+# Anyone can open this page, so it only links to a live view on this machine, and never to a URL with a token.
+_READ_ONLY_VIEW: Final = re.compile(r"http://127\.0\.0\.1:[0-9]+/ui/\?live")
 
 
 def page(_request: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Serve the same page for every path under /ui/, because the Nomad CLI prints links to many different paths."""
     if not info.config.get("UI", {}).get("Enabled", True):
         return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8"}, _DISABLED)
-    html, policy = _page()
+    template, policy = _page()
+    link = _READ_ONLY_VIEW.match(info.live_view)
+    html = template.replace(b"{{live_view}}", link[0].encode() if link else b"")
     return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8", "Content-Security-Policy": policy}, html)
 
 

@@ -33,6 +33,7 @@ class HttpPorts:
         self.lives: dict[str, Life] = {}
         self._now_s = 0.0  # time of the latest event
         self._open: dict[str, Port] = {}
+        self._live_view = ""
         self._runner = asyncio.Runner()
 
     def __enter__(self) -> Self:
@@ -45,6 +46,12 @@ class HttpPorts:
     def address(self, name: str) -> str:
         """Return the address where clients can reach this server."""
         return f"{LOOPBACK}:{self.numbers[name]}"
+
+    def link_live_view(self, url: str) -> None:
+        """Make the status page of every server, including servers that start later, link to this URL."""
+        self._live_view = url
+        for port in self._open.values():
+            port.agent.live_view = url
 
     def begin_life(self, name: str) -> Events:
         incarnation = self.lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
@@ -69,6 +76,7 @@ class HttpPorts:
                 (self.numbers[name],) = free_ports(LOOPBACK, 1)
             if name not in self._open and world.hosts[name].node is not None:
                 agent = VirtualAgent(world, name, self.lives, input_log, self.numbers[name], acl=self._acl)
+                agent.live_view = self._live_view
                 self._runner.run(self._listen(Port(agent, self.numbers[name], partial(input_log.reach, name))))
 
     def serve(self, seconds: float) -> None:

@@ -26,7 +26,7 @@ from raftsim.scenario.steps.run_context import Ended, Line, RunContext
 from raftsim.scenario.steps.run_report import Report
 
 NAME: Final = "by-hand"
-# The reply for each step. {} is replaced with the selected servers, and "" means the step's last output line.
+# The reply for each step. {} is replaced with the step's subject, and "" means the step's last output line.
 STEPS: Final = {
     "crash": "killed {}",
     "restart": "restarted {}",
@@ -39,20 +39,20 @@ STEPS: Final = {
     "disk": "updated the disk on {}",
     "clock": "adjusted the clock on {}",
     "wipe": "wiped the disk on {}",
-    "partition": "",
+    "partition": "partitioned the network into {}",
     "transfer": "transferred leadership to {}",
     "remove": "removed {}",
     "change": "changed the membership",
     "promote": "promoted {} to voter",
     "demote": "changed the membership",
-    "join": "",
+    "join": "added {}",
     "put": "",
     "get": "",
     "operator": "",
-    "hold": "",
-    "deliver": "",
-    "drop": "",
-    "duplicate": "",
+    "hold": "holding {}",
+    "deliver": "delivered {}",
+    "drop": "dropped {}",
+    "duplicate": "duplicated {}",
 }
 COMMENT: Final = (
     "Recorded from manual actions. To replay them: raftsim run FILE",

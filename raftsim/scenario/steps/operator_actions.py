@@ -142,7 +142,7 @@ class Join:
                 context.joined(name)
         binding = context.bind(self.bind, names)
         verb = "join" if self.member else "start"
-        context.say(f"{verb} {', '.join(names)}{binding}", verb=verb)
+        context.say(f"{verb} {', '.join(names)}{binding}", verb=verb, subject=", ".join(names))
         if not self.member:
             return
         await _change(context, f"join {', '.join(names)}", tuple((LEARNER, name) for name in names), self.retry_policy)

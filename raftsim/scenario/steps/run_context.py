@@ -82,10 +82,10 @@ class RunContext:
         for purpose, rng in self._rngs.items():
             rng.seed(f"{seed}/{purpose}")
 
-    def say(self, text: str, *, verb: str = "") -> None:
-        """Output a line. Pass `verb` if the line announces a step."""
+    def say(self, text: str, *, verb: str = "", subject: str = "") -> None:
+        """Output a line. Pass `verb` if the line announces a step, and `subject` for what the step acted on."""
         self.sum_up_elections()
-        self._tell(Line(self.target.now(), text, self.report.line, verb=verb))
+        self._tell(Line(self.target.now(), text, self.report.line, verb=verb, subject=subject))
 
     def announce(self, verb: str, value: str, servers: tuple[str, ...], suffix: str = "", *, subject: str = "") -> None:
         """Output the line for a step that acts on servers, such as `crash leader = n2`.

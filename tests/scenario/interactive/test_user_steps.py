@@ -126,10 +126,10 @@ def test_a_crash_with_wipe_replies_with_the_server_name(runner: InteractiveSteps
 def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTarget) -> None:
     follower = next(name for name in target.names if name != target.leader())
     wish = {"kind": "heartbeat", "to": follower, "limit": 1}
-    assert runner.do({"hold": wish}) == f"hold heartbeat to {follower} (as m1)"
+    assert runner.do({"hold": wish}) == f"holding heartbeat messages to {follower} as m1"
     assert runner.holds == {"m1": wish}
     target.wait(lambda: False, 0.2)
-    assert runner.do({"deliver": "m1"}) == "deliver m1  1 message"
+    assert runner.do({"deliver": "m1"}) == "delivered 1 message held as m1"
     assert runner.holds == {}
     with pytest.raises(Refused, match="deliver m1: this hold has already ended"):
         runner.do({"deliver": "m1"})

@@ -29,7 +29,7 @@ def open_run(page: Page, *args: str) -> None:
         page.locator("#file").set_input_files(trace)
         expect(page.get_by_role("heading", level=1)).to_have_text(args[0])
         expect(page.locator("#facts .verdict")).to_be_visible()  # the trace has fully loaded
-        page.keyboard.press("Home")  # the URL may still hold the tour's position
+        page.keyboard.press("Home")
 
 
 def figure_8(page: Page) -> None:
@@ -124,7 +124,7 @@ def live(page: Page) -> None:
             page.get_by_role("button", name="Kill").press("x")
             expect(page.get_by_role("button", name=re.compile(r"^n\d, down"))).to_be_visible()
             expect(leader).to_be_visible(timeout=30_000)  # the page shows the election in slow motion
-            expect(page.locator("#done")).to_contain_text("killed")
+            expect(page.locator("#done")).to_contain_text("Killed")
             expect(page.locator("#now")).to_have_attribute("aria-pressed", "true", timeout=30_000)
             page.screenshot(path=FOLDER / "live.png")
         finally:
@@ -156,7 +156,7 @@ def take(names: list[str]) -> None:
         path = next(filter(None, map(shutil.which, BROWSERS)))
         browser = playwright.chromium.launch(executable_path=path, args=FLAGS)
         for name in names:
-            page = browser.new_page(viewport={"width": 1440, "height": 860}, color_scheme="light")
+            page = browser.new_page(viewport={"width": 1440, "height": 900}, color_scheme="light")
             page.goto(server.url)
             PICTURES[name](page)
         browser.close()

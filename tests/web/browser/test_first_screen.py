@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Iterator
+from contextlib import ExitStack
 
 import pytest
 from playwright.async_api import expect
 
+from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.web.page_server import PageServer
+from tests.docs.pages import DOCS
 from tests.scenario.interactive.serving import remembered
+from tests.web.browser.labels import label_problems
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 pytestmark = pytest.mark.slow
 SCREENS = {  # the parts that fit on the screen
-    (1280, 720): ("#headline", "#bar", "#ring", "#rows", "#verbs button", "#request", "#told"),
+    (1280, 720): ("#headline", "#bar", "#ring", "#rows", "#diagram", "#verbs button", "#request", "#told"),
     (1024, 576): ("#headline", "#bar", "#ring", "#verbs button", "#request", "#told"),
     (390, 844): ("#headline", "#ring", "#verbs button", "#request", "#bar"),
 }
@@ -38,6 +43,49 @@ async def test_status_actions_and_events_fit_without_scrolling(visit: Visit, add
         await assert_accessible(page)
 
 
+@pytest.mark.parametrize("servers", [3, 5])
+async def test_the_main_panels_still_fit_after_writes_and_faults(visit: Visit, servers: int) -> None:
+    scenario = scenario_from_head({"name": "busy", "cluster": {"nodes": servers}}, "")
+    # The cluster has its own event loop, so it can't start or stop in this test's thread.
+    stack = ExitStack()
+    history, _ = await asyncio.to_thread(stack.enter_context, remembered(scenario))
+    try:
+        with PageServer(0, None, history.follow, history, clock=history.pace) as server:
+            page = await visit(server.url)
+            await expect(page.locator(".server.leader")).to_be_visible()
+            await asyncio.wrap_future(history.do({"put": 40}))
+            await page.get_by_label("Value").fill("a value that's far too long for a log cell or for the diagram")
+            await page.get_by_role("button", name="Write").click()
+            await expect(page.locator("#done")).to_contain_text("was written")
+            await page.get_by_role("button", name="Kill the leader").click()
+            await expect(page.locator("#result")).to_contain_text("no leader for")
+            await page.keyboard.press("2")
+            await expect(page.locator("#whom")).to_be_visible()
+            for part in ("#cluster", "#logs", "#timeline", "#actions", "#further", "#story", "#rows tr:last-child td"):
+                await expect(page.locator(part).last).to_be_in_viewport(ratio=1)
+            assert await label_problems(page) == []
+            await visit.leave()
+    finally:
+        await asyncio.to_thread(stack.close)
+
+
+async def test_a_view_without_its_token_says_how_to_get_control(visit: Visit, address: str) -> None:
+    page = await visit(address.partition("#")[0])
+    notice = page.get_by_role("region", name="This view is read-only")
+    await expect(notice).to_contain_text("open the full web UI link")
+    await expect(notice).to_be_in_viewport(ratio=1)
+    await assert_accessible(page)
+    await page.evaluate("url => { location.href = url }", address)  # only the fragment changes
+    await expect(page.get_by_role("button", name="Kill the leader")).to_be_visible()
+    await expect(notice).to_be_hidden()
+
+
+async def test_the_default_key_is_not_used_by_the_manual(visit: Visit, address: str) -> None:
+    key = await (await visit(address)).locator("#variable").input_value()
+    for page in (DOCS / "tutorial.md", DOCS.parent / "README.md"):
+        assert key not in page.read_text()
+
+
 async def test_common_actions_work_without_a_selection(visit: Visit, address: str) -> None:
     page = await visit(address)
     headline, done = page.locator("#headline"), page.locator("#done")
@@ -47,15 +95,15 @@ async def test_common_actions_work_without_a_selection(visit: Visit, address: st
     await expect(done).to_have_text(re.compile("n[123] responded: value=1 was written and committed by a majority."))
     await expect(act.get_by_label("Value")).to_have_value("2")
     await act.get_by_role("button", name="Kill the leader").click()
-    await expect(done).to_have_text(re.compile("killed n[123]."))
+    await expect(done).to_have_text(re.compile("Killed n[123]."))
     await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(2/3 servers up\)"))
     await expect(page.locator("#result")).to_have_text(
         re.compile(r"n[123] lost leadership at [\d.]+ s: no leader for [\d.]+ m?s, writes unavailable for [\d.]+ m?s")
     )
     await act.get_by_role("button", name="Split the vote").click()
     await expect(done).to_have_text("A split vote needs at least two running servers besides the leader.")
-    await act.get_by_role("button", name="Repair everything").click()
-    await expect(done).to_have_text(re.compile("restarted n[123]."))
+    await act.get_by_role("button", name="Heal and restart all").click()
+    await expect(done).to_have_text(re.compile("Restarted n[123]."))
     await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
     await act.get_by_role("button", name="Split the vote").click()
     await expect(done).to_have_text(re.compile("n[123] and n[123] request votes at the same time"))

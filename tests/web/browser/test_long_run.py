@@ -43,6 +43,7 @@ async def test_seeking_in_a_long_run(visit: Visit, trace: Path) -> None:
         await expect(page.get_by_role("button", name="n4, leader")).to_be_visible()  # elected in an earlier part
         await expect(page).to_have_url(re.compile("event=2000"))
         await assert_accessible(page)
+        await page.get_by_role("button", name="Menu").click()
         await page.get_by_role("button", name="Compare").click()
         await expect(page.locator("#pair-text")).to_contain_text("Load the full run to compare it.")
         await page.reload()

@@ -66,12 +66,9 @@ async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
     )
     what = page.locator("#what")
     await expect(what).to_have_text("n1 commits up to entry 3 as leader in term 3")
-    third = page.get_by_role("row", name="3 ", exact=False).filter(
-        has=page.get_by_role("rowheader", name="3", exact=True)
-    )
-    await expect(third.get_by_role("cell")).to_have_text(
-        ["1 committed", "1 not committed", "1 not committed", "1 not committed", "2 not committed"]
-    )
+    third = page.locator('#rows tr[data-index="3"]')
+    await expect(third.locator("small")).to_have_text(["1", "1", "1", "1", "2"])  # the terms
+    await expect(third.locator(".sr")).to_have_text(["committed", *["not committed"] * 4])
     steps = await page.locator("#why button").count()
     assert steps > 10
     for _ in range(steps - 1):  # w goes from cause to cause, back to the timer at the start
@@ -175,7 +172,7 @@ async def test_all_playback_controls(visit: Visit, address: str) -> None:
     await page.keyboard.press("Shift+E")
     await expect(page.locator("#what")).to_have_text("n1 is the leader in term 1")
     await page.get_by_role("button", name="Jump to").click()
-    await page.get_by_role("button", name="fault", exact=True).click()
+    await page.get_by_role("button", name="Next fault").click()
     await expect(page.locator("#what")).to_contain_text("messages (append) from n1 to n3, n4, n5 are held")
     await page.get_by_role("button", name="n1 is down (").first.click()
     await expect(page.get_by_role("button", name="n1, down")).to_be_visible()
@@ -232,15 +229,21 @@ async def test_the_table_matches_the_diagram(visit: Visit, address: str, tmp_pat
     await assert_table_as_picture(page)
     troubled = tmp_path / "troubled.jsonl"
     runs.troubled(troubled)
-    await page.locator("#file").set_input_files(troubled)
-    await expect(page.locator(".badge:visible")).to_have_text(["2\N{MULTIPLICATION SIGN}", "+500 ms"])
-    await expect(page.locator("#ring .flaw")).to_have_text(["300 ms", "10%, 200 kbit/s", "❚❚", "✕"])
-    await expect(page.get_by_text("The link between n1 and n2 delays messages by 300 ms.")).to_be_visible()
-    await assert_table_as_picture(page)
-    await page.keyboard.press("End")
-    await expect(page.get_by_role("button", name="n3, pre-candidate, disk fails every sync with EIO")).to_be_visible()
-    await assert_table_as_picture(page)
-    await assert_accessible(page)
+    with served(troubled) as server:
+        await page.goto(f"{server.url.partition('#')[0]}#event=150")
+        await at_event(page, 150)
+        await page.keyboard.press("Shift+T")
+        await expect(page.locator(".badge:visible")).to_have_text(["2\N{MULTIPLICATION SIGN}", "+500 ms"])
+        await expect(page.locator("#ring .flaw")).to_have_text(["300 ms", "10%, 200 kbit/s", "❚❚", "✕"])
+        await expect(page.get_by_text("The link between n1 and n2 delays messages by 300 ms.")).to_be_visible()
+        await assert_table_as_picture(page)
+        await page.keyboard.press("End")
+        await expect(
+            page.get_by_role("button", name="n3, pre-candidate, disk fails every sync with EIO")
+        ).to_be_visible()
+        await assert_table_as_picture(page)
+        await assert_accessible(page)
+        await visit.leave()
 
 
 async def assert_accessible_in_both_schemes(page: Page) -> None:

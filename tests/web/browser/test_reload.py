@@ -34,8 +34,8 @@ async def test_a_kill_is_still_there_after_a_reload(visit: Visit, cluster: Local
         await leader.click()
         await page.keyboard.press("x")
         done = page.locator("#done")
-        await expect(done).to_have_text(re.compile("killed n[123]"))
-        killed = (await done.inner_text()).removeprefix("killed ")[:2]
+        await expect(done).to_have_text(re.compile("Killed n[123]"))
+        killed = (await done.inner_text()).removeprefix("Killed ")[:2]
         before = await story(page, killed)
         assert len(before) > 4
         await page.reload()

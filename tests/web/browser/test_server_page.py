@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import json
 import re
+from contextlib import closing
 from urllib.request import Request, urlopen
 
 import pytest
 from playwright.async_api import expect
 
+from raftsim.cli.page.demo_page import serve_page
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.merged_events import MergedEvents
+from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from tests.web.browser.live import running
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
@@ -38,6 +42,23 @@ async def test_the_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) ->
         put(address, f"/v1/var/many/{number}", {"Items": {"a": "b"}})
     await expect(page.locator("#problem")).to_have_text("Showing only the first 200 variables.")
     await expect(page.locator("#variables tr")).to_have_count(200)
+
+
+async def test_the_page_links_to_the_read_only_live_view(visit: Visit, cluster: LocalCluster) -> None:
+    page = await visit(f"http://{cluster.plan.nodes[1].http_address}/")
+    await expect(page.get_by_role("heading", name="This cluster has no live view")).to_be_visible()
+    with (
+        MergedEvents(cluster) as events,
+        closing(LiveInteractiveSteps(cluster)) as steps,
+        serve_page(events.follow, steps, link=cluster.link_live_view) as address,
+    ):
+        token = address.partition("#token=")[2]
+        await page.reload()
+        assert token not in await page.content()
+        await assert_accessible(page)
+        await page.get_by_role("link", name="Open the live view").click()
+        await expect(page.get_by_role("heading", name="This view is read-only")).to_be_visible()
+        await visit.leave()
 
 
 async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, cluster: LocalCluster) -> None:

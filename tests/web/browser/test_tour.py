@@ -89,7 +89,7 @@ async def test_clicking_through_the_opening_lessons(visit: Visit, address: str) 
     await page.get_by_role("button", name="Start over").click()
     await expect(page.locator(".server.down")).to_have_count(1)
     await page.get_by_role("button", name="Menu").click()
-    await page.get_by_role("link", name="Lecture").click()
+    await page.get_by_role("link", name="Give a lecture").click()
     await expect(page.get_by_role("complementary", name="An election")).to_be_visible()
     assert "token=" in page.url
 
@@ -109,7 +109,7 @@ async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> Non
         await expect(told).not_to_have_text(before)
     await expect(page.locator("#rows del .write")).to_have_text("x=6")
     after = "term => getComputedStyle(term, '::before').content"
-    assert "now term" in await page.locator("#rows del + small").evaluate(after)  # it is not the term of x=6
+    assert "now term" in await page.locator("#rows del ~ small").evaluate(after)  # it is not the term of x=6
     for width, height in SCREENS:
         await page.set_viewport_size({"width": width, "height": height})
         await expect(page.locator("#rows td").last).to_be_in_viewport()
@@ -117,6 +117,19 @@ async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> Non
         assert await page.evaluate(CUT_CELLS) == [], width
         await assert_fits(page)
     await assert_accessible(page)
+
+
+@pytest.mark.slow
+async def test_a_question_offers_answers(visit: Visit, address: str) -> None:
+    page = await visit(f"{address}&stop=2.1")
+    await visit.reduce_motion(page)
+    told = page.locator("#tour-text")
+    await expect(page.locator("#tour-next")).to_be_hidden()
+    await page.get_by_role("button", name="Longest arc").click()
+    await expect(told).to_contain_text("Not quite. The one whose timer ran out first.")
+    await page.get_by_role("button", name="Back").click()
+    await page.get_by_role("button", name="Shortest arc").click()
+    await expect(told).to_contain_text("Correct! The one")
 
 
 @pytest.mark.slow

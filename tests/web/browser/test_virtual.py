@@ -85,19 +85,19 @@ async def test_the_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     leader = page.get_by_role("button", name=re.compile("n[123], leader"))
     await expect(leader).to_be_visible()
     await page.keyboard.press("u")
-    await expect(page.locator("#done")).to_have_text("nothing to undo")
+    await expect(page.locator("#done")).to_have_text("Nothing to undo.")
     await page.keyboard.press(" ")
     await expect(play).to_have_attribute("aria-pressed", "false")
     await leader.click()
     await page.keyboard.press("x")
-    await expect(page.locator("#done")).to_have_text(re.compile("killed n[123]."))
+    await expect(page.locator("#done")).to_have_text(re.compile("Killed n[123]."))
     await expect(page.get_by_role("button", name=re.compile("n[123], down"))).to_be_visible()
     held = await clock.inner_text()
     await page.keyboard.press("ArrowRight")
     await expect(clock).not_to_have_text(held)
     await expect(leader).not_to_be_visible()
     await page.keyboard.press("Shift+A")
-    await expect(page.locator("#done")).to_have_text(re.compile("adjusted the clock on n[123]."))
+    await expect(page.locator("#done")).to_have_text(re.compile("Adjusted the clock on n[123]."))
     await page.locator("#speed").select_option("2")
     await expect(play).to_have_attribute("aria-pressed", "true")
     await expect(leader).to_be_visible()  # perhaps the third server: it may refuse a vote so soon after the crash
@@ -160,13 +160,13 @@ async def test_undo_and_rewind(visit: Visit, address: str) -> None:
     with TraceReader(str(await (await saving.value).path())) as trace:
         assert "crash" in {record.kind for record in trace}
     await page.keyboard.press("u")
-    await expect(done).to_have_text(re.compile("rewound to .* and paused, undoing .* and 1 action."))
+    await expect(done).to_have_text(re.compile("Rewound to .* and paused, undoing .* and 1 action."))
     await expect(down).to_have_count(before)
     await expect(leader).to_have_attribute("aria-pressed", "true")
     await page.keyboard.press("Home")
     await page.keyboard.press("e")
     await page.keyboard.press("b")
-    await expect(done).to_have_text(re.compile("rewound to 0.* and paused"))
+    await expect(done).to_have_text(re.compile("Rewound to 0.* and paused"))
     await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
     await play(page)
 
@@ -211,9 +211,9 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     await page.mouse.click(x, y)
     await expect(letters.get_by_label("Message in flight")).to_be_focused()
     await letters.get_by_role("button", name="Hold").click()
-    await expect(done).to_have_text(re.compile(r"the [\w-]+ from n[123] to n[123] is held as m1\."))
+    await expect(done).to_have_text(re.compile(r"The [\w-]+ from n[123] to n[123] is held as m1\."))
     await act.get_by_role("button", name="Drop m1").click()
-    await expect(done).to_have_text("drop m1 1 message.")
+    await expect(done).to_have_text("Dropped 1 message held as m1.")
     letters = await to_a_message(page)
     await letters.get_by_label("Delay length").select_option("50 ms")
     await letters.get_by_role("button", name="Delay").click()
@@ -225,17 +225,17 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     await expect(late).to_have_count(0)  # delivered by the clock of the cluster
 
     await page.keyboard.press("1")
-    await act.get_by_text("Links", exact=True).click()
+    await act.get_by_text("Link faults", exact=True).click()
     await act.get_by_label("Link to").select_option("n3")
     await act.get_by_label("both ways").check()
     for flaw in ("delay 50ms", "loss 50%", "bandwidth 100kbit"):
-        await act.get_by_label("Link fault").select_option(flaw)
-        await act.get_by_role("button", name="Change").click()
+        await act.get_by_label("Link fault", exact=True).select_option(flaw)
+        await act.get_by_role("button", name="Apply").click()
         name, value = flaw.split()
         await expect(page.locator("#script")).to_contain_text(
             f"link: {{from: [n1, n3], to: [n1, n3], {name}: {value}}}"
         )
-    await expect(done).to_have_text("updated the link n1 <-> n3.")
+    await expect(done).to_have_text("Updated the link n1 <-> n3.")
 
     stage = await page.locator("#ring svg").last.bounding_box()
     assert stage is not None
@@ -244,7 +244,7 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     await page.mouse.down()
     await page.mouse.move(stage["x"] + stage["width"] - 5, middle)
     await page.mouse.up()
-    await expect(done).to_have_text("partition n1 | n2 n3.")
+    await expect(done).to_have_text("Partitioned the network into n1 | n2 n3.")
     await expect(page.locator("#ring .group")).to_have_count(2)
     await expect(page.locator("#standing")).to_have_text("Partitioned: n1 | n2, n3.")
     await page.keyboard.press("g")

@@ -137,6 +137,7 @@ export class ActionsPanel {
    */
   #drawActions(chosen, run, state) {
     setText(byId("whom"), state && `${chosen}, ${state}`);
+    setAttributes(byId("whom"), { title: byId("whom").textContent });
     setAttributes(byId("of-server"), { hidden: !state });
     setAttributes(byId("select-hint"), { hidden: !!state });
     const focusedIndex = [...byId("verbs").children].indexOf(document.activeElement);

@@ -49,7 +49,7 @@ export function drawClients(context, moment, points, area) {
   for (const client of new Set(calls.map(({ client }) => client))) {
     const call = calls.findLast((request) => request.client === client && hasStarted(request, moment));
     const x = client ? WIDTH - HALF.width - 2 : HALF.width + 2;
-    const center = { x, y: area.top + HALF.height + FONT + 6, size: 0.5 };
+    const center = { x, y: area.top + HALF.height + FONT + 6, size: 1.1 };
     const isOver = !!call && isAnswered(call, seq) && (!call.answer || axis.of(call.to) + 1 <= place);
     drawClient(context, center, call, isOver);
     const server = call && points.get(call.node);

@@ -29,6 +29,7 @@ const MARGIN = 6; // space above and below the diagram
 const PLAIN_MARGIN = 14; // labels sit farther out in the opening lessons
 const SERVER_CLEARANCE = 70; // side and top margins around a server's center, where it has no label
 const MAX_NAME_LENGTH = 12;
+const MAX_CROWDED_NAME_LENGTH = 7;
 const MAX_VALUE_LENGTH = 14;
 const NAME_CHARACTER_WIDTH = 11; // a generous average
 const VALUE_HEIGHT = 17; // the label's extra line, on the side that faces away from the server
@@ -132,7 +133,7 @@ export class ClusterDiagram {
     const config = newestConfig([...state.servers.values()]);
     const end = Math.max(1, ...[...state.servers.values()].map((server) => server.log.last));
     const votes = voterTest(config, run);
-    const names = shortNames([...points.keys()], MAX_NAME_LENGTH);
+    const names = shortNames([...points.keys()], nameLimit(points));
     for (const [name, server] of state.servers) {
       const place = /** @type {Place} */ (points.get(name));
       const isPlain = lessonKind() === "plain";
@@ -234,10 +235,13 @@ function drawLeases(context, { state, time, run }, points) {
  */
 const showsValues = (points) => points.size <= CROWDED_ABOVE && !isPresenting();
 
+/** @param {Map<string, Place>} points */
+const nameLimit = (points) => (points.size > CROWDED_ABOVE ? MAX_CROWDED_NAME_LENGTH : MAX_NAME_LENGTH);
+
 /** Return the area of the diagram that contains all of its labels. @param {Moment} moment @param {Map<string, Place>} points */
 function visibleArea({ run }, points) {
   const isPlain = lessonKind() === "plain";
-  const labels = [...points].map(([name, place]) => labelBox(name, place, showsValues(points)));
+  const labels = [...points].map(([name, place]) => labelBox(name, place, points));
   const valueMargin = showsValues(points) ? VALUE_HEIGHT : 0;
   const margin = LABEL.height / 2 + (run.zones.size ? ZONE_MARGIN : isPlain ? PLAIN_MARGIN : MARGIN + valueMargin);
   const belowClients = labels.filter(({ reach }) => valueMargin && reach > WIDTH / 2 - CLIENT_CORNER.width);
@@ -255,10 +259,10 @@ function visibleArea({ run }, points) {
 
 /**
  * Return a label's vertical center, and how far it extends sideways from the diagram's center.
- * @param {string} name @param {Place} place @param {boolean} hasValue
+ * @param {string} name @param {Place} place @param {Map<string, Place>} points
  */
-function labelBox(name, { x, y, label }, hasValue) {
-  const characters = hasValue ? MAX_NAME_LENGTH : Math.min(name.length, MAX_NAME_LENGTH);
+function labelBox(name, { x, y, label }, points) {
+  const characters = showsValues(points) ? MAX_NAME_LENGTH : Math.min(name.length, nameLimit(points));
   const width = characters * NAME_CHARACTER_WIDTH;
   return { y: y + label.y, reach: Math.abs(x + label.x - CENTER.x) + (label.side ? width : width / 2) };
 }

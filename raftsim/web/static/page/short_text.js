@@ -1,5 +1,6 @@
-/** Shortens names and values for places with little space. An ellipsis always marks what was omitted. */
+/** Shortens names and values for places with little space. */
 
+const DOMAIN = /\.[a-z].*$/i;
 const MAX_KEY_LENGTH = 8; // maximum length of a variable's path before only its last segment is shown
 
 /** Return at most `limit` characters, ending in an ellipsis if the text is longer. @param {string} text @param {number} limit */
@@ -23,21 +24,25 @@ export function shortWrite({ key, value }, limit) {
 /**
  * Map each name to a version with at most `limit` characters.
  *
- * Host names often share a prefix and a domain, so this keeps the part of each name that tells it from the others.
+ * Host names often share a prefix and a domain, so this omits the domain and keeps the part that differs.
  * @param {readonly string[]} names @param {number} limit @returns {Map<string, string>}
  */
 export function shortNames(names, limit) {
-  return new Map(names.map((name) => [name, name.length > limit ? distinctPart(name, names, limit) : name]));
+  const hosts = names.map((name) => name.replace(DOMAIN, ""));
+  const candidates = new Set(hosts).size === names.length ? hosts : names;
+  const shorten = (/** @type {string} */ name) => (name.length > limit ? distinctPart(name, candidates, limit) : name);
+  return new Map(names.map((name, index) => [name, name.length > limit ? shorten(candidates[index]) : name]));
 }
 
 /** @param {string} name @param {readonly string[]} names @param {number} limit */
 function distinctPart(name, names, limit) {
   const shared = Math.max(0, ...names.filter((other) => other !== name).map((other) => commonPrefix(name, other)));
   if (shared < limit - 1) return ellipsize(name, limit);
-  if (name.length - shared < limit) return `…${name.slice(1 - limit)}`;
-  const restOfWord = name.slice(shared + 1).search(/[^a-z0-9]|$/i);
-  const end = shared + 1 + Math.min(restOfWord, limit - 3);
-  return `…${name.slice(end - limit + 2, end)}…`;
+  const wordStarts = [...name.matchAll(/(?<![a-z0-9])[a-z0-9]/gi)].map(({ index }) => index);
+  const start =
+    wordStarts.find((index) => index <= shared && name.length - index < limit) ??
+    Math.min(shared, name.length - limit + 1);
+  return ellipsize(`…${name.slice(start)}`, limit);
 }
 
 /** Return the length of the prefix that two strings share. @param {string} a @param {string} b */

@@ -93,6 +93,7 @@ class EventList {
   #knownServers = 0; // the number of servers whose names are known
   #moved = false;
   #focused = false;
+  #height = 0; // the list's height when it last scrolled
 
   /** @param {HTMLElement} list @param {(seq: number) => void} go */
   constructor(list, go) {
@@ -116,7 +117,9 @@ class EventList {
 
   /** Scroll to the current event, and focus it if the list had the focus. */
   scroll() {
-    if (!this.#moved || !this.list.offsetParent) return; // a hidden panel has no layout
+    const height = this.list.clientHeight; // 0 for a hidden panel, which has no layout
+    if (!height || (!this.#moved && height === this.#height)) return;
+    this.#height = height;
     const current = /** @type {HTMLElement | null} */ (this.list.querySelector("[aria-current]"));
     if (current) this.list.scrollTop = current.offsetTop - this.list.clientHeight / 3;
     if (this.#focused && current) current.focus({ preventScroll: true });

@@ -18,6 +18,7 @@ export class Logs {
   #drawn = "";
   #grown = false;
   #atEnd = true;
+  #height = 0;
 
   /**
    * @param {HTMLElement} place
@@ -95,9 +96,27 @@ export class Logs {
 
   /** Keep the newest entries in view. */
   scroll() {
-    if (this.#grown && this.#atEnd) this.place.scrollTop = this.place.scrollHeight;
+    const { place } = this;
+    const isResized = place.clientHeight !== this.#height;
+    this.#height = place.clientHeight;
+    const table = place.querySelector("table");
+    if ((this.#grown || isResized) && this.#atEnd && table) {
+      table.style.marginBottom = "";
+      place.scrollTop = place.scrollHeight;
+      table.style.marginBottom = `${partialRowHeight(table)}px`; // lets that row scroll out of view
+      place.scrollTop = place.scrollHeight;
+    }
     this.#grown = false;
   }
+}
+
+/** Return the visible height of the row that the header partly covers, or 0 if there is none. @param {HTMLTableElement} table */
+function partialRowHeight({ rows: [header, ...entries] }) {
+  const edge = header.cells[0].getBoundingClientRect().bottom;
+  const covered = entries
+    .map((row) => row.getBoundingClientRect())
+    .find(({ top, bottom }) => top < edge && edge < bottom);
+  return covered ? covered.bottom - edge : 0;
 }
 
 /**
