@@ -6,7 +6,7 @@ Loading an implementation:
 - `implementation.py`: loads the class from a file, after which `trial_runs.py` probes it with fault-free runs
 - `state_facts.py` and `message_forms.py`: read its term, role, vote, commit index, log, and messages
 - `program.py` and `program_process.py`: wrap a program written in another language as a `Raft` class
-- `lab.py` and `go/`: build such a program from an MIT lab solution
+- `lab/` and `go/`: build such a program from an MIT lab solution
 - `templates/`: the starter files that `raftsim test -new` writes
 
 Simulating one seed:

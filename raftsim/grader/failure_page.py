@@ -9,6 +9,7 @@ from typing import Final, NamedTuple, TextIO
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.grader.grading import GraderResult
 from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.rules import LAB_CHECKS
 from raftsim.grader.shortest_run import Recorded
 from raftsim.local_cluster.state_dir import state_dir, unwritable
 from raftsim.machine.variable_commands import decode_command
@@ -18,6 +19,8 @@ from raftsim.report.recording import recording
 from raftsim.report.report_model import CodePlace, Facts, Run
 
 MAX_FILES: Final = 60  # number of files to keep from recent runs (each run has three)
+_ABOUT_RUN: Final = "The shortest run found that violates the invariant."
+_ABOUT_CHECK: Final = "A run of the lab check that failed. It shows roles and RPCs, but not logs or replies."
 
 
 class ReportedRun(NamedTuple):
@@ -64,7 +67,7 @@ def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -
     facts = Facts(
         name=f"test of {subject.name}",
         file=subject.source,
-        about="The shortest run found that violates the invariant.",
+        about=_ABOUT_CHECK if violation.invariant == LAB_CHECKS else _ABOUT_RUN,
         scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
         code=tuple(CodePlace(clue.action, clue.place, *clue.excerpt) for clue in run.clues),
         verdict="violated",

@@ -8,18 +8,20 @@ from dataclasses import dataclass
 from typing import Any, Final, TextIO
 
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
-from raftsim.bughunt.sweep.seed_result import VACUOUS, Result
+from raftsim.bughunt.sweep.seed_result import PASS, VACUOUS, Result
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.lab.check_recording import record_check
 from raftsim.grader.next_steps import next_step
 from raftsim.grader.out_of_scope import out_of_scope
-from raftsim.grader.rules import SAYS, Unchecked, unchecked
+from raftsim.grader.rules import LAB_CHECKS, SAYS, Unchecked, unchecked
 from raftsim.grader.run import Run
 from raftsim.grader.shortest_run import Recorded, Search, record
 from raftsim.grader.sweep_subject import UserRaft
 from raftsim.grader.trial_runs import NONDETERMINISTIC
 
 SCHEMA: Final = "raftsim.test/1"
+MAX_WARNINGS: Final = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +49,12 @@ class GraderResult:
         return [result for result in self.results if result.verdict == VACUOUS]
 
     @property
+    def warnings(self) -> list[str]:
+        """The problems that the lab checks noticed in passing seeds."""
+        texts = (result.text for result in self.results if result.verdict == PASS)
+        return [*dict.fromkeys(line for text in texts for line in text.splitlines())][:MAX_WARNINGS]
+
+    @property
     def unchecked(self) -> list[Unchecked]:
         return unchecked(self.subject.load().facts, self.checked)
 
@@ -63,6 +71,10 @@ class GraderResult:
         subject = self.subject
         user = self.subject.load()
         source = subject.trace_source
+        is_lab_check = self.failure is not None and self.failure.judge == LAB_CHECKS
+        if is_lab_check and (check := subject.run_lab_checks(self.seed).failure):
+            directory = user.directories[0]
+            return record_check(check, self.seed, directory=directory, trace=trace, source=source, output=output)
         run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
             reason = NONDETERMINISTIC[user.is_lab]
@@ -107,6 +119,7 @@ class GraderResult:
                 {"rules": [*rules], "needs": [self.subject.enabled_by[fact] for fact in lacks]}
                 for rules, lacks in self.unchecked
             ],
+            "warnings": self.warnings,
             "out_of_scope": self.out_of_scope,
         }
 
@@ -138,7 +151,7 @@ def grade(
     failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
     seed = seeds[0] if failure is None else failure.seed
     plan = Run(subject.load(), seed, subject.options).plan
-    if failure is not None:
+    if failure is not None and failure.judge != LAB_CHECKS:
         status = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
         search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{status} (attempt {runs})"))
         plan = search.shortest(plan, failure.judge)

@@ -44,6 +44,7 @@ class Implementation:
     - `file` is the path of the source file, or "" if there isn't one.
     - `limit_s` is the time limit for each call in seconds, or 0 if the limit is enforced elsewhere.
     - `is_lab` is true for an MIT lab solution.
+    - `missing_fields` describes the fields from Figure 2 that a lab solution's RPCs don't have.
     - `command` is the command line of a program that was given to `-exec`.
     """
 
@@ -58,6 +59,7 @@ class Implementation:
     limit_s: int
     is_lab: bool = False
     command: tuple[str, ...] = ()
+    missing_fields: tuple[str, ...] = ()
 
     @property
     def directories(self) -> list[str]:

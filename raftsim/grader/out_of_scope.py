@@ -24,7 +24,9 @@ def out_of_scope(subject: UserRaft, seeds: Sequence[int]) -> list[str]:
     if subject.options.only in _LATER_PARTS:
         omissions.append(_LATER_PARTS[subject.options.only])
     elif SNAPSHOT not in subject.load().facts:
-        omissions.append("snapshots")
+        omissions.append("snapshots (part D of the lab)" if subject.lab else "snapshots")
+    if subject.lab and not any(map(subject.lab_checks, seeds)):
+        omissions.append("the lab's limits on time, RPCs, and log size (run without -seed to check them)")
     *smaller, largest = map(str, sorted({len(subject.options.names(seed)) for seed in seeds}))
     separator = ", or " if len(smaller) > 1 else " or "
     sizes = f"{', '.join(smaller)}{separator}{largest}" if smaller else largest

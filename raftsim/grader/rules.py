@@ -18,6 +18,7 @@ from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
 
 SERVICE: Final = "service"
 CATCH_UP: Final = "catch-up"
+LAB_CHECKS: Final = "lab checks"
 LIVENESS: Final = (SERVICE, CATCH_UP)
 
 MESSAGES: Final = "messages"
@@ -98,6 +99,7 @@ SAYS: Final[Mapping[str, str]] = {
     **{rule.invariant.name: rule.invariant.description for rule in RULES},
     NoException.name: "a server never raises an exception, crashes, or hangs",
     SERVICE: "once all faults have ended, the cluster elects a leader and serves requests",
+    LAB_CHECKS: "a solution meets the requirements and limits of the MIT lab's own tests",
     CATCH_UP: "once all faults have ended, every server applies every committed entry",
 }
 # How to expose each fact, in the order that an implementation typically adds them.
@@ -128,9 +130,9 @@ ENABLED_BY_PROGRAMS: Final[Mapping[str, str]] = {
 ENABLED_BY_LABS: Final[Mapping[str, str]] = {
     TERM: "GetState",
     ROLE: "GetState",
-    VOTE: "a votedFor field",
+    VOTE: "an integer votedFor field",
     LOG: "a log that's a slice of structs with a term and a command, containing only commands passed to Start",
-    COMMIT: "a commitIndex field",
+    COMMIT: "an integer commitIndex field",
     MESSAGES: "RPC arguments and replies with the fields from Figure 2 of the Raft paper",
     SNAPSHOT: "a Snapshot method that trims the log",
 }

@@ -13,9 +13,10 @@ from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS, Result
 from raftsim.grader import next_steps
 from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.implementation import BadImplementation, Implementation
-from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS
+from raftsim.grader.lab import checks
+from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES
 from raftsim.grader.run import ANY_SIZE, ELECTIONS, MIXED, SNAPSHOTS, Options, Run
-from raftsim.grader.state_facts import ROLE, TERM
+from raftsim.grader.state_facts import ROLE, TERM, VOTE
 from raftsim.grader.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_quote
 from raftsim.scenario.record_replay import EXEC, LAB
@@ -26,7 +27,7 @@ class UserRaft:
     """The implementation in `source`, which is either a file or a program's command line.
 
     For an MIT lab solution, `source` is the solution's directory and `lab` is the command returned by `lab.build`. In
-    each result, `facts` holds the invariants that were checked.
+    each result, `facts` holds the invariants that were checked, and the `text` of a pass has one line per warning.
     """
 
     source: str
@@ -46,7 +47,7 @@ class UserRaft:
     def enabled_by(self) -> Mapping[str, str]:
         """Instructions for exposing each fact in this kind of implementation."""
         if self.lab:
-            return ENABLED_BY_LABS
+            return _enabled_by_labs(self.load().missing_fields)
         return ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
 
     @property
@@ -71,6 +72,16 @@ class UserRaft:
         """Load and probe the implementation. Raises BadImplementation."""
         return load_and_probe(self.source, self.is_program, self.lab)
 
+    def lab_checks(self, seed: int) -> tuple[checks.Check, ...]:
+        """Return the lab checks that run after this seed's simulation."""
+        if not self.lab or seed % checks.SEED_INTERVAL:
+            return ()
+        _, _, year = self.lab
+        return checks.selected_checks(int(year), self.options.only, has_snapshots=SNAPSHOT in self.load().facts)
+
+    def run_lab_checks(self, seed: int) -> checks.Round:
+        return checks.run_round(self.lab, self.lab_checks(seed), seed)
+
     def run(self, seed: int) -> Result:
         ending = Run(self.load(), seed, self.options).play()
         rules = dict.fromkeys(sorted(ending.judged), 1)
@@ -78,6 +89,11 @@ class UserRaft:
             verdict = FAILED
             invariant = ending.violation.invariant
             text = ending.violation.sentence
+        elif self.lab_checks(seed) and not ending.undecided:
+            failure, warnings = self.run_lab_checks(seed)
+            rules[LAB_CHECKS] = 1
+            verdict, invariant = (FAILED, LAB_CHECKS) if failure else (PASS, "")
+            text = failure.sentence if failure else "\n".join(warnings)
         else:
             verdict = VACUOUS if ending.undecided else PASS
             invariant = ""
@@ -111,3 +127,11 @@ class UserRaft:
     def shrink(self, seed: int) -> str:  # noqa: ARG002
         """Return an empty string, because the replay command already shrinks the run."""
         return ""
+
+
+def _enabled_by_labs(missing_fields: Sequence[str]) -> Mapping[str, str]:
+    """Return the instructions for a lab solution, with the names of any fields that its RPCs are missing."""
+    if not missing_fields:
+        return ENABLED_BY_LABS
+    fields = " and ".join(missing_fields)
+    return {**ENABLED_BY_LABS, MESSAGES: fields, VOTE: f"{ENABLED_BY_LABS[VOTE]} and {fields}"}

@@ -18,6 +18,7 @@ from raftsim.grader.contract import SNAPSHOT, unpacked
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import BadImplementation, Implementation, implementation, load, load_program
 from raftsim.grader.lab import LabServer
+from raftsim.grader.message_forms import HIDDEN
 from raftsim.grader.program import Programs
 from raftsim.grader.rules import LIVENESS, MESSAGES
 from raftsim.grader.run import REPLICATION, SNAPSHOTS, Options, Run
@@ -32,7 +33,7 @@ NONDETERMINISTIC: Final = {  # keyed by `is_lab`
         "this implementation isn't deterministic. Use node.now and node.random instead of any other clock or random "
         "numbers, don't use threads, and keep all state inside your Raft object."
     ),
-    True: "this solution isn't deterministic. Use math/rand instead of crypto/rand, and don't read any files.",
+    True: "this solution isn't deterministic. Don't read any files or use the network.",
 }
 
 
@@ -66,7 +67,7 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
                 trial = renumbered
                 first = other
                 break
-    return replace(trial, facts=_confirmed_facts(trial, first))
+    return replace(trial, facts=_confirmed_facts(trial, first), missing_fields=first.missing_fields)
 
 
 def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:
@@ -82,12 +83,14 @@ def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:
     if user.is_lab and SNAPSHOT in facts:
         with_snapshots = _Trial(user, SNAPSHOTS)
         if not with_snapshots.violation:
-            first_indexes = {host.saved and unpacked(host.saved).get("first_index") for host in with_snapshots.hosts}
-            if first_indexes == {1}:
+            saves = [unpacked(host.saved) for host in with_snapshots.hosts if host.saved]
+            if all(save.get("first_index", 1) == 1 and not save["persister"]["Snapshot"] for save in saves):
                 facts -= {SNAPSHOT}  # the solution hasn't implemented the lab's Snapshot stub yet
     sent = {subject for _, _, kind, subject in first.events if kind == SEND}
     if "Vote" in sent and ("VoteReply" in sent or "CustomMessage" not in sent):
         facts |= {MESSAGES}
+    elif user.is_lab and "Vote" not in sent:
+        facts -= {VOTE}  # a lab solution's votes are inferred from its RPCs
     return facts
 
 
@@ -107,6 +110,8 @@ class _Trial:
         self.events = [(event.time, event.node, event.kind, type(event.subject).__name__) for event in events]
         self.violation = violation
         self.hosts = run.world.hosts.values()
+        envelopes = [unpacked(data)[HIDDEN] for _, data in run.cluster.payloads.values()] if user.is_lab else []
+        self.missing_fields = (*sorted({envelope["Missing"] for envelope in envelopes} - {""}),)
         if any(user.reader.votes_by_number(host.node) for host in self.hosts):
             self.unreadable.add(VOTE)
         self.violates_invariant = violation is not None and violation.invariant not in (*LIVENESS, NoException.name)

@@ -13,8 +13,8 @@ EMPTY_HEARTBEATS = (
     "rf.replicateTo(peer, true)",
     "replicateTo(peer int)",
     "replicateTo(peer int, withEntries bool)",
-    "args := AppendEntriesArgs{",
-    "if !withEntries {\nentries = nil\n}\nargs := AppendEntriesArgs{",
+    "args := &AppendEntriesArgs{",
+    "if !withEntries {\nentries = nil\n}\nargs := &AppendEntriesArgs{",
 )
 
 FROM_0 = (

@@ -15,7 +15,7 @@ from raftsim.grader.clues import Clue
 from raftsim.grader.failure_page import ReportedRun
 from raftsim.grader.grading import GraderResult
 from raftsim.grader.next_steps import Missing, NextStep, next_step
-from raftsim.grader.rules import SAYS
+from raftsim.grader.rules import LAB_CHECKS, SAYS
 from raftsim.grader.run import ELECTIONS, REPLICATION
 from raftsim.grader.shortest_run import Recorded
 from raftsim.trace.sentences import printable
@@ -48,7 +48,16 @@ def _lines(result: GraderResult, reported: ReportedRun | None) -> list[str]:
     violation = reported and reported.run.ending.violation
     if reported is None or violation is None:
         omissions = [_prose(omission, indent="    ") for omission in result.out_of_scope]
-        return [_pass_line(result), "", "Not checked:", *_unchecked(result, failed=False), *omissions]
+        warnings = [_prose(f"Warning: {warning}") for warning in result.warnings]
+        return [
+            _pass_line(result),
+            *_lab_check_lines(result),
+            *warnings,
+            "",
+            "Not checked:",
+            *_unchecked(result, failed=False),
+            *omissions,
+        ]
     if step := next_step(reported.run.missing, result.subject.language):
         return _next_step_lines(result, reported.run, step)
     unchecked = _unchecked(result, failed=True)
@@ -62,6 +71,16 @@ def _pass_line(result: GraderResult) -> str:
         details = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
         return _verdict("UNKNOWN", Style.WARNING, f"{name}: no violations found, but {details}")
     return _verdict("PASS", Style.GOOD, f"{name}: {count}, {counted(len(result.checked), 'invariant')} checked")
+
+
+def _lab_check_lines(result: GraderResult) -> list[str]:
+    rounds = [checks for seed in result.results if (checks := result.subject.lab_checks(seed.seed))]
+    if not rounds:
+        return []
+    parts = sorted({check.part for check in rounds[0]})
+    scope = f"part {parts[0]}" if len(parts) == 1 else f"parts {parts[0]} to {parts[-1]}"
+    summary = f"Passed the {len(rounds[0])} checks that mirror the lab's tests for {scope}"
+    return [_prose(f"{summary} ({counted(len(rounds), 'round')}).", indent="      ")]
 
 
 def _next_step_lines(result: GraderResult, run: Recorded, step: NextStep) -> list[str]:
@@ -103,8 +122,12 @@ def _failure_lines(result: GraderResult, reported: ReportedRun, violation: Viola
 def _fault_lines(run: Recorded, violation: Violation) -> list[str]:
     if not run.steps:
         return ["This happens even without any faults."]
-    steps = [*run.steps, (violation.time, "invariant violated")]
-    return _titled("Shortest failing run found:", [f"{time:9.3f}s  {step}" for time, step in steps])
+    is_check = violation.invariant == LAB_CHECKS
+    steps = [*run.steps, (violation.time, "check failed" if is_check else "invariant violated")]
+    return _titled(
+        "Faults in this check:" if is_check else "Shortest failing run found:",
+        [f"{time:9.3f}s  {step}" for time, step in steps],
+    )
 
 
 def _clue_lines(clues: Sequence[Clue]) -> list[str]:

@@ -20,32 +20,59 @@ type filter struct {
 
 var paths = map[[2]any]path{}
 
+// These patterns match the normalized names that solutions use. In a list, earlier patterns take precedence.
+var (
+	termNames = patterns(
+		`^(cur(r|rent)?)?term(id|num|number)?$`,
+		`^(leader|candidate|follower|voter|my|self|sender|receiver|peer|server|node|raft|latest|reply|resp(onse)?|req(uest)?)s?(cur(r|rent)?)?term$`,
+	)
+	grantNames    = patterns(`grant|succe`, `^(is)?(voted?(for)?|ok|accept(ed)?|agreed?)$`)
+	voteName      = regexp.MustCompile(`^(my|last|cur(r|rent)?)?voted?(for|to)(peer|server|candidate|whom?)?(id|index|idx)?$`)
+	bareVoteName  = regexp.MustCompile(`^voted?$`)
+	commitName    = regexp.MustCompile(`^(last|highest|max|my|log|cur(r|rent)?)?comm?it(t?ed)?(log)?(index|idx|id)?$`)
+	baseName      = regexp.MustCompile(`^lastincluded?(index|idx)$`)
+	logName       = regexp.MustCompile(`^(raft)?(logs?|(log)?(entries|entrys?|list))$`)
+	entryTermName = regexp.MustCompile(`^term|(log|entry|command|cmd|leader|cur|curr|current|received?|created?)term$`)
+)
+
+func patterns(expressions ...string) (compiled []*regexp.Regexp) {
+	for _, expression := range expressions {
+		compiled = append(compiled, regexp.MustCompile(expression))
+	}
+	return compiled
+}
+
+func normalized(name string) string { return strings.ReplaceAll(strings.ToLower(name), "_", "") }
+
+// named matches an integer field.
 func named(name *regexp.Regexp) filter {
 	return filter{name, func(field reflect.StructField) bool {
 		kind := pointee(field.Type).Kind()
-		isScalar := kind <= reflect.Uint64 || field.Type.PkgPath() == "sync/atomic"
-		return isScalar && name.MatchString(strings.ReplaceAll(strings.ToLower(field.Name), "_", ""))
+		isNumber := reflect.Int <= kind && kind <= reflect.Uint64 || field.Type.PkgPath() == "sync/atomic" && strings.Contains(field.Type.Name(), "nt")
+		return isNumber && !strings.HasPrefix(field.Type.Name(), "Pointer") && name.MatchString(normalized(field.Name))
 	}}
 }
 
-// isLog matches a slice of structs that have a term and a command. It excludes queues of ApplyMsg.
+func flagNamed(name *regexp.Regexp) filter {
+	return filter{[1]any{name}, func(field reflect.StructField) bool {
+		return field.Type.Kind() == reflect.Bool && name.MatchString(normalized(field.Name))
+	}}
+}
+
+// isLog matches a slice of structs that have a term and a command.
 var isLog = filter{"log", func(field reflect.StructField) bool {
-	if field.Type.Kind() != reflect.Slice || pointee(field.Type.Elem()).Name() == "ApplyMsg" {
+	if field.Type.Kind() != reflect.Slice {
 		return false
 	}
 	term, command := entryFields(field.Type)
-	return term != nil && command != nil
+	isApplyQueue := pointee(field.Type.Elem()).Name() == "ApplyMsg" && !logName.MatchString(normalized(field.Name))
+	return term != nil && command != nil && !isApplyQueue
 }}
 
 // isNamedLog also checks the field's name, because entries waiting to be applied or sent have the same type as the log.
 var isNamedLog = filter{"named log", func(field reflect.StructField) bool {
-	return logName.MatchString(field.Name) && isLog.fits(field)
+	return logName.MatchString(normalized(field.Name)) && isLog.fits(field)
 }}
-
-var (
-	logName       = regexp.MustCompile(`(?i)^(raft)?(logs?|(log_?)?entries)$`)
-	entryTermName = regexp.MustCompile(`term`)
-)
 
 func entryFields(log reflect.Type) (term, command path) {
 	isCommand := func(field reflect.StructField) bool { return field.Type.Kind() == reflect.Interface }
@@ -90,6 +117,25 @@ func find(value any, match filter) reflect.Value {
 		return found.in(value)
 	}
 	return reflect.Value{}
+}
+
+// findFirst returns the field that matches the earliest of the names.
+func findFirst(value any, match func(*regexp.Regexp) filter, names []*regexp.Regexp) (field reflect.Value) {
+	for _, name := range names {
+		if field = find(value, match(name)); field.IsValid() {
+			break
+		}
+	}
+	return field
+}
+
+// privateField returns a settable field of the struct that pointer refers to.
+func privateField(pointer reflect.Value, name string) reflect.Value {
+	return exposed(pointer.Elem().FieldByName(name))
+}
+
+func exposed(field reflect.Value) reflect.Value {
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }
 
 func pointee(kind reflect.Type) reflect.Type {

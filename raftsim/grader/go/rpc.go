@@ -1,26 +1,21 @@
 package raftsim
 
-// This file replaces the lab's labrpc package. An RPC and its reply become two raftsim messages. As in the lab, the
-// payload is encoded with gob. A message's other keys are only for the invariant checkers and the web UI.
+// This file turns an RPC and its reply into two raftsim messages. As in the lab, the payload is encoded with gob. A
+// message's other keys are only for the invariant checkers and the web UI.
 
 import (
-	"bytes"
-	"encoding/gob"
 	"encoding/json"
-	"reflect"
-	"regexp"
-	"strings"
 	"time"
 )
 
-type ClientEnd struct{ peer string }
-
-// An envelope is the part of a message that only the servers read. Method is empty in a reply.
+// An envelope is the part of a message that the web UI hides. Method is empty in a reply.
 type envelope struct {
-	Method  string
-	Call    int
-	Gob     []byte
-	Indexes map[string]int
+	Method   string
+	Call     int
+	Gob      []byte
+	Indexes  map[string]int
+	IsCustom bool   // whether the request has the solution's own format
+	Missing  string // the field that keeps the message from being recognized
 }
 
 var (
@@ -28,36 +23,43 @@ var (
 	waiting = map[int]chan []byte{}
 )
 
-// Call sends an RPC and returns false if no reply arrives in time. As in the lab, the timeout is sometimes short and
-// sometimes long.
-func (end *ClientEnd) Call(method string, args, reply any) bool {
-	_, method, _ = strings.Cut(method, ".")
-	if end.peer == names[me] {
-		_, result := handle(method, encode(args))
-		decode(encode(result), reply)
-		return true
+// linkTo returns the link to a peer. As in the lab, its timeout is sometimes short and sometimes long.
+func linkTo(peer string) link {
+	return func(method string, args any, content []byte) ([]byte, bool) {
+		if peer == names[me] {
+			<-made
+			return newHandlerCall(rf, method, content).run(), true
+		}
+		calls++
+		id, replies := calls, make(chan []byte, 1)
+		waiting[id] = replies
+		defer delete(waiting, id)
+		request := sendRequest(peer, args, envelope{Method: method, Call: id, Gob: content})
+		timeout := 2 * time.Second
+		if chance(4) {
+			timeout /= 8
+		}
+		select {
+		case reply := <-replies:
+			holdReply(request)
+			return reply, true
+		case <-time.After(timeout):
+			return nil, false
+		}
 	}
-	calls++
-	id, replies := calls, make(chan []byte, 1)
-	waiting[id] = replies
-	defer delete(waiting, id)
-	message, content := requestForm(method, args), encode(args)
-	noteRequest(names[me], message)
+}
+
+func sendRequest(peer string, args any, outgoing envelope) form {
+	request, missing := requestForm(outgoing.Method, args)
+	if request["type"] == "RequestVote" && termField != nil && request["term"] == number(termField.in(rf))+1 {
+		request = customForm(outgoing.Method, args) // only a pre-vote is for a term that the sender hasn't reached
+	}
+	noteRequest(names[me], request)
 	readLog()
-	message["_"] = envelope{method, id, content, indexesIn(content)}
-	act("send", end.peer, message, place())
-	timeout := 2 * time.Second
-	if chance(4) {
-		timeout /= 8
-	}
-	select {
-	case content := <-replies:
-		holdReply(message)
-		decode(content, reply)
-		return true
-	case <-time.After(timeout):
-		return false
-	}
+	outgoing.Indexes, outgoing.IsCustom, outgoing.Missing = indexesIn(outgoing.Gob), request["type"] == nil, missing
+	request["_"] = outgoing
+	act("send", peer, request, place())
+	return request
 }
 
 func receive(sender string, text json.RawMessage) {
@@ -76,112 +78,26 @@ func receive(sender string, text json.RawMessage) {
 	for id, index := range incoming.Indexes {
 		indexes[id] = index
 	}
-	go func() {
-		args, reply := handle(incoming.Method, incoming.Gob, sender)
-		form := replyForm(incoming.Method, args, reply)
-		if form["voteGranted"] == true {
-			noteVote(args["term"].(int), sender, places["reply"])
-		}
-		form["_"] = envelope{Call: incoming.Call, Gob: encode(reply)}
-		act("send", sender, form, places["reply"])
-	}()
+	go handle(sender, incoming)
 }
 
-// handle invokes one of the solution's RPC handlers. The sender is omitted when a server calls itself.
-func handle(name string, content []byte, sender ...string) (request map[string]any, reply any) {
-	method := reflect.ValueOf(rf).MethodByName(name)
-	if !method.IsValid() || method.Type().NumIn() != 2 {
-		fail("an RPC calls Raft.%s, but Raft has no method with that name that takes arguments and a reply", name)
+func handle(sender string, incoming envelope) {
+	call := newHandlerCall(rf, incoming.Method, incoming.Gob)
+	request := form{}
+	if !incoming.IsCustom {
+		request, _ = requestForm(incoming.Method, call.args.Interface())
 	}
-	args, result := reflect.New(method.Type().In(0)), reflect.New(method.Type().In(1).Elem())
-	decode(content, args.Interface())
-	request = requestForm(name, args.Elem().Interface())
-	for _, from := range sender {
-		noteRequest(from, request)
+	noteRequest(sender, request)
+	delete(serverMarks, "reply")
+	content := call.run()
+	replyPlace := serverMarks["reply"].String()
+	if replyPlace == "" {
+		replyPlace = methodPlace(incoming.Method)
 	}
-	delete(places, "reply")
-	method.Call([]reflect.Value{args.Elem(), result})
-	return request, result.Interface()
+	reply, missing := replyForm(incoming.Method, request, call.reply.Interface())
+	if reply["voteGranted"] == true {
+		noteVote(request["term"].(int), sender, replyPlace)
+	}
+	reply["_"] = envelope{Call: incoming.Call, Gob: content, Missing: missing}
+	act("send", sender, reply, replyPlace)
 }
-
-func encode(value any) []byte {
-	var content bytes.Buffer
-	if err := gob.NewEncoder(&content).Encode(value); err != nil {
-		panic(err)
-	}
-	return content.Bytes()
-}
-
-func decode(content []byte, into any) {
-	if err := gob.NewDecoder(bytes.NewReader(content)).Decode(into); err != nil {
-		panic(err)
-	}
-}
-
-// These patterns match the lowercased names that solutions commonly use for the fields in Figure 2.
-var (
-	termName  = regexp.MustCompile(`^(cur(r|rent)?|leader|candidate)?term$`)
-	preName   = regexp.MustCompile(`^(is|request|handle)?pre(vote.*)?$`)
-	grantName = regexp.MustCompile(`grant|^voted$|^success$|^ok$`)
-	figure2   = map[string]map[string]*regexp.Regexp{
-		"RequestVote": {
-			"term":         termName,
-			"lastLogIndex": regexp.MustCompile(`^last(log)?(index|idx)$`),
-			"lastLogTerm":  regexp.MustCompile(`^last(log)?term$`),
-		},
-		"AppendEntries": {
-			"term":         termName,
-			"prevLogIndex": regexp.MustCompile(`^p(re|er)v?(log)?(index|idx)$`),
-			"prevLogTerm":  regexp.MustCompile(`^p(re|er)v?(log)?term$`),
-			"leaderCommit": regexp.MustCompile(`commit`),
-		},
-	}
-)
-
-// requestForm converts a request to the format in Figure 2. If any of those fields is missing, it keeps the solution's
-// own format.
-func requestForm(method string, args any) map[string]any {
-	name := strings.ToLower(method)
-	kind, form := "RequestVote", map[string]any{}
-	if entries := find(args, isLog); entries.IsValid() {
-		kind, form["entries"] = "AppendEntries", readEntries(entries)
-	} else if pre := find(args, named(preName)); !strings.Contains(name, "vote") || preName.MatchString(name) || isTrue(pre) {
-		return customForm(method, args)
-	}
-	for key, name := range figure2[kind] {
-		field := find(args, named(name))
-		if !field.IsValid() {
-			return customForm(method, args)
-		}
-		form[key] = number(field)
-	}
-	form["type"] = kind
-	return form
-}
-
-// replyForm converts a reply to the format in Figure 2. It includes details of the original request, because the
-// handler may return in a later call than the one that delivered the request.
-func replyForm(method string, request map[string]any, reply any) map[string]any {
-	term, grant := find(reply, named(termName)), find(reply, named(grantName))
-	kind, isKnown := request["type"].(string)
-	if !isKnown || !term.IsValid() || grant.Kind() != reflect.Bool {
-		return customForm(method+"Reply", reply)
-	}
-	form := map[string]any{"type": kind + "Reply", "term": number(term)}
-	if grant.Bool() {
-		form["term"] = max(number(term), request["term"].(int))
-	}
-	if entries, isAppend := request["entries"].([]entry); !isAppend {
-		form["voteGranted"] = grant.Bool()
-	} else if form["success"], form["matchIndex"] = grant.Bool(), request["prevLogIndex"]; grant.Bool() {
-		form["matchIndex"] = request["prevLogIndex"].(int) + len(entries)
-	}
-	return form
-}
-
-func customForm(name string, value any) map[string]any {
-	text, _ := json.Marshal(value) // null if the value isn't JSON-serializable
-	return map[string]any{name: json.RawMessage(text)}
-}
-
-func isTrue(field reflect.Value) bool { return field.Kind() == reflect.Bool && field.Bool() }

@@ -1,10 +1,11 @@
 package raftsim
 
-// This file reads the state described in Figure 2 from a solution's private fields. It also replaces the lab's
-// persister.
+// This file reads the state described in Figure 2 from a solution's private fields. It also reports what the solution
+// saves.
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"internal/synctest"
@@ -12,7 +13,6 @@ import (
 	"math"
 	"reflect"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +32,7 @@ type history struct {
 	Term, VoteField int    // the values most recently read
 	Vote            string // the vote cast in Term
 	Base            int    // the index of the last saved snapshot
+	HasBareVote     bool   // whether a field named "vote" holds the vote, rather than a count
 }
 
 // unplaced is the placeholder index for a command that Start is still appending to the log.
@@ -59,20 +60,29 @@ var (
 
 func findFields() {
 	kind := reflect.TypeOf(rf).Elem()
-	termField = pathTo(kind, named(termName))
-	voteField = pathTo(kind, named(regexp.MustCompile(`^voted?(for|to)(id)?$`)))
-	commitField = pathTo(kind, named(regexp.MustCompile(`^(last|highest|max)?commit(t?ed)?(log)?(index|idx)?$`)))
-	baseField = pathTo(kind, named(regexp.MustCompile(`^lastincluded?(index|idx)$`)))
+	for _, name := range termNames {
+		if termField == nil {
+			termField = pathTo(kind, named(name))
+		}
+	}
+	if voteField = pathTo(kind, named(voteName)); voteField == nil {
+		bare := pathTo(kind, named(bareVoteName))
+		if seen.HasBareVote = seen.HasBareVote || bare != nil && number(bare.in(rf)) < 0; seen.HasBareVote {
+			voteField = bare
+		}
+	}
+	commitField = pathTo(kind, named(commitName))
+	baseField = pathTo(kind, named(baseName))
 	if logField = pathTo(kind, isNamedLog); logField == nil {
 		logField = pathTo(kind, isLog)
 	}
-	findLocks()
+	findLocks(reflect.ValueOf(rf).Elem(), 2)
 }
 
 // changedState returns the state to include in a response. The log is included only if it has changed.
 func changedState() map[string]any {
 	term := getState()
-	state := map[string]any{"term": term, "role": "follower", "role_at": places["role"], "commit_at": places["commit"]}
+	state := map[string]any{"term": term, "role": "follower"}
 	if leads {
 		state["role"] = "leader"
 	} else if campaignTerm == term && ledTerm < term {
@@ -88,6 +98,9 @@ func changedState() map[string]any {
 	logChanged := logField != nil && (hasOwnEntries || first != reportedFirst || !slices.Equal(entries, reportedLog))
 	releaseStalled(logChanged || !maps.Equal(state, reported))
 	reported, reportedFirst, reportedLog = maps.Clone(state), first, entries
+	for _, fact := range []string{"term", "role", "vote", "commit", "log"} {
+		state[fact+"_at"] = serverMarks[fact].String()
+	}
 	if logChanged {
 		state["log"] = map[string]any{"from": first, "entries": logJSON(entries)}
 	}
@@ -109,8 +122,7 @@ func getState() (term int) {
 		}
 	}
 	if time.Since(blockedSince) > deadlockAfter {
-		stacks := make([]byte, 1<<15)
-		fail("deadlock: GetState has been blocked for %v\n\n%s", deadlockAfter, stacks[:runtime.Stack(stacks, true)])
+		fail(deadlockPlace(goroutines(nil), serverMarks), "deadlock: GetState has been blocked for %v\n\n%s", deadlockAfter, allStacks())
 	}
 	before, _ := reported["term"].(int)
 	now := before
@@ -121,7 +133,7 @@ func getState() (term int) {
 	return now
 }
 
-func noteRequest(sender string, request map[string]any) {
+func noteRequest(sender string, request form) {
 	term, _ := request["term"].(int)
 	if request["type"] == "AppendEntries" && term > ledTerm {
 		ledBy, ledTerm = sender, term
@@ -242,46 +254,45 @@ func indexesIn(content []byte) map[string]int {
 	return found
 }
 
-type Persister struct {
+// A disk is what survives a crash: the persister's contents, and what raftsim knew when they were saved.
+type disk struct {
 	State, Snapshot []byte
 	Indexes         map[string]int
 	Seen            history
+	SavedAt         string
 }
 
 var (
-	persister   Persister
+	persister   disk
 	savedInMake bool
 )
 
-func (p *Persister) ReadRaftState() []byte                       { return bytes.Clone(p.State) }
-func (p *Persister) ReadSnapshot() []byte                        { return bytes.Clone(p.Snapshot) }
-func (p *Persister) RaftStateSize() int                          { return len(p.State) }
-func (p *Persister) SnapshotSize() int                           { return len(p.Snapshot) }
-func (p *Persister) SaveRaftState(state []byte)                  { p.Save(state, p.Snapshot) }
-func (p *Persister) SaveStateAndSnapshot(state, snapshot []byte) { p.Save(state, snapshot) }
-
-// Save stores the state and snapshot. It reports nothing if the bytes are unchanged. In that case, any field that has
+// save copies the persister's contents. It reports nothing if the bytes are unchanged. In that case, any field that has
 // changed since the last call isn't included in the bytes, so it hasn't been saved.
-func (p *Persister) Save(state, data []byte) {
+func (p *disk) save(from reflect.Value) {
+	state, data := persisted(from)
 	if bytes.Equal(state, p.State) && bytes.Equal(data, p.Snapshot) {
 		return
 	}
-	p.State, p.Snapshot = bytes.Clone(state), bytes.Clone(data)
+	p.State, p.Snapshot, p.SavedAt = bytes.Clone(state), bytes.Clone(data), place()
 	var saved snapshot
 	json.Unmarshal(data, &saved)
 	seen.Base = max(seen.Base, saved.Index)
 	if savedInMake = rf == nil; !savedInMake {
-		p.report(place())
+		p.report(p.SavedAt)
 	}
 }
 
 // report tells raftsim to save the persisted bytes, along with the current values of the fields.
-func (p *Persister) report(place string) {
+func (p *disk) report(place string) {
 	saved := map[string]any{}
 	if termField != nil {
 		term := number(termField.in(rf))
 		if saved["term"] = term; voteField != nil {
 			saved["vote"] = readVote(term)
+			if p.Seen.Term == term && p.Seen.Vote != "" && p.Seen.Vote != seen.Vote { // the assignment is the bug
+				place = cmp.Or(serverMarks["vote"].String(), place)
+			}
 		}
 	}
 	if first, entries := readLog(); logField != nil {

@@ -1,4 +1,4 @@
-// A right solution in the form of the MIT lab, for `raftsim test -lab`. lab_solutions.py plants bugs in it.
+// A correct solution to the MIT lab, for testing `raftsim test -lab`. lab_solutions.py injects bugs into it.
 
 package raft
 
@@ -8,6 +8,7 @@ import (
 	"log"
 	"math/rand"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lab/labrpc"
@@ -36,6 +37,7 @@ type Raft struct {
 	peers     []*labrpc.ClientEnd
 	persister *Persister
 	me        int
+	dead      int32
 
 	currentTerm, votedFor int
 	log                   []Entry // the first element stands for the snapshot
@@ -101,8 +103,10 @@ func (rf *Raft) Start(command interface{}) (int, int, bool) {
 	return rf.lastIndex(), rf.currentTerm, true
 }
 
+func (rf *Raft) Kill() { atomic.StoreInt32(&rf.dead, 1) }
+
 func (rf *Raft) ticker() {
-	for {
+	for atomic.LoadInt32(&rf.dead) == 0 {
 		select {
 		case <-rf.election.C:
 			rf.standForElection()
@@ -220,12 +224,12 @@ func (rf *Raft) replicate() {
 func (rf *Raft) replicateTo(peer int) {
 	previous := rf.nextIndex[peer] - 1
 	if previous < rf.base {
-		args := InstallSnapshotArgs{rf.currentTerm, rf.base, rf.termAt(rf.base), rf.snapshot}
+		args := &InstallSnapshotArgs{rf.currentTerm, rf.base, rf.termAt(rf.base), rf.snapshot}
 		go rf.send(peer, "Raft.InstallSnapshot", args, args.Term, rf.base)
 		return
 	}
 	entries := append([]Entry{}, rf.log[previous+1-rf.base:]...)
-	args := AppendEntriesArgs{rf.currentTerm, previous, rf.termAt(previous), rf.commitIndex, entries}
+	args := &AppendEntriesArgs{rf.currentTerm, previous, rf.termAt(previous), rf.commitIndex, entries}
 	go rf.send(peer, "Raft.AppendEntries", args, args.Term, previous+len(entries))
 }
 
@@ -245,8 +249,8 @@ func (rf *Raft) send(peer int, method string, args interface{}, term, last int) 
 		rf.matchIndex[peer] = max(rf.matchIndex[peer], last)
 		rf.nextIndex[peer] = rf.matchIndex[peer] + 1
 		rf.advanceCommit()
-	} else if rf.matchIndex[peer] < reply.NextIndex && reply.NextIndex < rf.nextIndex[peer] {
-		rf.nextIndex[peer] = reply.NextIndex
+	} else if next := max(reply.NextIndex, rf.matchIndex[peer]+1); next < rf.nextIndex[peer] {
+		rf.nextIndex[peer] = next
 		rf.replicateTo(peer)
 	}
 }
@@ -291,7 +295,7 @@ func (rf *Raft) AppendEntries(args *AppendEntriesArgs, reply *AppendEntriesReply
 	}
 	index := args.PrevLogIndex
 	if index > rf.lastIndex() || index >= rf.base && rf.termAt(index) != args.PrevLogTerm {
-		reply.NextIndex = min(index, rf.lastIndex()+1)
+		reply.NextIndex = rf.retryIndex(index)
 		return
 	}
 	for _, entry := range args.Entries {
@@ -305,6 +309,18 @@ func (rf *Raft) AppendEntries(args *AppendEntriesArgs, reply *AppendEntriesReply
 	}
 	rf.commit(min(args.LeaderCommit, index))
 	reply.Success = true
+}
+
+// retryIndex skips the rest of the conflicting term, so that the leader doesn't back up one entry at a time.
+func (rf *Raft) retryIndex(conflict int) int {
+	if conflict > rf.lastIndex() {
+		return rf.lastIndex() + 1
+	}
+	index := conflict
+	for index > rf.commitIndex+1 && rf.termAt(index-1) == rf.termAt(conflict) {
+		index--
+	}
+	return index
 }
 
 func (rf *Raft) applier(applyCh chan ApplyMsg) {

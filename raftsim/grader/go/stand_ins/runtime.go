@@ -2,7 +2,10 @@
 
 package runtime
 
-import "internal/chacha8rand"
+import (
+	"internal/chacha8rand"
+	"unsafe"
+)
 
 // oneRand replaces the per-thread random number generators.
 var oneRand chacha8rand.State
@@ -16,6 +19,24 @@ var seededTime int64 = 946684800
 func Seed(seed uint64) {
 	oneRand.Init64([4]uint64{seed})
 	seededTime += int64(seed >> 8)
+}
+
+// Reseed restarts the random numbers without changing the time.
+func Reseed(seed uint64) { oneRand.Init64([4]uint64{seed, 1}) }
+
+// SetOwner tags the current goroutine, along with any goroutines that it starts. It reuses the field for profiler labels.
+func SetOwner(owner unsafe.Pointer) { getg().labels = owner }
+
+func Owner() unsafe.Pointer { return getg().labels }
+
+// OwnerOf returns the tag of the goroutine with the given ID.
+func OwnerOf(id uint64) unsafe.Pointer {
+	for _, goroutine := range allgs {
+		if goroutine.goid == id {
+			return goroutine.labels
+		}
+	}
+	return nil
 }
 
 // NextTimer returns the virtual time at which the next timer fires, or 0 if no timer is set.

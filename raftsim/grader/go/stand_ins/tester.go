@@ -4,11 +4,8 @@ package tester
 
 import (
 	"fmt"
-	raftsim "testing/synctest"
 	"time"
 )
-
-type Persister = raftsim.Persister
 
 func Annotate(tag, title, details string)                         { fmt.Println(tag, title, details) }
 func AnnotatePoint(tag, title, details string)                    { Annotate(tag, title, details) }
@@ -20,5 +17,8 @@ func AnnotateInterval(tag string, _ int64, title, details string) { Annotate(tag
 func AnnotateIntervalColor(tag string, _ int64, title, details, color string) {
 	Annotate(tag, title, details)
 }
-func AnnotateInfo(title, details string) { fmt.Println(title, details) }
-func GetAnnotateTimestamp() int64        { return time.Now().UnixNano() }
+func AnnotateInfo(title, details string)                       { fmt.Println(title, details) }
+func AnnotateInfoInterval(_ int64, title, details string)      { AnnotateInfo(title, details) }
+func PostAnnotatorInfoInterval(_ int64, title, details string) { AnnotateInfo(title, details) }
+func GetAnnotatorTimestamp() int64                             { return GetAnnotateTimestamp() }
+func GetAnnotateTimestamp() int64                              { return time.Now().UnixNano() }

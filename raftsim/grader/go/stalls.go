@@ -1,21 +1,16 @@
 package raftsim
 
-// lab.py makes a copy of the solution and inserts calls to At and BeforeLock ahead of certain statements.
+// This file delays goroutines at the worst possible times. The build inserts a call to BeforeLock ahead of each Lock.
 
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"reflect"
-	"runtime"
 	"slices"
-	"strings"
 	"time"
 )
 
 const (
-	maxFrames       = 3  // maximum number of stack frames in a source location
 	stallOdds       = 12 // in a run with stalls, 1 in N lock attempts is stalled
 	replyHoldFactor = 4  // how long a reply can be held, as a multiple of the longest stall
 )
@@ -31,40 +26,26 @@ type lock interface {
 }
 
 var (
-	solutionDir = os.Args[1]          // the solution's directory
-	places      = map[string]string{} // source locations that last wrote the role, commit index, reply, and applyCh
-	locks       []lock
-	stalled     []*stall
+	locks   []lock
+	stalled []*stall
 )
 
-// At records the source location that's about to perform the given action.
-func At(action string) { places[action] = place() }
-
-// place describes the solution's frames on the stack, such as "raft.go:57 in persist, called from line 90 in Start".
-func place() string {
-	var counters [16]uintptr
-	frames := runtime.CallersFrames(counters[:runtime.Callers(2, counters[:])])
-	lines, last := []string{}, ""
-	for more := true; more && len(lines) < maxFrames; {
-		var frame runtime.Frame
-		if frame, more = frames.Next(); filepath.Dir(frame.File) != solutionDir {
+// findLocks collects the locks in a struct and in the solution's structs that it contains or points to.
+func findLocks(fields reflect.Value, depth int) {
+	for i := range fields.NumField() {
+		field := reflect.Indirect(exposed(fields.Field(i)))
+		if field.Kind() == reflect.Interface {
+			field = reflect.Indirect(field.Elem())
+		}
+		if field.Kind() != reflect.Struct || !field.CanAddr() {
 			continue
 		}
-		file, function := filepath.Base(frame.File)+":", frame.Function[strings.LastIndex(frame.Function, "/")+1:]
-		if frame.File == last {
-			file = "line "
-		}
-		function = strings.TrimPrefix(function[strings.Index(function, ".")+1:], "(*Raft).")
-		lines, last = append(lines, fmt.Sprint(file, frame.Line, " in ", function)), frame.File
-	}
-	return strings.Join(lines, ", called from ")
-}
-
-func findLocks() {
-	fields := reflect.ValueOf(rf).Elem()
-	for i := range fields.NumField() {
-		if field, ok := reflect.NewAt(fields.Field(i).Type(), fields.Field(i).Addr().UnsafePointer()).Interface().(lock); ok {
-			locks = append(locks, field)
+		if field.Type().PkgPath() == "sync" {
+			if mutex, isLock := field.Addr().Interface().(lock); isLock {
+				locks = append(locks, mutex)
+			}
+		} else if depth > 0 && field.Type().PkgPath() == pointee(raftType).PkgPath() {
+			findLocks(field, depth-1)
 		}
 	}
 }
@@ -79,7 +60,7 @@ func BeforeLock() {
 }
 
 // holdReply delays a few AppendEntries replies until their recipient is the leader of a later term.
-func holdReply(request map[string]any) {
+func holdReply(request form) {
 	if current.Stall == 0 || request["type"] != "AppendEntries" || !chance(stallOdds) || slices.ContainsFunc(locks, isHeld) {
 		return
 	}
@@ -111,5 +92,3 @@ func isHeld(mutex lock) bool {
 	mutex.Unlock()
 	return false
 }
-
-func chance(oneIn int) bool { return rand.IntN(oneIn) == 0 }

@@ -1,0 +1,110 @@
+package raftsim
+
+// This file converts a solution's RPCs to the messages in Figure 2, for the invariant checkers and the web UI.
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"regexp"
+	"strings"
+)
+
+// A form is a message. Its "type" is absent if the message has the solution's own format.
+type form map[string]any
+
+type figure2Field struct {
+	key   string
+	names []*regexp.Regexp
+}
+
+var (
+	preName = regexp.MustCompile(`^(is|request|handle)?pre$|pre(vote|elect|request|candidate)`)
+	figure2 = map[string][]figure2Field{
+		"RequestVote": {
+			{"term", termNames},
+			{"lastLogIndex", patterns(`^last(log)?(index|idx)$`, `(last|latest)(log)?(entry|item)?(index|idx|id)$`)},
+			{"lastLogTerm", patterns(`^last(log)?term$`, `(last|latest)(log)?(entry|item)?term$`)},
+		},
+		"AppendEntries": {
+			{"term", termNames},
+			{"prevLogIndex", patterns(`p(re|er)v?(ious)?(log)?(entry|item)?(index|idx|id)$`)},
+			{"prevLogTerm", patterns(`p(re|er)v?(ious)?(log)?(entry|item)?term$`)},
+			{"leaderCommit", patterns(`comm?it(t?ed)?(log)?(index|idx|id)?$`)},
+		},
+	}
+)
+
+// requestKind returns "RequestVote" or "AppendEntries", or "" for any other RPC.
+func requestKind(method string, args any) string {
+	name := normalized(method)
+	isPreVote := preName.MatchString(name) || isTrue(find(args, flagNamed(preName)))
+	switch {
+	case find(args, isLog).IsValid():
+		return "AppendEntries"
+	case strings.Contains(name, "vote") && !isPreVote:
+		return "RequestVote"
+	}
+	return ""
+}
+
+// requestForm converts a request. If a field from Figure 2 is missing, the request keeps its own format.
+func requestForm(method string, args any) (request form, missing string) {
+	kind := requestKind(method, args)
+	if kind == "" {
+		return customForm(method, args), ""
+	}
+	request = form{"type": kind}
+	for _, wanted := range figure2[kind] {
+		field := findFirst(args, named, wanted.names)
+		if !field.IsValid() {
+			return customForm(method, args), missingField(args, wanted.key)
+		}
+		request[wanted.key] = number(field)
+	}
+	if kind == "AppendEntries" {
+		request["entries"] = readEntries(find(args, isLog))
+	}
+	return request, ""
+}
+
+// replyForm converts a reply. It includes details of the original request, because the handler may return in a later
+// call than the one that delivered the request.
+func replyForm(method string, request form, reply any) (converted form, missing string) {
+	kind, isKnown := request["type"].(string)
+	entries, isAppend := request["entries"].([]entry)
+	outcome := "voteGranted"
+	if isAppend {
+		outcome = "success"
+	}
+	term, grant := findFirst(reply, named, termNames), findFirst(reply, flagNamed, grantNames)
+	switch {
+	case !isKnown:
+		return customForm(method+"Reply", reply), ""
+	case !term.IsValid():
+		return customForm(method+"Reply", reply), missingField(reply, "term")
+	case !grant.IsValid():
+		return customForm(method+"Reply", reply), missingField(reply, outcome)
+	}
+	converted = form{"type": kind + "Reply", "term": number(term), outcome: grant.Bool()}
+	if grant.Bool() {
+		converted["term"] = max(number(term), request["term"].(int))
+	}
+	if isAppend {
+		if converted["matchIndex"] = request["prevLogIndex"]; grant.Bool() {
+			converted["matchIndex"] = request["prevLogIndex"].(int) + len(entries)
+		}
+	}
+	return converted, ""
+}
+
+func missingField(message any, key string) string {
+	return fmt.Sprintf("a %s field in %s", strings.ToUpper(key[:1])+key[1:], pointee(reflect.TypeOf(message)).Name())
+}
+
+func customForm(name string, value any) form {
+	text, _ := json.Marshal(value) // null if the value isn't JSON-serializable
+	return form{name: json.RawMessage(text)}
+}
+
+func isTrue(field reflect.Value) bool { return field.Kind() == reflect.Bool && field.Bool() }

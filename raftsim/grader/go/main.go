@@ -1,0 +1,153 @@
+// Package raftsim runs an MIT lab solution in virtual time. The first line of input selects one of two modes:
+//
+//   - "start" runs one incarnation of one server, which responds to calls from program.py. See server.go.
+//   - "check" runs a whole cluster through one of the lab checks. See check_cluster.go.
+//
+// None of the variables need a lock, because only one goroutine runs at a time and it runs until it blocks.
+package raftsim
+
+import (
+	cryptorand "crypto/rand"
+	"encoding/json"
+	"fmt"
+	"internal/synctest"
+	"log"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+// The CPU time limit for one process, in seconds. It stops an infinite loop even if raftsim itself has been killed.
+const cpuLimit = 120
+
+type call struct {
+	Call, ID, Sender, Check string
+	Seed                    uint64 `json:",string"`
+	Now, Stall              float64
+	Peers                   []string
+	Saved                   *struct{ Persister disk }
+	Message, Command, State json.RawMessage
+	Index                   int
+}
+
+type raft interface {
+	GetState() (int, bool)
+	Start(command any) (int, int, bool)
+}
+
+// The Snapshot method was added in the 2021 lab.
+type snapshotter interface{ Snapshot(int, []byte) }
+
+// Only the testers from 2021 and 2022 call CondInstallSnapshot.
+type conditionalInstaller interface{ CondInstallSnapshot(int, int, []byte) bool }
+
+type applyMsg struct {
+	CommandValid, SnapshotValid               bool
+	Command                                   any
+	Snapshot                                  []byte
+	CommandIndex, SnapshotTerm, SnapshotIndex int
+}
+
+var (
+	solutionDir = os.Args[1]
+	year, _     = strconv.Atoi(os.Args[2]) // the version of the lab
+	makeRaft    reflect.Value              // the solution's Make function
+	raftType    reflect.Type               // the type of the value that Make returns
+	current     call                       // the call being handled
+	input       = json.NewDecoder(os.Stdin)
+	responses   = os.Stdout
+	output      = json.NewEncoder(responses)
+)
+
+// init runs before the solution's own init functions, which may use the time to seed their random numbers.
+func init() {
+	readCall()
+	runtime.Seed(current.Seed)
+	cryptorand.Reader = seededReader{}
+	syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: cpuLimit, Max: cpuLimit})
+	os.Stdout = os.Stderr
+	log.SetFlags(0)                    // raftsim adds its own timestamp to each line
+	os.Chdir(filepath.Dir(os.Args[0])) // keep log files out of the solution's directory
+}
+
+type seededReader struct{}
+
+func (seededReader) Read(buffer []byte) (int, error) {
+	for i := range buffer {
+		buffer[i] = byte(rand.Uint32())
+	}
+	return len(buffer), nil
+}
+
+// Main runs the solution, given its Make function.
+func Main(make any) {
+	makeRaft = reflect.ValueOf(make)
+	startTime := time.Now()
+	synctest.Run(func() {
+		time.Sleep(time.Until(startTime))
+		if current.Call == "check" {
+			runCheck(current.Check)
+		} else {
+			serve()
+		}
+	})
+}
+
+func readCall() {
+	if current = (call{}); input.Decode(&current) != nil {
+		os.Exit(0)
+	}
+}
+
+func newApplyCh() reflect.Value {
+	return reflect.MakeChan(reflect.ChanOf(reflect.BothDir, makeRaft.Type().In(3).Elem()), 0)
+}
+
+// callMake creates a server whose RPCs to each peer go through the corresponding link.
+func callMake(links []link, me int, persister, applyCh reflect.Value) raft {
+	peers := reflect.MakeSlice(makeRaft.Type().In(0), 0, len(links))
+	for _, link := range links {
+		end := reflect.New(peers.Type().Elem().Elem())
+		privateField(end, "endname").Set(reflect.ValueOf(link))
+		peers = reflect.Append(peers, end)
+	}
+	number := reflect.ValueOf(me).Convert(makeRaft.Type().In(1))
+	server := makeRaft.Call([]reflect.Value{peers, number, persister, applyCh})[0].Interface().(raft)
+	raftType = reflect.TypeOf(server)
+	return server
+}
+
+func readApplyMsg(value reflect.Value) (message applyMsg) {
+	fields := reflect.ValueOf(&message).Elem()
+	for i := range fields.NumField() {
+		field := reflect.Indirect(value).FieldByName(fields.Type().Field(i).Name)
+		if field.IsValid() && field.CanConvert(fields.Field(i).Type()) {
+			fields.Field(i).Set(field.Convert(fields.Field(i).Type()))
+		}
+	}
+	return message
+}
+
+// acceptsSnapshot reports whether the service switches to a snapshot that it received on applyCh.
+func acceptsSnapshot(server raft, message applyMsg) bool {
+	installer, isConditional := server.(conditionalInstaller)
+	if !isConditional || year > 2022 {
+		return true
+	}
+	return installer.CondInstallSnapshot(message.SnapshotTerm, message.SnapshotIndex, message.Snapshot)
+}
+
+// fail exits with an error at a place in the solution. It's for bugs that none of raftsim's invariants would report.
+func fail(place, format string, arguments ...any) {
+	fmt.Fprintf(os.Stderr, "\nfatal error: %s\nraftsim place: %s\n", fmt.Sprintf(format, arguments...), place)
+	os.Exit(1)
+}
+
+func seconds(count float64) time.Duration { return time.Duration(count * float64(time.Second)) }
+
+func chance(oneIn int) bool { return rand.IntN(oneIn) == 0 }

@@ -1,0 +1,81 @@
+"""Find the installed Go toolchain, and patch copies of its runtime so that all randomness comes from the seed."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from raftsim.grader.implementation import BadImplementation
+
+GO: Final = (1, 25)
+GET_GO: Final = (
+    "Install Go 1.25 from go.dev/dl or with 'conda install -c conda-forge go=1.25', and put it first on your PATH."
+)
+
+GO_SOURCES: Final = Path(__file__).parents[1] / "go"
+# `go/*.go` replaces this standard library package, so that the code doesn't need a module and can import
+# `internal/synctest`.
+PACKAGE: Final = "testing/synctest"
+_SETTINGS: Final = {"GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", "GOWORK": "off", "CGO_ENABLED": "0"}
+_IDLE: Final = "var isIdleInSynctest = [len(waitReasonStrings)]bool{"
+_RUNTIME: Final = (
+    ("runtime/rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{})"),  # map hash seeds
+    ("runtime/rand.go", "c := &mp.chacha8", "c := &oneRand"),
+    ("runtime/select.go", "cheaprandn(", "randn("),
+    ("runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"),
+    ("runtime/time.go", "return time_now()", "return seededTime, 0, 0"),
+    # Sysmon preempts goroutines.
+    ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),
+    # Let virtual time advance while a goroutine waits for a lock, and keep real time from affecting which goroutine
+    # acquires it.
+    ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true,"),
+    ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncRWMutexRLock: true,"),
+    ("internal/sync/mutex.go", "starvationThresholdNs = 1e6", "starvationThresholdNs = 1e18"),
+)
+
+
+def run_go(arguments: list[str], directory: Path, extra_env: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
+    # Go gets its working directory from PWD. A symlink there would make it bypass the overlay.
+    env = {**os.environ, **_SETTINGS, "PWD": str(directory), **extra_env}
+    return subprocess.run(
+        ["go", *arguments], cwd=directory, env=env, capture_output=True, errors="replace", check=False
+    )
+
+
+def find_go() -> tuple[Path, str]:
+    """Return the source directory and version of the installed Go toolchain."""
+    if shutil.which("go") is None:
+        raise BadImplementation(f"-lab needs Go to build the solution, but the 'go' command wasn't found. {GET_GO}")
+    go_env = run_go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
+    goroot, _, version = go_env.stdout.strip().partition("\n")
+    if tuple(map(int, re.findall(r"\d+", version)[:2])) < GO:
+        installed = version or go_env.stderr.strip() or "your Go version"
+        raise BadImplementation(
+            f"-lab needs the virtual time support in Go 1.25, which {installed} doesn't have. {GET_GO}"
+        )
+    return Path(goroot) / "src", version
+
+
+def unsupported_go(version: str) -> str:
+    return (
+        f"raftsim doesn't support the {version} runtime, so it wouldn't be able to reproduce or shorten runs. {GET_GO}"
+    )
+
+
+def runtime_files(goroot: Path, version: str) -> dict[Path, bytes | None]:
+    """Return the replacements for files in the standard library. A value of None excludes a file."""
+    patched: dict[Path, bytes] = {}
+    for name, old, new in _RUNTIME:
+        file = goroot / name
+        text = patched.get(file) or (file.read_bytes() if file.is_file() else b"")
+        if old.encode() not in text:
+            raise BadImplementation(unsupported_go(version))
+        patched[file] = text.replace(old.encode(), new.encode())
+    patched[goroot / "runtime" / "raftsim.go"] = (GO_SOURCES / "stand_ins" / "runtime.go").read_bytes()
+    raftsim_files = {goroot / PACKAGE / file.name: file.read_bytes() for file in GO_SOURCES.glob("*.go")}
+    return {**patched, **dict.fromkeys((goroot / PACKAGE).glob("*.go")), **raftsim_files}
