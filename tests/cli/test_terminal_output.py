@@ -33,6 +33,9 @@ COMMANDS = [
     "explain bug.jsonl 200",
     "replay bug.jsonl",
     "diff bug.jsonl other.jsonl",
+    "judge bug.jsonl",
+    "test -new started.py",
+    "test template.py -j=1",
     f"sweep {BUG} -seeds=0..1 -j=1",
     f"shrink {BUG} -seed=1 -budget=3 -o=small.yaml",
     f"inevitable {BUG} -seed=1",
@@ -57,6 +60,7 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (directory / "bad.yaml").write_text("name: bad\nsteps:\n  - zzzzzz: 1\n")
     assert main(["run", *BUG.split(), "-seed=1", f"-trace={directory / 'bug.jsonl'}"]) == 1
     assert main(["run", "figure-8", "-seed=2", f"-trace={directory / 'other.jsonl'}"]) == 0
+    assert main(["test", "-new", str(directory / "template.py")]) == 0
     return directory
 
 

@@ -37,6 +37,7 @@ _SHOWN_PORT = re.compile(
 )  # of this machine
 _NOT_SHOWN = re.compile(r"[^\n]*\r\x1b\[K|\x1b\[[0-9;]*m|\r")  # erased lines, colours, carriage returns of HTTP
 _WRAPPER = """#!/bin/sh
+export COLUMNS=10000  # Pages show each message on one line, wherever a terminal would wrap it.
 case "$1 $2" in
 "demo -time=virtual") shift; exec {raftsim} demo {http} "$@" ;;
 "demo "*|"drill "*) command=$1; shift; exec {raftsim} $command {ports} "$@" ;;
@@ -160,8 +161,6 @@ class Player:
             "NOMAD_ADDR": f"http://127.0.0.1:{self._base}",
             "LANG": "C.UTF-8",
             "TZ": "UTC",
-            "NO_COLOR": "1",
-            "COLUMNS": "1000",  # Pages show each message on one line, wherever a terminal would wrap it.
         }
 
 

@@ -14,6 +14,8 @@ from raftsim.check.history_files.forms import NIL, Form, quoted
 from raftsim.check.history_files.history import BadHistory, Reading
 from raftsim.check.history_files.jepsen_reader import ORDERS, PAIRS
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.printing.results import verdict_line
+from raftsim.cli.printing.terminal import Style, show, styled
 from raftsim.grader.check_file import check_file
 from raftsim.grader.check_trace import LACKS_LIMITS, Rules
 from raftsim.report.client_results import NO_VALUE
@@ -25,6 +27,7 @@ PASS = 0
 VIOLATED = 1
 UNCHECKED = 3
 EXIT_CODES = {"ok": PASS, "nobody": PASS, "violated": VIOLATED, "unknown": UNCHECKED}
+_STYLES = {"ok": Style.GOOD, "violated": Style.BAD}
 
 
 @command(
@@ -88,13 +91,13 @@ def judge(
     if as_json:
         print(json.dumps(result | ({} if invariants is None else {"rules": invariants})))
     else:
-        print(result["says"])
+        print(verdict_line(result["says"], _STYLES.get(result["verdict"], Style.WARNING)))
         for operation in result["operations"]:
-            print(f"{operation['called_s']:9.3f}s  {printable(operation['says'])}")
+            show(f"{operation['called_s']:9.3f}s  {printable(operation['says'])}", hanging=" " * 12)
         if invariants is not None:
-            print(_describe_invariants(invariants))
+            show(_describe_invariants(invariants))
         elif clients and (hint := _hint(clients, reading)):
-            print(hint, file=sys.stderr)
+            show(hint, stream=sys.stderr)
     code = EXIT_CODES[result["verdict"]]
     if invariants and invariants["broken"]:
         return VIOLATED
@@ -125,8 +128,8 @@ def _hint(clients: Clients, reading: Reading) -> str:
 def _describe_invariants(invariants: Rules) -> str:
     violation = invariants["broken"]
     if violation:
-        says = printable(violation["says"])
-        return f"Invariant violated at {violation['time']:.3f} s: {printable(violation['rule'])}. {says}."
+        label, says = styled("Invariant violated", Style.BAD), printable(violation["says"])
+        return f"{label} at {violation['time']:.3f} s: {printable(violation['rule'])}. {says}."
     summary = f"Raft invariants: {len(invariants['held'])} held, {len(invariants['untested'])} not exercised."
     if not invariants["unchecked"]:
         return summary

@@ -17,6 +17,7 @@ from raftsim.cli.arguments.file_arguments import check_writable, reject_input_as
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.results import suggestion
 from raftsim.cli.signals import interruptible
 from raftsim.scenario.run_options import MAX_SEED
 
@@ -155,10 +156,8 @@ def test(
 
 def _show_passed(progress: Progress, seeds: int) -> None:
     if seeds == INTERIM_RESULT_SEEDS:
-        # This message is longer than the progress line, so it overwrites that line completely.
-        print(
-            f"\rNo bugs found in {seeds} seeds. Rare bugs can take hundreds, so testing continues until Ctrl-C.",
-            file=sys.stderr,
+        progress.note(
+            f"No bugs found in {seeds} seeds. Rare bugs can take hundreds, so testing continues until Ctrl-C."
         )
     progress.show(f"no bugs found in {counted(seeds, 'seed')}")
 
@@ -186,5 +185,6 @@ def _write_template(file: str) -> int:
     text = template.read_text(encoding="utf-8").replace("my_raft", Path(file).stem)
     write_new(file, text)
     test_command = next(line for line in text.splitlines() if "-only=elections" in line)
-    print(f"Wrote {file}\nTest it: {test_command.lstrip('/').strip()}")
+    print(f"Wrote {file}")
+    print(suggestion("Test it", test_command.lstrip("/").strip()))
     return PASS

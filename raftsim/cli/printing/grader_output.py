@@ -10,6 +10,7 @@ from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
 from raftsim.check.violation import Violation
 from raftsim.cli.printing.counts import counted
+from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.grader.clues import Clue
 from raftsim.grader.failure_page import ReportedRun
@@ -95,7 +96,7 @@ def _next_step_lines(result: GraderResult, run: Recorded, step: NextStep) -> lis
     if run.printed:
         lines += ["", "Last lines printed by your code:", *map(printable, run.printed)]
     part = "3A" if subject.lab else ELECTIONS
-    return [*lines, "", f"Then run: {_command(subject.command(part))}"]
+    return [*lines, "", suggestion("Then run", printable(subject.command(part)))]
 
 
 def _failure_lines(result: GraderResult, reported: ReportedRun, violation: Violation) -> list[str]:
@@ -116,7 +117,7 @@ def _failure_lines(result: GraderResult, reported: ReportedRun, violation: Viola
         _earlier_part_lines(result, run),
     ]
     lines = [line for paragraph in paragraphs if paragraph for line in (*paragraph, "")]
-    return [*lines, f"Replay: {_command(subject.replay(result.seed))}", f"View:   {reported.page}"]
+    return [*lines, suggestion("Replay", printable(subject.replay(result.seed))), f"View:   {reported.page}"]
 
 
 def _fault_lines(run: Recorded, violation: Violation) -> list[str]:
@@ -124,10 +125,8 @@ def _fault_lines(run: Recorded, violation: Violation) -> list[str]:
         return ["This happens even without any faults."]
     is_check = violation.invariant == LAB_CHECKS
     steps = [*run.steps, (violation.time, "check failed" if is_check else "invariant violated")]
-    return _titled(
-        "Faults in this check:" if is_check else "Shortest failing run found:",
-        [f"{time:9.3f}s  {step}" for time, step in steps],
-    )
+    lines = [wrapped(printable(f"{time:9.3f}s  {step}"), hanging=" " * 12) for time, step in steps]
+    return ["Faults in this check:" if is_check else "Shortest failing run found:", *lines]
 
 
 def _clue_lines(clues: Sequence[Clue]) -> list[str]:
@@ -135,11 +134,11 @@ def _clue_lines(clues: Sequence[Clue]) -> list[str]:
     lines = []
     for clue in clues:
         label = "Related:" if lines else styled("In your code:", Style.BOLD)
-        lines.append(f"{label} {printable(clue.place or clue.action)}")
+        lines.append(wrapped(f"{label} {printable(clue.place or clue.action)}", hanging="    "))
         if clue.excerpt.code:
             lines.append(f"    {printable(clue.excerpt.code)}")
         if clue.place:
-            lines.append(styled(f"    ({printable(clue.action)})", Style.DIM))
+            lines.append(wrapped(styled(f"({printable(clue.action)})", Style.DIM), indent="    "))
     return lines
 
 

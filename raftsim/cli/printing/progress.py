@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager
 from typing import Final
 
 from raftsim.cli.printing.tables import show_hint
-from raftsim.cli.printing.terminal import DEFAULT_WIDTH, is_terminal, terminal_width
+from raftsim.cli.printing.terminal import DEFAULT_WIDTH, is_terminal, terminal_width, wrapped
 
 _ERASE: Final = "\r\x1b[K"
 _INTERVAL_S: Final = 0.1
@@ -30,6 +30,12 @@ class Progress(AbstractContextManager["Progress"]):
         if self._enabled:
             print(_ERASE, end="", file=sys.stderr)
         show_hint(text)
+
+    def note(self, text: str) -> None:
+        """Print a message that stays on the screen, even if stderr is piped."""
+        if self._enabled:
+            print(_ERASE, end="", file=sys.stderr)
+        print(wrapped(text, stream=sys.stderr), file=sys.stderr)
 
     def show(self, text: str, *, always: bool = False) -> None:
         """Replace the line. Frequent updates are skipped, unless `always` is set."""

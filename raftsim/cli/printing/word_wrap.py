@@ -13,7 +13,7 @@ _PROGRAM: Final = r"(?:raftsim|nomad|consul|vault|bao|etcdctl|curl|export|pip|py
 _COMMAND_LINE: Final = re.compile(rf"(?:\$ | +(?:\w+=\S+ )*{_PROGRAM})")
 _MARGIN: Final = re.compile(r" *(?:(?:[-*]|\d+\.|==>) +)?")
 # A command in quotes and a number with its unit or noun each count as one word.
-_WORD: Final = re.compile(rf"(?:`[^`]*`|'{_PROGRAM}[^']*'|\b\d[\d,.]* (?=[a-z%/])|[^ ])+")
+_WORD: Final = re.compile(rf"(?:`[^`]*`|'{_PROGRAM}[^']*'|\b\d+ (?=[a-z%/])|[^ ])+")
 
 
 def visible_width(text: str) -> int:
