@@ -187,7 +187,7 @@ def _show_usage_error(error: click.UsageError, args: list[str]) -> None:
 
     path = error.ctx.command_path if error.ctx else "raftsim"
     show_error(error.format_message(), args)
-    # A command that exists is only second-guessed if its arguments point to another one, as in `list peers`.
+    # An existing command only gets a suggestion if its arguments point elsewhere, as in `list peers`.
     _suggest(args, known_words=len(path.split()) - 1)
     print(f"For additional help try '{path} -help'", file=sys.stderr)
 

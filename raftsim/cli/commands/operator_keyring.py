@@ -104,9 +104,7 @@ def rotate(client: Client, *, now: bool, prepublish: str, full: bool, verbose: b
     _note(NOT_ENCRYPTED)
 
 
-@root_keyring.command(
-    "remove", ("Remove an old key", "raftsim operator root keyring remove 8c971cf8-7d04-0f23-c84a-2b3a775ac4d9")
-)
+@root_keyring.command("remove", ("Remove an old key", "raftsim operator root keyring remove $KEY_ID"))
 @option("force", help="Remove the key even if it's in use.")
 @click.argument("id", metavar="<key id>")
 @with_client("error", writes=True)

@@ -29,8 +29,9 @@ def ok(*args: str) -> str:
 def refused(*args: str) -> str:
     result = raftsim("cluster", *args)
     assert result.returncode == 1
-    assert result.stderr.count("\n") == 1
-    return result.stderr
+    message = result.stderr.partition("Hint: ")[0]
+    assert message.count("\n") == 1
+    return message
 
 
 def nodes() -> list[dict[str, Any]]:
