@@ -144,7 +144,7 @@ class Raft:
             entries = entries[self.snapshotIndex - index :]
             index = min(self.snapshotIndex, index + len(message["entries"]))
         elif index > self.last_index or self.term_at(index) != message["prevLogTerm"]:
-            self.send(sender, "AppendEntriesReply", success=False, nextIndex=min(index, self.last_index + 1))
+            self.reject(sender, index)
             return
         for term, command in entries:
             index += 1
@@ -156,6 +156,9 @@ class Raft:
             self.save()
         self.commit(min(message["leaderCommit"], index))
         self.send(sender, "AppendEntriesReply", success=True, matchIndex=index)
+
+    def reject(self, leader, index):
+        self.send(leader, "AppendEntriesReply", success=False, nextIndex=min(index, self.last_index + 1))
 
     def on_AppendEntriesReply(self, sender, message):  # noqa: N802
         if self.role != "leader" or message["term"] != self.currentTerm:

@@ -34,14 +34,75 @@ BUGS = {
         "if entries:\n            self.save()",
         "if entries:\n            pass",
     ),
-    "a refused follower gets no earlier entries": (
-        'self.nextIndex[sender] = message["nextIndex"]\n            self.append_to(sender)',
-        "pass",
-    ),
+    "a refused follower gets no earlier entries": ("self.reject(sender, index)", "pass"),
     "a leader of an older term goes on": (
         'self.currentTerm, self.votedFor, self.role = message["term"], None, "follower"',
         'self.currentTerm, self.votedFor = message["term"], None',
     ),
+    "votes compare only the last terms": (
+        '(message["lastLogTerm"], message["lastLogIndex"]) >= own',
+        'message["lastLogTerm"] >= own[0]',
+    ),
+    "votes go to a later term or a longer log": (
+        '(message["lastLogTerm"], message["lastLogIndex"]) >= own',
+        'message["lastLogTerm"] > own[0] or message["lastLogIndex"] >= own[1]',
+    ),
+    "a duplicated vote counts twice": ("self.votes.add(sender)", "self.votes.add(len(self.votes))"),
+    "half of an even cluster is a majority": ("servers > (len(self.node.peers) + 1) // 2", "servers > len(self.node.peers) // 2"),
+    "a vote outlives its term": (
+        'self.currentTerm, self.votedFor, self.role = message["term"], None, "follower"',
+        'self.currentTerm, self.role = message["term"], "follower"',
+    ),
+    "a candidate doesn't save its vote": ("{self.node.id}\n        self.save()", "{self.node.id}"),
+    "a candidate never starts another election": ("        else:\n            self.stand", '        elif self.role == "follower":\n            self.stand'),
+    "requests for votes in older terms are granted": ('granted = message["term"] == self.currentTerm and', "granted ="),
+    "entries from older terms are accepted": (
+        'if message["term"] < self.currentTerm:\n            self.send(sender, "AppendEntriesReply"',
+        'if False:\n            self.send(sender, "AppendEntriesReply"',
+    ),
+    "heartbeats skip the log check": (
+        'elif index > self.last_index or self.term_at(index) != message["prevLogTerm"]:',
+        'elif index > self.last_index or (entries and self.term_at(index) != message["prevLogTerm"]):',
+    ),
+    "everything after prevLogIndex is truncated": (
+        "        for term, command in entries:",
+        "        del self.log[max(0, index - self.snapshotIndex) :]\n        for term, command in entries:",
+    ),
+    "a conflict replaces one entry and keeps the rest": (
+        "del self.log[index - self.first_index :]",
+        "self.log[index - self.first_index] = term, command",
+    ),
+    "conflicting entries are kept": ("del self.log[index - self.first_index :]", "pass"),
+    "repeated entries are appended again": ("            if index > self.last_index:\n", "            if True:\n"),
+    "a follower commits up to the end of its log": (
+        'min(message["leaderCommit"], index)',
+        'min(message["leaderCommit"], self.last_index)',
+    ),
+    "a follower takes the leader's commit index": ('min(message["leaderCommit"], index)', 'message["leaderCommit"]'),
+    "a follower acknowledges its whole log": (
+        '"AppendEntriesReply", success=True, matchIndex=index',
+        '"AppendEntriesReply", success=True, matchIndex=self.last_index',
+    ),
+    "replies from older terms count": ('"leader" or message["term"] != self.currentTerm:', '"leader":'),
+    "matchIndex starts at the end of the log": ("fromkeys(self.node.peers, 0)", "fromkeys(self.node.peers, self.last_index)"),
+    "matchIndex survives an election": (
+        "self.matchIndex = dict.fromkeys(self.node.peers, 0)",
+        'self.matchIndex = getattr(self, "matchIndex", dict.fromkeys(self.node.peers, 0))',
+    ),
+    "a leader doesn't save its entries": ("command))\n        self.save()", "command))"),
+    "only leaders apply": ("while self.lastApplied <", 'while self.role == "leader" and self.lastApplied <'),
+    "one entry is applied per commit": (
+        "self.commitIndex = max(self.commitIndex, index)\n        while self.lastApplied < self.commitIndex:",
+        "is_new, self.commitIndex = index > self.commitIndex, max(self.commitIndex, index)\n        if is_new:",
+    ),
+    "an old snapshot is installed": ("if index > self.commitIndex:\n            self.keep", "if index > self.snapshotIndex:\n            self.keep"),
+    "a received snapshot discards the whole log": (
+        'self.keep_snapshot(index, term, message["data"])',
+        'self.log = []\n            self.keep_snapshot(index, term, message["data"])',
+    ),
+    "a snapshot keeps conflicting entries": ("index + 1) if same else []", "index + 1)"),
+    "a snapshot isn't restored on startup": ("if self.snapshotIndex:\n", "if False:\n"),
+    "a snapshot is never sent": ('self.send(peer, "InstallSnapshot", leaderId', "dict(leaderId"),
 }
 
 # changes that keep all rules

@@ -1,0 +1,45 @@
+"""Differently shaped Rafts, so that the fault schedule isn't tuned to one. Any bug in planted_bugs.py fits each shape.
+
+To print the first seed that finds each bug in each shape, run `python -m tests.grader.shapes`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from raftsim.grader.implementation import Implementation, implementation
+from raftsim.grader.rules import MESSAGES
+from raftsim.grader.run import Run
+from tests.grader.planted_bugs import BUGS, MY_RAFT
+
+SEEDS: Final = 300
+SHAPED_RAFT: Final = Path(__file__).with_name("shaped_raft.py")
+_NO_SNAPSHOTS: Final = {"snapshot": None}
+SHAPES: Final[Mapping[str, Mapping[str, Any]]] = {
+    "plain": {},
+    "batches": {"batch": 20, "backtrack": "term", **_NO_SNAPSHOTS},
+    "batches and no-op": {"batch": 20, "backtrack": "term", "has_no_op": True, "election_s": (1, 2), "heartbeat_s": 0.1},
+    "single entries": {"batch": 1, "backtrack": "commit", "has_no_op": True},
+    "slowest": {"batch": 1, "backtrack": "one", "is_eager": False, "heartbeat_s": 0.1, **_NO_SNAPSHOTS},
+    "heartbeats only": {"backtrack": "shared term", "is_eager": False, "election_s": (0.3, 0.45), "heartbeat_s": 0.1},
+    "pipelined": {"batch": 20, "backtrack": "term", "is_optimistic": True, "has_no_op": True},
+    "empty heartbeats": {"has_empty_heartbeats": True, "election_s": (0.01, 0.03), "heartbeat_s": 0.004},
+}
+
+
+def shaped(shape: str, bug: str = "") -> Implementation:
+    """Return the Raft with this shape and, optionally, a bug."""
+    source = MY_RAFT.read_text() + SHAPED_RAFT.read_text().replace("from tests.grader.my_raft import Raft", "")
+    if bug:
+        source = source.replace(*BUGS[bug])
+    namespace: dict[str, Any] = {}
+    exec(compile(source, "<shaped raft>", "exec"), namespace)  # noqa: S102
+    user = implementation(type("Raft", (namespace["ShapedRaft"],), dict(SHAPES[shape])))
+    return replace(user, facts=user.facts | {MESSAGES})
+
+
+def first_failing_seed(user: Implementation, seeds: int = SEEDS) -> int | None:
+    return next((seed for seed in range(seeds) if Run(user, seed).play().violation), None)
