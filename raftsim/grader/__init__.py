@@ -11,7 +11,8 @@ Loading an implementation:
 
 Simulating one seed:
 
-- `run.py`: the phases of a run, with faults that `faults.py` generates and injects
+- `run.py`: the phases of a run
+- `faults.py`: the faults, which `fault_schedules.py` draws, and `fault_injector.py` and `stale_messages.py` inject
 - `liveness.py`: checks that the cluster recovers after the faults
 - `host.py`: a simulated machine that runs the implementation, with shared state in `cluster.py`
 - `client_commands.py`: the client commands and the state machine

@@ -21,6 +21,13 @@ from raftsim.sim.workload import ITEM, NAMESPACE
 from raftsim.trace.event_json import compact
 
 READ: Final = 4  # the entry kind that traces use for no-ops, such as reads and the implementation's own entries
+
+
+def filler_write(number: int) -> Command:
+    """Return a write that no client reads. `number` makes it distinct, so that the checkers can tell entries apart."""
+    return Command(put_command(NAMESPACE, "filler", {ITEM: f"f{number}"}, None, 0))
+
+
 PROBE_WRITE: Final = Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0))  # no client reads this key
 
 
@@ -29,6 +36,9 @@ class ClientCommands:
 
     def __init__(self) -> None:
         self._sent: dict[int, tuple[Mapping[str, Any], int, bytes]] = {}  # ID -> (command, entry kind, entry data)
+
+    def __len__(self) -> int:
+        return len(self._sent)
 
     def new(self, request: Command | Query) -> dict[str, Any]:
         """Create the command for a client request."""

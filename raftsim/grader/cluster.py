@@ -19,6 +19,8 @@ from raftsim.sim.virtual_time import Timeline
 
 # Maximum number of calls across all servers per tenth of an election timeout. About ten calls is typical.
 MAX_CALLS: Final = 5_000
+CALLS_PER_CHAIN: Final = 5  # the number of messages in a row that the network delivers in that time
+LAZY_SNAPSHOT_FACTOR: Final = 5
 
 
 class SourceLocator:
@@ -61,9 +63,11 @@ class UserCluster:
     # The first entry that any server applied at each index, starting from index 1.
     applied: list[Entry] = field(default_factory=list)
     snapshot_entries: int = 0  # number of entries between snapshots, or 0 for no snapshots
+    lazy_snapshots: tuple[str, ...] = ()  # servers that take snapshots less often
     payloads: dict[int, tuple[Sent, bytes]] = field(default_factory=dict)
     tracebacks: list[str] = field(default_factory=list)
     calls: int = 0
+    last_acceptor: str = ""  # the last server that accepted a command, which is probably the leader
     unanswered: int = 0  # number of commands that a server accepted but hasn't applied
     running_server: str = ""  # the server whose code is currently running
     timeout_s: float = 1.0  # the election timeout, once it has been measured
@@ -74,13 +78,19 @@ class UserCluster:
     def __post_init__(self) -> None:
         self.limit = CallLimit(self.user.limit_s)
 
+    def snapshot_interval(self, server: str) -> int:
+        """Return the number of entries between a server's snapshots, or 0 if it takes none."""
+        return self.snapshot_entries * (LAZY_SNAPSHOT_FACTOR if server in self.lazy_snapshots else 1)
+
     def count_call(self) -> None:
         """Count a call into the user's code. Raises Livelock if the calls trigger each other endlessly."""
         self.calls += 1
         period = int(self.timeline.now * 10 / self.timeout_s)
         if period != self._period[0]:
             self._period = period, self.calls
-        if self.calls - self._period[1] > MAX_CALLS:
+        # Each command can start its own chain of requests and replies between the leader and every follower.
+        chains = len(self.commands) * len(self.members.voters)
+        if self.calls - self._period[1] > MAX_CALLS + CALLS_PER_CHAIN * chains:
             raise Livelock
 
 

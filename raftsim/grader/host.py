@@ -209,7 +209,9 @@ class UserHost:
         self._cluster.unanswered += 1
         self.emit(events.REQUEST, (number, request))
         self.rejected_last_command = self._call(contract.REQUEST, self.node.request, command) is False
-        if self.rejected_last_command and self._clients.pop(command["id"], None) is not None:
+        if not self.rejected_last_command:
+            self._cluster.last_acceptor = self.name
+        elif self._clients.pop(command["id"], None) is not None:
             self._respond(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
 
     def client_disconnected(self, pending: PendingOutcome) -> None:
@@ -267,7 +269,7 @@ class UserHost:
             self._saving = call
             self._timeline.at(self._timeline.now + self._save_s, self._on_saved, call)
             return
-        snapshot_interval = self._cluster.snapshot_entries
+        snapshot_interval = self._cluster.snapshot_interval(self.name)
         if self.node is not None and 0 < snapshot_interval <= self.applied - self._snapshot:
             self._take_snapshot(self.node)
 

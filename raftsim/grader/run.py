@@ -19,20 +19,14 @@ from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, viol
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.grader import contract, rules
 from raftsim.grader.cluster import Livelock, SourceLocator, UserCluster
-from raftsim.grader.faults import (
-    BASELINE_LATE,
-    FAULT_PHASE,
-    MAX_BURST,
-    MEDIAN_DELAY,
-    Fault,
-    FaultInjector,
-    Plan,
-    draw,
-)
+from raftsim.grader.fault_injector import Burst, FaultInjector
+from raftsim.grader.fault_schedules import draw
+from raftsim.grader.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Plan
 from raftsim.grader.host import UserHost
 from raftsim.grader.implementation import Implementation
 from raftsim.grader.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
 from raftsim.grader.rules import invariants
+from raftsim.grader.stale_messages import StaleMessages
 from raftsim.raft.config import Server, initial
 from raftsim.server.faults.delays import LongTail
 from raftsim.server.faults.link_model import NetworkModel
@@ -92,6 +86,7 @@ class Ending:
 
     violation: Violation | None
     plan: Plan
+    bursts: Sequence[Burst]
     judged: frozenset[str]
     tracebacks: Sequence[str]
     calls: int
@@ -117,7 +112,7 @@ class Run:
         places: SourceLocator | None = None,
     ) -> None:
         names = options.names(seed)
-        self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes, stalls=user.is_lab)
+        self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes, is_lab=user.is_lab)
         run_seed = seed + (self.plan.variant << 64)  # seeds everything except the faults
         self.judges = Checkers(invariants=invariants(user.facts))
         self.world: Simulation[UserHost] = Simulation(
@@ -134,6 +129,7 @@ class Run:
             listeners=world.listeners,
             places=places or SourceLocator(),
             persists=options.crashes,
+            lazy_snapshots=self.plan.lazy_snapshots,
         )
         if contract.SNAPSHOT in user.facts and options.only in ("", SNAPSHOTS):
             intervals = SNAPSHOT_ENTRIES if options.only == SNAPSHOTS else (0, *SNAPSHOT_ENTRIES)
@@ -143,7 +139,7 @@ class Run:
         self._seed = run_seed
         self._options = options
         self._final_checks: frozenset[str] = frozenset()  # the invariants that were checked at the end of the run
-        self._started_faults: list[Fault] = []
+        self._injector = FaultInjector(world, self.cluster, sends_commands=options.only != ELECTIONS)
         self._undecided = ""
         self.is_livelocked = False
 
@@ -163,7 +159,8 @@ class Run:
             ).violation
         return Ending(
             violation=violation,
-            plan=replace(self.plan, faults=tuple(self._started_faults)),
+            plan=replace(self.plan, faults=tuple(self._injector.started)),
+            bursts=self._injector.bursts,
             judged=frozenset(self.judges.first_checked) | self._final_checks,
             tracebacks=self.cluster.tracebacks,
             calls=self.cluster.calls,
@@ -181,21 +178,11 @@ class Run:
         if not timers:
             raise self._service_violation("no server set a timer on startup, so nothing will ever happen")
         unit_s = self.cluster.timeout_s = self._election_timeout(max(timers))
-        plan = self.plan
-        world.network.model = NetworkModel(_delay(plan.late, unit_s), plan.loss, plan.duplicate)
-        self.cluster.stall_s = plan.stall * unit_s
         only_elections = self._options.only == ELECTIONS
         gate = _ClientGate(world)
         clients = Clients(gate, replace(_load(unit_s), clients=0 if only_elections else CLIENTS), self._seed)
-        injector = FaultInjector(world, unit_s, self._leader, 0 if only_elections else MAX_BURST)
-        self._started_faults = injector.started
-        injector.schedule(plan.faults)
-        injector.echo(plan.echo, Random(f"{self._seed}/echo"))
-        world.run(FAULT_PHASE * unit_s)
+        self._run_with_faults(unit_s)
         clients.stop()
-        world.network.model = NetworkModel(_delay(BASELINE_LATE, unit_s))
-        self.cluster.stall_s = 0.0
-        injector.end()
         recovery = Recovery(world, self.cluster)
         if only_elections:
             recovery.await_stable_leader()
@@ -209,6 +196,19 @@ class Run:
         recovery.await_catch_up()
         self._check_history(clients, final)
 
+    def _run_with_faults(self, unit_s: float) -> None:
+        world = self.world
+        plan = self.plan
+        world.network.model = NetworkModel(_delay(plan.late, unit_s), plan.loss, plan.duplicate)
+        self.cluster.stall_s = plan.stall * unit_s
+        stale_messages = StaleMessages(world, unit_s, plan.echo, Random(f"{self._seed}/echo"))
+        self._injector.schedule(plan.faults)
+        world.run(FAULT_PHASE * unit_s)
+        world.network.model = NetworkModel(_delay(BASELINE_LATE, unit_s))
+        self.cluster.stall_s = 0.0
+        stale_messages.end()
+        self._injector.end()
+
     def _election_timeout(self, timer_s: float) -> float:
         """Estimate the implementation's election timeout.
 
@@ -216,15 +216,10 @@ class Run:
         first election.
         """
         sent = self.cluster.payloads  # a single server becomes leader without sending any messages
-        elected = self.world.run_until(lambda: bool(sent or self._leader()), FIRST_ELECTION * timer_s)
+        elected = self.world.run_until(lambda: bool(sent or current_leader(self.world)), FIRST_ELECTION * timer_s)
         election_s = self.world.now if elected else 0.0
         min_s = LAB_TIMEOUT_S if self.cluster.user.is_lab else 0.0
         return max(timer_s, election_s, min_s)
-
-    def _leader(self) -> str | None:
-        """Return the leader with the highest term, or None if there's no leader."""
-        leader = current_leader(self.world)
-        return leader.name if leader else None
 
     def _read_final_values(self, recovery: Recovery, mix: Mix) -> dict[str, Any]:
         """Read the final value of every key that the clients use."""

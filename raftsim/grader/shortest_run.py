@@ -18,6 +18,7 @@ from raftsim.check.ddmin import ddmin
 from raftsim.check.violation import Violation
 from raftsim.grader.call_journal import CallJournal
 from raftsim.grader.clues import Clue, Clues
+from raftsim.grader.fault_injector import Burst
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import Implementation
 from raftsim.grader.next_steps import Missing, missing_part
@@ -76,11 +77,15 @@ class Search:
         self._best = plan
         self._fails(plan, rule)  # drops the faults that come after the failure
         if not self._fails(Plan(self._best.faults), rule):
-            for setting in ("loss", "duplicate", "late", "echo", "stall"):
+            for setting in ("loss", "duplicate", "late", "echo", "stall", "lazy_snapshots"):
                 simpler = replace(self._best, **{setting: getattr(Plan(()), setting)})
                 if simpler != self._best:
                     self._fails(simpler, rule)
         ddmin(self._best.faults, lambda faults: self._fails(replace(self._best, faults=tuple(faults)), rule))
+        for fault in self._best.faults:
+            if fault.commands and fault in self._best.faults:
+                faults = [replace(other, commands=0) if other is fault else other for other in self._best.faults]
+                self._fails(replace(self._best, faults=tuple(faults)), rule)
         return self._best
 
     def _fails(self, plan: Plan, rule: str) -> bool:
@@ -136,6 +141,8 @@ def record(
             reason = ending.undecided
         writer.end(verdict, reason, run.judges.first_checked)
     steps = [(record.time, sentence(record, Names(ids))) for record in highlights(observer.faults)]
+    steps += [(burst.time, _describe_burst(burst)) for burst in ending.bursts]
+    steps.sort(key=lambda step: step[0])
     steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]
     return Recorded(
         ending,
@@ -146,6 +153,11 @@ def record(
         printed=() if output else (*printed.last,),
         delays=() if output else (*printed.delays,),
     )
+
+
+def _describe_burst(burst: Burst) -> str:
+    commands = "a command" if burst.commands == 1 else f"a burst of {burst.commands} commands"
+    return f"{burst.server} receives {commands}"
 
 
 def _code_note(clues: Sequence[Clue]) -> str:

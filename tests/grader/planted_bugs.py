@@ -48,13 +48,19 @@ BUGS = {
         'message["lastLogTerm"] > own[0] or message["lastLogIndex"] >= own[1]',
     ),
     "a duplicated vote counts twice": ("self.votes.add(sender)", "self.votes.add(len(self.votes))"),
-    "half of an even cluster is a majority": ("servers > (len(self.node.peers) + 1) // 2", "servers > len(self.node.peers) // 2"),
+    "half of an even cluster is a majority": (
+        "servers > (len(self.node.peers) + 1) // 2",
+        "servers > len(self.node.peers) // 2",
+    ),
     "a vote outlives its term": (
         'self.currentTerm, self.votedFor, self.role = message["term"], None, "follower"',
         'self.currentTerm, self.role = message["term"], "follower"',
     ),
     "a candidate doesn't save its vote": ("{self.node.id}\n        self.save()", "{self.node.id}"),
-    "a candidate never starts another election": ("        else:\n            self.stand", '        elif self.role == "follower":\n            self.stand'),
+    "a candidate never starts another election": (
+        "        else:\n            self.stand",
+        '        elif self.role == "follower":\n            self.stand',
+    ),
     "requests for votes in older terms are granted": ('granted = message["term"] == self.currentTerm and', "granted ="),
     "entries from older terms are accepted": (
         'if message["term"] < self.currentTerm:\n            self.send(sender, "AppendEntriesReply"',
@@ -84,7 +90,10 @@ BUGS = {
         '"AppendEntriesReply", success=True, matchIndex=self.last_index',
     ),
     "replies from older terms count": ('"leader" or message["term"] != self.currentTerm:', '"leader":'),
-    "matchIndex starts at the end of the log": ("fromkeys(self.node.peers, 0)", "fromkeys(self.node.peers, self.last_index)"),
+    "matchIndex starts at the end of the log": (
+        "fromkeys(self.node.peers, 0)",
+        "fromkeys(self.node.peers, self.last_index)",
+    ),
     "matchIndex survives an election": (
         "self.matchIndex = dict.fromkeys(self.node.peers, 0)",
         'self.matchIndex = getattr(self, "matchIndex", dict.fromkeys(self.node.peers, 0))',
@@ -95,7 +104,10 @@ BUGS = {
         "self.commitIndex = max(self.commitIndex, index)\n        while self.lastApplied < self.commitIndex:",
         "is_new, self.commitIndex = index > self.commitIndex, max(self.commitIndex, index)\n        if is_new:",
     ),
-    "an old snapshot is installed": ("if index > self.commitIndex:\n            self.keep", "if index > self.snapshotIndex:\n            self.keep"),
+    "an old snapshot is installed": (
+        "if index > self.commitIndex:\n            self.keep",
+        "if True:\n            self.keep",
+    ),
     "a received snapshot discards the whole log": (
         'self.keep_snapshot(index, term, message["data"])',
         'self.log = []\n            self.keep_snapshot(index, term, message["data"])',

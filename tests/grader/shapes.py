@@ -17,11 +17,18 @@ from tests.grader.planted_bugs import BUGS, MY_RAFT
 
 SEEDS: Final = 300
 SHAPED_RAFT: Final = Path(__file__).with_name("shaped_raft.py")
+COMMITS_WHOLE_LOG: Final = "a follower commits up to the end of its log"
 _NO_SNAPSHOTS: Final = {"snapshot": None}
 SHAPES: Final[Mapping[str, Mapping[str, Any]]] = {
     "plain": {},
     "batches": {"batch": 20, "backtrack": "term", **_NO_SNAPSHOTS},
-    "batches and no-op": {"batch": 20, "backtrack": "term", "has_no_op": True, "election_s": (1, 2), "heartbeat_s": 0.1},
+    "batches and no-op": {
+        "batch": 20,
+        "backtrack": "term",
+        "has_no_op": True,
+        "election_s": (1, 2),
+        "heartbeat_s": 0.1,
+    },
     "single entries": {"batch": 1, "backtrack": "commit", "has_no_op": True},
     "slowest": {"batch": 1, "backtrack": "one", "is_eager": False, "heartbeat_s": 0.1, **_NO_SNAPSHOTS},
     "heartbeats only": {"backtrack": "shared term", "is_eager": False, "election_s": (0.3, 0.45), "heartbeat_s": 0.1},
@@ -36,9 +43,24 @@ def shaped(shape: str, bug: str = "") -> Implementation:
     if bug:
         source = source.replace(*BUGS[bug])
     namespace: dict[str, Any] = {}
-    exec(compile(source, "<shaped raft>", "exec"), namespace)  # noqa: S102
+    exec(compile(source, "<shaped raft>", "exec"), namespace)
     user = implementation(type("Raft", (namespace["ShapedRaft"],), dict(SHAPES[shape])))
     return replace(user, facts=user.facts | {MESSAGES})
+
+
+def harmless_because(shape: str, bug: str) -> str:
+    """Return the reason why a bug can't do harm in a shape, or "" if it can."""
+    traits = SHAPES[shape]
+    if "snapshot" in bug and not traits.get("snapshot", True):
+        return "the shape has no snapshots"
+    trusts_leader_commit = bug in (COMMITS_WHOLE_LOG, "a follower takes the leader's commit index")
+    if trusts_leader_commit and not (traits.get("batch") or traits.get("has_empty_heartbeats")):
+        return "every message reaches the end of the leader's log, so leaderCommit is never beyond its last entry"
+    if bug == COMMITS_WHOLE_LOG and traits.get("backtrack") == "one":
+        return (
+            "the leader never retries before the first conflict, so the first accepted message removes the stale tail"
+        )
+    return ""
 
 
 def first_failing_seed(user: Implementation, seeds: int = SEEDS) -> int | None:

@@ -1,0 +1,116 @@
+"""Generate a run's faults from its seed.
+
+No schedule aims at one bug. Instead, each run draws its own style, fault kinds, and scale, so that some runs are
+extreme in each direction. Burst sizes are log-uniform, because an implementation's thresholds, such as its batch size,
+can have any magnitude.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from math import exp, log
+from random import Random
+from typing import Final
+
+from raftsim.grader.faults import BASELINE_LATE, FAULT_PHASE, Fault, Plan, Trigger
+
+# A kind that's listed twice is chosen twice as often.
+NETWORK_FAULTS: Final = ("isolate", "isolate", "split", "cut", "cut outbound", "cut inbound", "clog", "clog inbound")
+CRASH_FAULTS: Final = ("crash", "crash", "crash in call", "crash in call")
+OTHER_FAULTS: Final = ("pause", "clock", "clock jump", "slow disk")
+DEPOSING_FAULTS: Final = ("isolate", "split", "split", "split", "cut outbound")
+
+# Ranges of durations, in election timeouts.
+BRIEF: Final = (0.05, 1.0)  # usually too short for an election
+ONE_ELECTION: Final = (1.0, 3.0)
+SEVERAL_ELECTIONS: Final = (4.0, 12.0)
+FIRST_FAULT_AT: Final = 1.0
+MEAN_GAPS: Final = (0.7, 1.5, 3.0)  # possible mean times between random faults
+STALL: Final = 3.0
+BURST_SIZES: Final = (3, 10, 50, 150)  # possible numbers of commands in a run's largest burst
+LAB_BURST_SIZES: Final = (3, 10, 10, 50)  # calls into a lab solution are slower
+
+
+def draw(rng: Random, names: Sequence[str], *, crashes: bool, is_lab: bool) -> Plan:
+    """Generate a random fault plan for one run."""
+    schedule = _Schedule(rng, names, crashes, rng.choice(LAB_BURST_SIZES if is_lab else BURST_SIZES))
+    style = rng.choice([schedule.random_faults, schedule.short_terms, schedule.stranded_leaders])
+    return Plan(
+        tuple(sorted(style(), key=lambda fault: fault.at)),
+        loss=rng.choice([0.0, 0.0, 0.05, 0.2]),
+        duplicate=rng.choice([0.0, 0.1]),
+        late=rng.choice([BASELINE_LATE, 1.0, 5.0]),
+        echo=rng.choice([0.0, 0.2, 0.7]),
+        stall=rng.choice([0.0, STALL if is_lab else 0.0]),
+        lazy_snapshots=tuple(name for name in names if rng.random() < 0.4),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class _Schedule:
+    """The styles of fault schedule. Each public method generates the faults for one run."""
+
+    rng: Random
+    names: Sequence[str]
+    crashes: bool
+    largest_burst: int
+
+    def random_faults(self) -> Iterator[Fault]:
+        """Generate overlapping faults of a few randomly chosen kinds."""
+        rng = self.rng
+        all_kinds = (*NETWORK_FAULTS, *(CRASH_FAULTS if self.crashes else ()), *OTHER_FAULTS, "burst")
+        kinds = rng.sample(all_kinds, rng.randint(3, len(all_kinds)))
+        mean_gap = rng.choice(MEAN_GAPS)
+        at = FIRST_FAULT_AT
+        while (at := at + rng.expovariate(1 / mean_gap)) < FAULT_PHASE:
+            length = rng.uniform(*rng.choice([BRIEF, BRIEF, ONE_ELECTION, ONE_ELECTION, SEVERAL_ELECTIONS]))
+            fault = self._fault(rng.choice(kinds), at, length)
+            yield replace(fault, at_leader=rng.random() < 0.5, trigger=rng.choice([None, None, None, *Trigger]))
+
+    def short_terms(self) -> Iterator[Fault]:
+        """Depose each leader while it has uncommitted commands, as in Figure 8 of the paper."""
+        rng = self.rng
+        triggers = rng.choice([[None], [Trigger.ELECTED], [None, Trigger.ELECTED, Trigger.APPLIED]])
+        at = FIRST_FAULT_AT
+        while at < FAULT_PHASE:
+            length = rng.uniform(*ONE_ELECTION)
+            yield replace(self._deposal(at, length), trigger=rng.choice(triggers))
+            at += length + rng.uniform(-0.5, 0.7)
+
+    def stranded_leaders(self) -> Iterator[Fault]:
+        """Cut off a busy leader for so long that its log diverges from the logs of several later leaders."""
+        rng = self.rng
+        at = FIRST_FAULT_AT
+        while at < FAULT_PHASE:
+            yield self._fault("burst", at, 0.0)
+            at += rng.uniform(*ONE_ELECTION)
+            end = at + rng.uniform(*SEVERAL_ELECTIONS)
+            yield self._fault(rng.choice(["isolate", "split", "split"]), at, end - at)
+            while (at := at + rng.uniform(*ONE_ELECTION)) < end:
+                length = rng.uniform(*rng.choice([BRIEF, ONE_ELECTION]))
+                yield self._deposal(at, length) if rng.random() < 0.6 else self._fault("burst", at, 0.0)
+            at = end + rng.uniform(*ONE_ELECTION)
+
+    def _deposal(self, at: float, length: float) -> Fault:
+        return self._fault(self.rng.choice([*DEPOSING_FAULTS, *(["crash"] if self.crashes else [])]), at, length)
+
+    def _fault(self, kind: str, at: float, length: float) -> Fault:
+        """Return a fault that targets the leader."""
+        rng = self.rng
+        server = rng.choice(self.names)
+        other = rng.choice([name for name in self.names if name != server] or [server])
+        smallest_burst = self.largest_burst / 4 if kind == "burst" else 0.5
+        commands = round(exp(rng.uniform(log(smallest_burst), log(self.largest_burst))))
+        has_commands = kind == "burst" or (kind in NETWORK_FAULTS and rng.random() < 0.8)
+        return Fault(
+            kind,
+            at,
+            length,
+            server,
+            other,
+            at_leader=True,
+            fraction=round(rng.random(), 2),
+            commands=commands if has_commands else 0,
+            comeback=kind in DEPOSING_FAULTS and rng.random() < 0.5,
+        )
