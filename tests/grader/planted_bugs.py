@@ -6,7 +6,7 @@ from pathlib import Path
 
 MY_RAFT = Path(__file__).with_name("my_raft.py")
 
-BUGS = {
+CLASSIC_BUGS = {
     "votes without a look at the log": (" and up_to_date", ""),
     "votes for longer logs, whatever their terms": (
         '(message["lastLogTerm"], message["lastLogIndex"]) >= own',
@@ -39,6 +39,9 @@ BUGS = {
         'self.currentTerm, self.votedFor, self.role = message["term"], None, "follower"',
         'self.currentTerm, self.votedFor = message["term"], None',
     ),
+}
+# Many of these are from the Students' Guide to Raft. Only the soak tests try them all.
+BUGS = CLASSIC_BUGS | {
     "votes compare only the last terms": (
         '(message["lastLogTerm"], message["lastLogIndex"]) >= own',
         'message["lastLogTerm"] >= own[0]',

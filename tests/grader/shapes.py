@@ -1,7 +1,4 @@
-"""Differently shaped Rafts, so that the fault schedule isn't tuned to one. Any bug in planted_bugs.py fits each shape.
-
-To print the first seed that finds each bug in each shape, run `python -m tests.grader.shapes`.
-"""
+"""Differently shaped Rafts, so that the fault schedule isn't tuned to one. Each bug in planted_bugs.py fits all."""
 
 from __future__ import annotations
 

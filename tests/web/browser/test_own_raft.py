@@ -41,7 +41,7 @@ async def test_a_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None
     page = await visit(f"{site}/?write")
     editor = page.get_by_label("my_raft.py")
     await expect(editor).to_have_value(TEMPLATE)
-    assert "no server set a timer on startup" in await result_of(page, TEMPLATE)
+    assert "Next: set an election timer" in await result_of(page, TEMPLATE)
     result = await result_of(page, planted("votes without a look at the log"), "everything")
     assert "voted in term" in result
     await expect(page.get_by_text("Violated invariant (up-to-date votes)")).to_be_visible()
@@ -70,7 +70,7 @@ async def test_the_ui_survives_code_that_fails_or_hangs(visit: Visit, site: str)
     await expect(page.get_by_text("You stopped the test.")).to_be_visible()
     await page.reload()
     await expect(page.get_by_label("my_raft.py")).to_have_value(waits)
-    assert "no server set a timer" in await result_of(page, TEMPLATE)
+    assert "Next: set an election timer" in await result_of(page, TEMPLATE)
 
 
 async def test_the_editor_indents_and_can_be_left_by_keyboard(visit: Visit, site: str, tmp_path: Path) -> None:

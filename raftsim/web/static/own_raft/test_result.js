@@ -5,9 +5,10 @@ import { count } from "../page/number_format.js";
 
 /**
  * `place` is the line of code that caused the failure and the calls that led to it, such as `my_raft.py:57 in receive`.
- * It's empty if the traceback already shows the line.
+ * It's empty if the line is unknown.
  * @typedef {{rule: string, says: string, text: string, time_s: number, faults: {time_s: number, text: string}[],
- *   place: string, traceback: string, replay: string, event: number}} Failure
+ *   place: string, traceback: string, replay: string, event: number,
+ *   next_step: {text: string, example: string} | null}} Failure
  */
 /**
  * The output of `raftsim test -json`, plus the trace of one run and anything that the code printed during it. If the
@@ -34,11 +35,15 @@ export function renderResult(result, goToLine) {
     : result.undecided.length
       ? inconclusiveDetails(result)
       : passDetails(result);
-  return h("div", {}, ...details, outputDetails(result), uncheckedDetails(result));
+  return h("div", {}, ...details, outputDetails(result), !failure?.next_step && uncheckedDetails(result));
 }
 
 /** @param {Failure} failure @param {HTMLElement | false} lineButton a button that jumps to the line */
-function failureDetails({ rule, says, text, time_s, faults, place, traceback, replay }, lineButton) {
+function failureDetails({ rule, says, text, time_s, faults, place, traceback, replay, next_step }, lineButton) {
+  if (next_step) {
+    const example = next_step.example && h("pre", {}, next_step.example);
+    return [h("h3", {}, `Next: ${next_step.text}`), example, h("p", {}, `So far, ${text}.`), lineButton];
+  }
   const steps = [...faults, { time_s, text: "the invariant is violated" }].map(({ time_s, text }) =>
     h("li", {}, h("b", {}, `${time_s.toFixed(3)} s`), ` ${text}`),
   );
