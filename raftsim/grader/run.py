@@ -86,13 +86,13 @@ class Ending:
 
     violation: Violation | None
     plan: Plan
-    bursts: Sequence[Burst]
     judged: frozenset[str]
     tracebacks: Sequence[str]
     calls: int
     events: int
     virtual_s: float
     undecided: str
+    bursts: Sequence[Burst] = ()
 
 
 class Run:
