@@ -16,7 +16,7 @@ from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.play_tour import play
 from raftsim.web.page_server import PageServer
 from tests.docs.pages import DOCS
-from tests.web.browser.conftest import BROWSERS, FLAGS
+from tests.web.browser.conftest import BROWSERS, FLAGS, PATIENCE_MS
 
 FOLDER = DOCS / "images"
 RAFTSIM = (sys.executable, "-m", "raftsim")
@@ -101,7 +101,7 @@ def tour(page: Page) -> None:
     page.set_viewport_size({"width": 390, "height": 640})
     pictures = []
     for text, server in FIRST_MINUTE:
-        expect(page.locator("#tour-text")).to_contain_text(text, timeout=30_000)
+        expect(page.locator("#tour-text")).to_contain_text(text)
         page.evaluate("() => new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")  # is drawn
         pictures.append(f'<img src="data:image/png;base64,{b64encode(page.screenshot()).decode()}">')
         page.locator(f'[data-name="{server}"]' if server else "#tour-next").click(force=True)
@@ -120,12 +120,16 @@ def live(page: Page) -> None:
         try:
             assert demo.stdout is not None
             page.goto(next(line.split()[-1] for line in demo.stdout if "Web UI:" in line))
+            for value in range(1, 5):
+                expect(page.get_by_label("Value")).to_have_value(str(value))
+                page.get_by_role("button", name="Write").click()
+            expect(page.locator("#rows .command")).to_have_count(12)
             leader.click(button="right")
             page.get_by_role("button", name="Kill").press("x")
             expect(page.get_by_role("button", name=re.compile(r"^n\d, down"))).to_be_visible()
             expect(leader).to_be_visible(timeout=30_000)  # the page shows the election in slow motion
             expect(page.locator("#done")).to_contain_text("Killed")
-            expect(page.locator("#now")).to_have_attribute("aria-pressed", "true", timeout=30_000)
+            expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
             page.screenshot(path=FOLDER / "live.png")
         finally:
             demo.terminate()
@@ -152,6 +156,7 @@ PICTURES = {
 
 
 def take(names: list[str]) -> None:
+    expect.set_options(timeout=PATIENCE_MS)
     with PageServer(0, tour=play, search=BackgroundCommands()) as server, sync_playwright() as playwright:
         path = next(filter(None, map(shutil.which, BROWSERS)))
         browser = playwright.chromium.launch(executable_path=path, args=FLAGS)
