@@ -10,6 +10,6 @@
 - `merged_events.py`: all servers' events merged into one live trace
 - `action_log.py` and `history.py`: the cluster's history
 - `supervise.py`: keeps a foreground cluster running
-- `state_dir.py`: where clusters are stored
+- `state_dir.py` and `select_cluster.py`: where clusters are stored, and which one a command acts on
 - `errors.py` and `port_conflicts.py`: `ClusterError`, and advice for when a port is in use
 """

@@ -23,8 +23,10 @@ def demo_and_drill(tmp_path, monkeypatch):
 
 
 def test_the_address_selects_a_cluster():
-    cluster_dir("corrupt").mkdir()
+    without_plan = cluster_dir("corrupt")
+    without_plan.mkdir()
     assert select_cluster(None).name == "drill"
+    without_plan.rmdir()  # the cleanup opens every cluster
 
 
 def test_a_name_and_the_default_cluster_take_precedence():
