@@ -90,4 +90,4 @@ def _break_something(view: ClusterView, leader: ServerView, spec: ClusterSpec, s
         return f"Press [k] to kill the leader, {leader.name}, and watch what happens."
     if Key.ISOLATE not in succeeded and len(view.servers) > 1:
         return f"Press [i] to isolate the leader, {leader.name}, from its peers."
-    return "Open the web UI to see every message and to inject more faults."
+    return "Open the web UI for a closer look, and to inject other faults."

@@ -11,6 +11,8 @@ import signal
 import socket
 import subprocess
 import sys
+from contextlib import closing
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
@@ -58,6 +60,15 @@ def paste(command: str) -> str:
     """Run a command in a new shell that has none of the demo's variables."""
     variables = {name: value for name, value in os.environ.items() if not name.startswith(("RAFTSIM_HOME", "NOMAD_"))}
     return subprocess.check_output(["bash", "-c", command], env=variables, text=True, timeout=TIMEOUT_S)
+
+
+def click(terminal: PseudoTerminal, step: dict[str, Any]) -> None:
+    """Run a step as a button in the web UI does, using the link that the dashboard shows."""
+    address, token = terminal.wait_for(r"Web UI +http://(\S+?)/ui/\S*#token=(\S+)").groups()
+    with closing(HTTPConnection(address, timeout=TIMEOUT_S)) as connection:
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        connection.request("POST", "/ui/do", json.dumps(step), headers)
+        assert "error" not in json.loads(connection.getresponse().read())
 
 
 def assert_stopped_cleanly(terminal: PseudoTerminal, home: Path, code: int = 0) -> None:
@@ -122,6 +133,21 @@ def test_changes_from_elsewhere_and_resizes(home: Path) -> None:
             terminal.wait_until(lambda: terminal.lines[-1].endswith("q quit"))
         press(terminal, "r", f"✓ ok  Resumed {follower}")
         terminal.type(CTRL_C)
+        assert_stopped_cleanly(terminal, home)
+
+
+def test_faults_from_the_web_ui(home: Path) -> None:
+    with start(home, *DEMO, columns=120, rows=40) as terminal:
+        leader = terminal.wait_for(r"Healthy: leader (n\d)")[1]
+        follower = "n1" if leader != "n1" else "n2"
+        click(terminal, {"isolate": follower})
+        terminal.wait_for(f"● {follower} is isolated")
+        press(terminal, "h", "Healthy")
+        click(terminal, {"disk": {"node": follower, "fail": "sync"}})
+        terminal.wait_for(f"● {follower}'s disk")
+        terminal.type("w")
+        terminal.wait_for(rf"{follower} +DOWN +exit \d+: ")  # the failed sync makes it exit on its own
+        terminal.type("q")
         assert_stopped_cleanly(terminal, home)
 
 
