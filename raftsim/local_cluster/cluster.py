@@ -36,7 +36,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load
 from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
-from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.local_node import ClusterNode, forget_link_faults
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.server_starters import CAN_FORK, ForkingProcess, execute
@@ -271,7 +271,7 @@ class LocalCluster:
         running = [name for name, node in self.nodes.items() if node.state() == RUNNING]
         for name in running:
             node = self.nodes[name]
-            node.faults_path.unlink(missing_ok=True)  # otherwise the next start would restore the faults
+            forget_link_faults(node)  # otherwise the next start would restore them
             node.block([], self.credentials)
             node.change_faults({"links": {"cuts": [], "clogs": [], "models": {}}}, self.credentials)
         self._log_action(action_log.HEAL, *running[:1])

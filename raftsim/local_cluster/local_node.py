@@ -317,6 +317,13 @@ def faults_file_of(node: ClusterNode) -> dict[str, Any]:
         return {}
 
 
+def forget_link_faults(node: ClusterNode) -> None:
+    """Remove the link faults from the server's faults.json. Its other faults stay in effect, so they stay listed."""
+    faults = faults_file_of(node)
+    if faults.pop("links", None) is not None:
+        write_atomically(node.faults_path, json.dumps(faults))
+
+
 def blocked_peers(node: ClusterNode) -> list[str]:
     """Return the IDs of the peers that are blocked by the relay of another product's server."""
     try:

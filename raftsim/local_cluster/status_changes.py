@@ -17,6 +17,8 @@ from raftsim.raft.roles import FOLLOWER, LEADER
 
 QUIET_S: Final = 3.0
 SETTLE_S: Final = REPORT_DELAY_S + IDLE_WINDOW_S  # how long to wait for other servers' earlier reports
+_LINK_SETTLE_S: Final = 0.05
+_LINK_QUERIES: Final = 5
 
 
 class Change(NamedTuple):
@@ -80,7 +82,7 @@ class StatusChanges:
 
     @property
     def has_pending_roles(self) -> bool:
-        """Whether some role changes are being held back, so that those of all servers can be reported in order."""
+        """Whether some role changes are being held back, so that they can be reported in order."""
         return bool(self._pending_roles)
 
     @property
@@ -105,11 +107,21 @@ class StatusChanges:
         elif (old_state, status.process) == (PAUSED, RUNNING):
             yield Change(status.name, "RESUMED")
 
+    def _settled_links(self, unverified: LinkFaults) -> LinkFaults:
+        """Return the link faults. A fault reaches one server at a time, so wait briefly for a change to finish."""
+        links = self._links
+        for _ in range(_LINK_QUERIES):
+            previous, links = links, {**link_faults(self._cluster), **unverified}
+            if links == previous:
+                break
+            time.sleep(_LINK_SETTLE_S)
+        return links
+
     def _link_changes(self) -> list[Change]:
         # A server that's paused or doesn't respond can't report its cuts, but it still has them.
         silent = {status.name for status in self.statuses if status.process != DEAD and status.raft is None}
         unverified = {link: CUT for link, fault in self._links.items() if fault == CUT and silent.intersection(link)}
-        self._links = {**link_faults(self._cluster), **unverified}
+        self._links = self._settled_links(unverified)
         before = self.link_faults
         self.link_faults = group_link_faults(self._links, [status.name for status in self.statuses])
         healed = [_healed(group) for group in before if not group.is_in_effect(self._links)]

@@ -123,21 +123,30 @@ def _compact(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
 def _help(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
     keys, legend = panels.key_help(), panels.legend(canvas)
     box_height = max(len(keys), len(legend)) + BOX_ROWS
-    commands = [line for command in frame.help_commands for line in panels.command_lines(canvas, command)]
     by_importance = {
         "footer": [canvas.fit(highlight_keys(Text(" Press [?] or Esc to go back.")))],
         "keys": _indent(keys, canvas)[: height - 1],
         "status": panels.status_line(canvas, frame.view),
         "addresses": panels.addresses(canvas, frame.api_url, frame.description, frame.ui_url),
-        "commands": [canvas.rule("In another terminal"), *commands],
     }
     if canvas.width >= _BOXED_WIDTH and height > box_height:
         left, right = canvas._replace(width=_KEYS_WIDTH), canvas.narrowed(_KEYS_WIDTH)
         boxes = left.box("Keys", keys, box_height), right.box("Legend", legend, box_height)
         by_importance["keys"] = _side_by_side(*boxes)
     parts, free_rows = _those_that_fit(by_importance, canvas, height)
-    body = [line for name in ("status", "addresses", "keys", "commands") for line in parts[name]]
-    return [*body, *[Text()] * free_rows, *parts["footer"]]
+    commands = _padded(_other_terminal(frame.help_commands, canvas, free_rows), canvas, free_rows)
+    return [*parts["status"], *parts["addresses"], *parts["keys"], *commands, *parts["footer"]]
+
+
+def _other_terminal(commands: Sequence[Command], canvas: Canvas, height: int) -> list[Text]:
+    """Return as many of the first commands as fit, under a heading."""
+    lines = [canvas.rule("In another terminal")]
+    for command in commands:
+        longer = [*lines, *panels.command_lines(canvas, command)]
+        if rows_of(longer, canvas) > height:
+            break
+        lines = longer
+    return lines if len(lines) > 1 else []
 
 
 def _those_that_fit(parts: dict[str, list[Text]], canvas: Canvas, height: int) -> tuple[dict[str, list[Text]], int]:

@@ -142,7 +142,9 @@ def test_faults_from_the_web_ui(home: Path) -> None:
         follower = "n1" if leader != "n1" else "n2"
         click(terminal, {"isolate": follower})
         terminal.wait_for(f"● {follower} is isolated")
-        press(terminal, "h", "Healthy")
+        click(terminal, {"clock": {"node": leader, "rate": 1.01}})
+        press(terminal, "h", "✓ ok  Healed")
+        terminal.wait_for(rf"Degraded: .*3/3 servers up(.*\n)+.*● {leader}'s clock")  # healing only affects links
         click(terminal, {"disk": {"node": follower, "fail": "sync"}})
         terminal.wait_for(f"● {follower}'s disk")
         terminal.type("w")
