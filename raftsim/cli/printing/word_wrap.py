@@ -12,7 +12,7 @@ _STYLE_CODE: Final = re.compile(r"\x1b\[[\d;]*m")
 _PROGRAM: Final = r"(?:raftsim|nomad|consul|vault|bao|etcdctl|curl|export|pip|pytest|python3?|go) "
 _COMMAND_LINE: Final = re.compile(rf"(?:\$ | +(?:\w+=\S+ )*{_PROGRAM})")
 _MARGIN: Final = re.compile(r" *(?:(?:[-*]|\d+\.|==>) +)?")
-# A command in quotes and a number with its unit or noun each count as one word.
+# A command in quotes and a number with its unit or noun are each treated as one word.
 _WORD: Final = re.compile(rf"(?:`[^`]*`|'{_PROGRAM}[^']*'|\b\d+ (?=[a-z%/])|[^ ])+")
 
 
