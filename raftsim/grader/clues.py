@@ -101,13 +101,13 @@ class Clues:
 
     def _last_send(self, server: str, peer: str) -> Clue | None:
         sent = self._journal.sent.get((server, peer))
-        return sent and Clue(
-            f"{server} last sent {sent.message or 'a message'} to {peer}", sent.call, sent.output.place
-        )
+        if sent is None:
+            return None
+        return Clue(f"{server} last sent {sent.message or 'a message'} to {peer}", sent.call, sent.output.place)
 
     def _handled(self, server: str, method: str, sender: str = "") -> Clue | None:
         call = self._journal.calls.get((server, method, sender))
-        return call and Clue(f"{server} last handled {_input(call)}", call, call.place)
+        return None if call is None else Clue(f"{server} last handled {_input(call)}", call, call.place)
 
     def _last_call(self, server: str) -> Clue | None:
         call = self._journal.last_call[server]

@@ -20,6 +20,11 @@ NETWORK_FAULTS: Final = ("isolate", "isolate", "split", "cut", "cut outbound", "
 CRASH_FAULTS: Final = ("crash", "crash", "crash in call", "crash in call")
 OTHER_FAULTS: Final = ("pause", "clock", "clock jump", "slow disk")
 DEPOSING_FAULTS: Final = ("isolate", "split", "split", "split", "cut outbound")
+DEPOSING_TRIGGERS: Final[Sequence[Sequence[Trigger | None]]] = (
+    (None,),
+    (Trigger.ELECTED,),
+    (None, Trigger.ELECTED, Trigger.APPLIED),
+)
 
 # Ranges of durations, in election timeouts.
 BRIEF: Final = (0.05, 1.0)  # usually too short for an election
@@ -71,7 +76,7 @@ class _Schedule:
     def short_terms(self) -> Iterator[Fault]:
         """Depose each leader while it has uncommitted commands, as in Figure 8 of the paper."""
         rng = self.rng
-        triggers = rng.choice([[None], [Trigger.ELECTED], [None, Trigger.ELECTED, Trigger.APPLIED]])
+        triggers = rng.choice(DEPOSING_TRIGGERS)
         at = FIRST_FAULT_AT
         while at < FAULT_PHASE:
             length = rng.uniform(*ONE_ELECTION)

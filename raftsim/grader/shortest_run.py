@@ -19,7 +19,7 @@ from raftsim.check.violation import Violation
 from raftsim.grader.call_journal import CallJournal
 from raftsim.grader.clues import Clue, Clues
 from raftsim.grader.fault_injector import Burst
-from raftsim.grader.faults import Plan
+from raftsim.grader.faults import Fault, Plan
 from raftsim.grader.implementation import Implementation
 from raftsim.grader.next_steps import Missing, missing_part
 from raftsim.grader.program_process import MAX_PRINTED
@@ -82,11 +82,16 @@ class Search:
                 if simpler != self._best:
                     self._fails(simpler, rule)
         ddmin(self._best.faults, lambda faults: self._fails(replace(self._best, faults=tuple(faults)), rule))
-        for fault in self._best.faults:
-            if fault.commands and fault in self._best.faults:
-                faults = [replace(other, commands=0) if other is fault else other for other in self._best.faults]
-                self._fails(replace(self._best, faults=tuple(faults)), rule)
+        self._simplify_faults(rule, lambda fault: replace(fault, commands=0))
+        self._simplify_faults(rule, lambda fault: replace(fault, comeback=False))
         return self._best
+
+    def _simplify_faults(self, rule: str, simplified: Callable[[Fault], Fault]) -> None:
+        """Replace each fault with a simpler version, as long as the run still violates `rule`."""
+        for fault in self._best.faults:
+            faults = tuple(simplified(other) if other is fault else other for other in self._best.faults)
+            if faults != self._best.faults:
+                self._fails(replace(self._best, faults=faults), rule)
 
     def _fails(self, plan: Plan, rule: str) -> bool:
         """Return whether `plan` violates `rule`, and if so, keep it as the best plan so far.
@@ -148,7 +153,7 @@ def record(
         ending,
         (*steps,),
         clues=clues,
-        missing=ending.violation and missing_part(run, options, ending.violation),
+        missing=missing_part(run, options, ending.violation) if ending.violation else None,
         event=observer.event or observer.events,
         printed=() if output else (*printed.last,),
         delays=() if output else (*printed.delays,),

@@ -131,7 +131,7 @@ def _fault_lines(run: Recorded, violation: Violation) -> list[str]:
 
 def _clue_lines(clues: Sequence[Clue]) -> list[str]:
     """Show each clue's location and source line. The first clue is the one to start from."""
-    lines = []
+    lines: list[str] = []
     for clue in clues:
         label = "Related:" if lines else styled("In your code:", Style.BOLD)
         lines.append(wrapped(f"{label} {printable(clue.place or clue.action)}", hanging="    "))
