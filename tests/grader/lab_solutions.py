@@ -49,6 +49,11 @@ FORMS = {
         "rf.commitIndex, rf.lastApplied = rf.base, rf.base",
         "rf.commitIndex = rf.base",
     ),
+    "RPC fields that name their sender": (
+        *("LastLogIndex", "CandidateLastLogIndex", "LastLogTerm", "CandidateLastLogTerm", "votedFor", "myVoteFor"),
+        *("Term        int\n\tVote", "VoterTerm int\nVote", "Term, NextIndex int", "VoterTerm, NextIndex int"),
+        *("reply.Term", "reply.VoterTerm"),
+    ),
     "chance from maps and the clock": (
         "func (rf *Raft) waitForLeader() {",
         "var random = rand.New(rand.NewSource(time.Now().UnixNano()))\nfunc (rf *Raft) waitForLeader() {",

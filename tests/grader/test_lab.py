@@ -169,9 +169,10 @@ def _restore_sigint() -> None:
     [
         ("_ = rf.log[9]", "panic: runtime error: index out of range [9]", "in lead, called from raft.go:"),
         ("rf.mu.Lock()", "deadlock: GetState has been blocked for 10s", "[sync.Mutex.Lock]: raft.go:"),
-        ("for rf.me >= 0 {\n}", "a loop runs without sleeping", ""),
+        ("for rf.me >= 0 {\n}", "deadlock: GetState has been blocked for 10s", "at raft.go:"),
+        ("for i := 0; i >= 0; i |= 1 {\n}", "a loop runs without sleeping", ""),
     ],
-    ids=["panic", "deadlock", "endless loop"],
+    ids=["panic", "deadlock", "busy wait with the lock held", "endless loop"],
 )
 def test_crash_report_shows_the_solutions_stack_frames(tmp_path, statement, message, stack) -> None:
     folder = solution(tmp_path, "rf.role = leader\n", f"{statement}\nrf.role = leader\n")

@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
+	"syscall"
 	"time"
 	"unsafe"
 )
@@ -49,6 +50,7 @@ type incarnation struct {
 	*server
 	raft        raft
 	marks       marks
+	locks       []lock
 	killedAt    time.Time
 	lastApplied int
 	lastHandler string // the last RPC that it received
@@ -79,9 +81,9 @@ func runCheck(name string) {
 		for _, server := range c.servers {
 			c.kill(server)
 		}
-		time.Sleep(watchInterval) // a goroutine may panic when it notices Kill
+		time.Sleep(killGrace) // a goroutine may panic when it notices Kill
 		c.emit("pass")
-		os.Exit(0)
+		syscall.Exit(0)
 	}()
 	c.watch()
 }
@@ -153,6 +155,7 @@ func (c *cluster) start(s *server) {
 			startApplier()
 		}
 		running.raft = callMake(links, s.number, s.persister, applyCh)
+		running.locks = locksOf(running.raft)
 		if year > 2020 {
 			startApplier()
 		}

@@ -5,8 +5,8 @@ package raftsim
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -27,7 +27,7 @@ func (c *cluster) miss(place, format string, arguments ...any) {
 
 func (c *cluster) end(kind, place, text string) {
 	c.emit(kind, text, cmp.Or(place, functionPlace(makeRaft.Pointer())))
-	os.Exit(0)
+	syscall.Exit(0)
 }
 
 func (c *cluster) failIfBlocked() {

@@ -32,7 +32,8 @@ var (
 	commitName    = regexp.MustCompile(`^(last|highest|max|my|log|cur(r|rent)?)?comm?it(t?ed)?(log)?(index|idx|id)?$`)
 	baseName      = regexp.MustCompile(`^lastincluded?(index|idx)$`)
 	logName       = regexp.MustCompile(`^(raft)?(logs?|(log)?(entries|entrys?|list))$`)
-	entryTermName = regexp.MustCompile(`^term|(log|entry|command|cmd|leader|cur|curr|current|received?|created?)term$`)
+	entryTermName = regexp.MustCompile(`^term|term$`)
+	otherTermName = regexp.MustCompile(`snap|included|prev`)
 )
 
 func patterns(expressions ...string) (compiled []*regexp.Regexp) {
@@ -76,7 +77,10 @@ var isNamedLog = filter{"named log", func(field reflect.StructField) bool {
 
 func entryFields(log reflect.Type) (term, command path) {
 	isCommand := func(field reflect.StructField) bool { return field.Type.Kind() == reflect.Interface }
-	return pathTo(log.Elem(), named(entryTermName)), pathTo(log.Elem(), filter{"command", isCommand})
+	isTerm := func(field reflect.StructField) bool {
+		return named(entryTermName).fits(field) && !otherTermName.MatchString(normalized(field.Name))
+	}
+	return pathTo(log.Elem(), filter{"entry term", isTerm}), pathTo(log.Elem(), filter{"command", isCommand})
 }
 
 // pathTo returns the path to the shallowest matching field. It only descends into types that the solution defines.

@@ -40,6 +40,8 @@ func requestKind(method string, args any) string {
 	name := normalized(method)
 	isPreVote := preName.MatchString(name) || isTrue(find(args, flagNamed(preName)))
 	switch {
+	case strings.Contains(name, "snap"):
+		return ""
 	case find(args, isLog).IsValid():
 		return "AppendEntries"
 	case strings.Contains(name, "vote") && !isPreVote:
@@ -79,7 +81,7 @@ func replyForm(method string, request form, reply any) (converted form, missing 
 	}
 	term, grant := findFirst(reply, named, termNames), findFirst(reply, flagNamed, grantNames)
 	switch {
-	case !isKnown:
+	case !isKnown || hasSeveralOutcomes(reply):
 		return customForm(method+"Reply", reply), ""
 	case !term.IsValid():
 		return customForm(method+"Reply", reply), missingField(reply, "term")
@@ -96,6 +98,17 @@ func replyForm(method string, request form, reply any) (converted form, missing 
 		}
 	}
 	return converted, ""
+}
+
+// hasSeveralOutcomes reports whether a reply has fields such as both Success and AppendSuccess, so its meaning is unclear.
+func hasSeveralOutcomes(reply any) bool {
+	kind, count := pointee(reflect.TypeOf(reply)), 0
+	for i := 0; kind.Kind() == reflect.Struct && i < kind.NumField(); i++ {
+		if flagNamed(grantNames[0]).fits(kind.Field(i)) {
+			count++
+		}
+	}
+	return count > 1
 }
 
 func missingField(message any, key string) string {

@@ -3,13 +3,14 @@ package raftsim
 // This file lets virtual time advance while a loop polls without sleeping. Such a loop wastes CPU, but the lab allows it.
 
 import (
-	"slices"
 	"time"
 )
 
 const (
-	spinIterations = 200_000 // a loop that runs this often without time passing is treated as a busy wait
-	pollWindow     = 100 * time.Millisecond
+	spinIterations    = 200_000   // a loop that runs this often without time passing is treated as a busy wait
+	endlessIterations = 5_000_000 // the same, for a loop that may just be searching the log while it holds the lock
+	stepsBeforePause  = 20
+	pollWindow        = 100 * time.Millisecond
 )
 
 // A loop holds the statistics for one "for" statement.
@@ -45,9 +46,12 @@ func Loop(site int) {
 		state.wakeUps++
 	}
 	state.iterations++
-	state.spins = state.spins || state.iterations > spinIterations
-	isBusy := state.spins && state.iterations > 20
-	if isBusy || state.wakeUps > maxWakeUps && state.iterations == 1 && !slices.ContainsFunc(locks, isHeld) {
+	isBusy := (state.spins || state.iterations > spinIterations) && state.iterations > stepsBeforePause
+	isPolling := state.wakeUps > maxWakeUps && state.iterations == 1
+	if (isBusy || isPolling) && !isLocked() {
+		state.spins = state.spins || isBusy
 		time.Sleep(loopPause)
+	} else if state.iterations > endlessIterations {
+		time.Sleep(deadlockAfter / 2)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	cryptorand "crypto/rand"
 	"encoding/json"
 	"fmt"
+	"internal/runtime/exithook"
 	"internal/synctest"
 	"log"
 	"math/rand/v2"
@@ -70,10 +71,14 @@ func init() {
 	runtime.Seed(current.Seed)
 	cryptorand.Reader = seededReader{}
 	syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: cpuLimit, Max: cpuLimit})
+	exithook.Add(exithook.Hook{F: reportExit, RunOnFailure: true})
 	os.Stdout = os.Stderr
 	log.SetFlags(0)                    // raftsim adds its own timestamp to each line
 	os.Chdir(filepath.Dir(os.Args[0])) // keep log files out of the solution's directory
 }
+
+// reportExit runs when the solution calls os.Exit or log.Fatal. raftsim itself uses syscall.Exit, which skips it.
+func reportExit() { fail(place(), "the solution exited the program") }
 
 type seededReader struct{}
 
@@ -100,7 +105,7 @@ func Main(make any) {
 
 func readCall() {
 	if current = (call{}); input.Decode(&current) != nil {
-		os.Exit(0)
+		syscall.Exit(0)
 	}
 }
 
@@ -145,7 +150,7 @@ func acceptsSnapshot(server raft, message applyMsg) bool {
 // fail exits with an error at a place in the solution. It's for bugs that none of raftsim's invariants would report.
 func fail(place, format string, arguments ...any) {
 	fmt.Fprintf(os.Stderr, "\nfatal error: %s\nraftsim place: %s\n", fmt.Sprintf(format, arguments...), place)
-	os.Exit(1)
+	syscall.Exit(1)
 }
 
 func seconds(count float64) time.Duration { return time.Duration(count * float64(time.Second)) }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -31,7 +32,7 @@ var (
 )
 
 // findLocks collects the locks in a struct and in the solution's structs that it contains or points to.
-func findLocks(fields reflect.Value, depth int) {
+func findLocks(fields reflect.Value, depth int) (found []lock) {
 	for i := range fields.NumField() {
 		field := reflect.Indirect(exposed(fields.Field(i)))
 		if field.Kind() == reflect.Interface {
@@ -42,18 +43,29 @@ func findLocks(fields reflect.Value, depth int) {
 		}
 		if field.Type().PkgPath() == "sync" {
 			if mutex, isLock := field.Addr().Interface().(lock); isLock {
-				locks = append(locks, mutex)
+				found = append(found, mutex)
 			}
-		} else if depth > 0 && field.Type().PkgPath() == pointee(raftType).PkgPath() {
-			findLocks(field, depth-1)
+		} else if isOwn := field.Type().PkgPath() == pointee(raftType).PkgPath(); depth > 0 && (isOwn || strings.HasSuffix(field.Type().Name(), "Mutex")) {
+			found = append(found, findLocks(field, depth-1)...)
 		}
 	}
+	return found
+}
+
+func locksOf(server raft) []lock { return findLocks(reflect.ValueOf(server).Elem(), 2) }
+
+// isLocked reports whether any of the current server's locks is held.
+func isLocked() bool {
+	if server := owner(); server != nil {
+		return slices.ContainsFunc(server.locks, isHeld)
+	}
+	return slices.ContainsFunc(locks, isHeld)
 }
 
 // BeforeLock occasionally stalls a goroutine, as a busy machine would, so that the state can change between two
 // critical sections. It never stalls while one of Raft's locks is held, because the state may be only partly updated.
 func BeforeLock() {
-	if current.Stall == 0 || !blockedSince.IsZero() || len(locks) == 0 || !chance(stallOdds) || slices.ContainsFunc(locks, isHeld) {
+	if current.Stall == 0 || !blockedSince.IsZero() || len(locks) == 0 || !chance(stallOdds) || isLocked() {
 		return
 	}
 	wait(rand.Float64()*current.Stall, "the lock", func(changed bool) bool { return changed && chance(2) })
@@ -61,7 +73,7 @@ func BeforeLock() {
 
 // holdReply delays a few AppendEntries replies until their recipient is the leader of a later term.
 func holdReply(request form) {
-	if current.Stall == 0 || request["type"] != "AppendEntries" || !chance(stallOdds) || slices.ContainsFunc(locks, isHeld) {
+	if current.Stall == 0 || request["type"] != "AppendEntries" || !chance(stallOdds) || isLocked() {
 		return
 	}
 	wait(replyHoldFactor*current.Stall, "a reply", func(bool) bool { return leads && ledTerm > request["term"].(int) })

@@ -76,7 +76,7 @@ func findFields() {
 	if logField = pathTo(kind, isNamedLog); logField == nil {
 		logField = pathTo(kind, isLog)
 	}
-	findLocks(reflect.ValueOf(rf).Elem(), 2)
+	locks = locksOf(rf)
 }
 
 // changedState returns the state to include in a response. The log is included only if it has changed.

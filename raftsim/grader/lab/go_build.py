@@ -9,10 +9,11 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from itertools import count
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from raftsim.base import system
 from raftsim.grader.implementation import BadImplementation
@@ -27,6 +28,16 @@ _MAIN: Final = "raftsim_main"
 _GOPATH_LANGUAGE: Final = "1.21"  # the version of the language that Go uses without a go.mod
 
 
+class _Variant(NamedTuple):
+    """A way to build the solution.
+
+    The first attempt omits the lab's tester, which is slow to build and has dependencies that Go may need to download.
+    """
+
+    with_tester: bool = False
+    with_hooks: bool = True
+
+
 def build(source: str, into: Path) -> tuple[str, str, str]:
     """Build the solution in the `source` directory, and return the command that runs the program.
 
@@ -39,9 +50,11 @@ def build(source: str, into: Path) -> tuple[str, str, str]:
     goroot, version = find_go()
     runtime = runtime_files(goroot, version)
     program = into / "server"
-    errors = _compile(layout, _files(layout, with_tester=False) | runtime, program)
-    if _needs_tester(layout, errors):
-        errors = _compile(layout, _files(layout, with_tester=True) | runtime, program)
+    variant = _Variant()
+    errors = _compile(layout, _files(layout, variant) | runtime, program)
+    while errors and (fallback := _fallback(layout, variant, errors)):
+        variant = fallback
+        errors = _compile(layout, _files(layout, variant) | runtime, program)
     if errors:
         details = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", errors, flags=re.MULTILINE).rstrip()
         if "# runtime" in errors or f"# {PACKAGE}" in errors:
@@ -62,31 +75,39 @@ def _compile(layout: Layout, files: Files, program: Path) -> str:
     return (result.stderr or f"go exited with code {result.returncode}") if result.returncode else ""
 
 
-def _needs_tester(layout: Layout, errors: str) -> bool:
-    """Return whether the compiler missed a name that the lab's tester might declare.
+def _fallback(layout: Layout, failed: _Variant, errors: str) -> _Variant | None:
+    """Return the next variant to try, or None if the errors must be in the solution."""
+    if not failed.with_tester and _needs_tester(layout, errors):
+        return failed._replace(with_tester=True)
+    if failed.with_hooks and "syntax error" in errors:  # hooks are inserted without parsing the code
+        return failed._replace(with_hooks=False)
+    return None
 
-    The first attempt omits the tester, because it's slower to build and has dependencies that Go may need to download.
-    """
+
+def _needs_tester(layout: Layout, errors: str) -> bool:
+    """Return whether the compiler missed a module, or a name that the lab's tester might declare."""
+    if "no required module provides" in errors:
+        return True
     names = re.findall(r"undefined: (?:\w+\.)?(\w+)|has no field or method (\w+)", errors)
     tester = code_of({**layout.tester_files, **read_package(layout.root / "tester1")})
     return any(re.search(rf"\b{name or member}\b", tester) for name, member in names)
 
 
-def _files(layout: Layout, *, with_tester: bool) -> Files:
-    loop_numbers = count()
-    sources = {**layout.sources, **(_tester_sources(layout) if with_tester else {})}
+def _files(layout: Layout, variant: _Variant) -> Files:
+    add_hooks = partial(hooks.with_hooks, loop_numbers=count()) if variant.with_hooks else bytes
+    sources = {**layout.sources, **(_tester_sources(layout) if variant.with_tester else {})}
     files: Files = dict.fromkeys(layout.tester_files)
-    files |= _hooked_package(sources, loop_numbers)
+    files |= _hooked_package(sources, add_hooks)
     for package in layout.imported_packages().values():
-        files |= _hooked_package(package, loop_numbers)
+        files |= _hooked_package(package, add_hooks)
     files |= _labrpc(layout.root / "labrpc")
     if layout.year >= 2025:
-        files |= _tester_package(layout.root / "tester1", is_complete=with_tester)
+        files |= _tester_package(layout.root / "tester1", is_complete=variant.with_tester)
     elif not any(text and hooks.is_persister(text) for text in files.values()):
         files[layout.directory / "persister.go"] = _stand_in_persister(layout.package)
     main = f'import solution "{layout.import_path}"\nfunc main() {{ raftsim.Main(solution.Make) }}'
     files[layout.directory / _MAIN / "main.go"] = hooks.go_file("main", main)
-    return files | _module(layout, files)
+    return files | _module(layout, files, with_tester=variant.with_tester)
 
 
 def _tester_sources(layout: Layout) -> dict[Path, bytes]:
@@ -98,11 +119,11 @@ def _tester_sources(layout: Layout) -> dict[Path, bytes]:
     }
 
 
-def _hooked_package(sources: Mapping[Path, bytes], loop_numbers: Iterator[int]) -> Files:
+def _hooked_package(sources: Mapping[Path, bytes], add_hooks: Callable[[bytes], bytes]) -> Files:
     hooked: Files = {}
     for file, text in sources.items():
         with_saves = hooks.with_save_hooks(text) if hooks.is_persister(text) else text
-        hooked[file] = with_saves if file.name == "persister.go" else hooks.with_hooks(with_saves, loop_numbers)
+        hooked[file] = with_saves if file.name == "persister.go" else add_hooks(with_saves)
     file, text = next(iter(sources.items()))
     return hooked | _hook_declarations(file.parent, package_name(text))
 
@@ -138,7 +159,7 @@ def _stand_in_persister(package: str) -> bytes:
     return hooks.with_save_hooks(_stand_in("persister.go").replace(b"package tester", f"package {package}".encode()))
 
 
-def _module(layout: Layout, files: Files) -> Files:
+def _module(layout: Layout, files: Files, *, with_tester: bool) -> Files:
     """Return a replacement for go.mod, if one is needed.
 
     A solution that imports the lab by its path in GOPATH gets a module with that path. An existing go.mod loses its
@@ -149,9 +170,8 @@ def _module(layout: Layout, files: Files) -> Files:
         return {layout.root / "go.mod": module.encode()} if layout.prefix.strip("./") else {}
     text = layout.go_mod.read_text(encoding="utf-8-sig", errors="replace")
     code = code_of({file: source for file, source in files.items() if source})
-    uses_tester = any(file.name.endswith("_tests.go") for file in files)
     uses_requirement = any(f'"{module}' in code for module in re.findall(r"(\S+) v\d", text))
-    if uses_tester or uses_requirement or layout.go_mod.with_name("vendor").is_dir():
+    if with_tester or uses_requirement or layout.go_mod.with_name("vendor").is_dir():
         return {}
     return {layout.go_mod: "\n".join(re.findall(r"^(?:module|go) .*", text, re.MULTILINE)).encode()}
 

@@ -40,8 +40,17 @@ def with_hooks(text: bytes, loop_numbers: Iterator[int]) -> bytes:
 
 
 def _record_targets(statement: re.Match[bytes]) -> bytes:
+    if _continues_expression(statement):
+        return statement[0]
     targets = re.sub(rb"\[.*\]|[^\w.,]", b"", next(filter(None, statement.groups())))
     return b'%braftsimAt("%b"); ' % (statement[0], targets)
+
+
+def _continues_expression(line: re.Match[bytes]) -> bool:
+    """Return whether the previous line ends in a way that makes this line part of the same statement."""
+    text, start = line.string, line.start()
+    previous = text[text.rfind(b"\n", 0, max(start - 1, 0)) + 1 : start].partition(b"//")[0].rstrip()
+    return previous.endswith((b",", b"(", b"&&", b"||", b" +", b" -", b"=", b"<-"))
 
 
 def is_persister(text: bytes) -> bool:

@@ -59,7 +59,7 @@ def find_layout(source: str) -> Layout:
     """Inspect the solution in the `source` directory. Raises BadImplementation if there isn't one."""
     directory = Path(source).resolve()
     files = read_package(directory)
-    make = next((text for text in files.values() if re.search(rb"(?m)^func Make\(", text)), b"")
+    make = next((text for text in files.values() if re.search(rb"(?m)^(func|var) Make\b", text)), b"")
     package = package_name(make)
     has_tester = re.search(r'"\S*tester1"', code_of(files)) is not None
     tester_names = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go",)
@@ -121,7 +121,7 @@ def _year(solution: str, tester: str, labrpc: str) -> int:
     if "applyErr" not in tester:
         if "SnapshotValid" not in solution:
             return 2020
-        return 2022 if "CondInstallSnapshot" in solution else 2023
+        return 2021 if "CondInstallSnapshot" in solution else 2023
     if "ingestSnap" in tester:
         return 2022 if ".CondInstallSnapshot(" in tester else 2023
     if "SnapshotValid" in tester:

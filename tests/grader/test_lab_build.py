@@ -1,0 +1,108 @@
+"""Any solution that builds in the lab also builds in raftsim, whatever its year and layout."""
+
+from __future__ import annotations
+
+from itertools import count
+
+import pytest
+
+from raftsim.grader.lab import build
+from raftsim.grader.lab.checks import CHECKS, run_check
+from raftsim.grader.lab.hooks import with_hooks
+from raftsim.grader.lab.layout import find_layout
+from raftsim.grader.run import MIXED, Options
+from raftsim.grader.sweep_subject import UserRaft
+from tests.grader.lab_solutions import solution
+from tests.grader.test_lab import needs_go
+
+PERSISTER = """package raft
+type Persister struct { raftstate, snapshot []byte }
+func (ps *Persister) ReadRaftState() []byte { return ps.raftstate }
+func (ps *Persister) ReadSnapshot() []byte { return ps.snapshot }
+func (ps *Persister) MyOwnSave(state, snapshot []byte) {
+	ps.raftstate = state
+	ps.snapshot = snapshot
+}
+"""
+
+
+def passes(folder, name) -> bool:
+    (check,) = (check for check in CHECKS if check.name == name)
+    return run_check(build(str(folder), folder.parents[1]), check, seed=0).outcome == "pass"
+
+
+@needs_go
+def test_gopath_import_private_persister_and_names_from_the_tester(tmp_path) -> None:
+    folder = solution(
+        tmp_path,
+        *('"lab/labrpc"', '"course/src/labrpc"', "persister.Save(", "persister.MyOwnSave("),
+        *("persister.ReadRaftState()", "persister.raftstate", "100 * time.Millisecond", "fromTests / fromConfig"),
+    )
+    (folder.parent / "go.mod").unlink()
+    (folder / "persister.go").write_text(PERSISTER)
+    (folder / "config.go").write_text("package raft\nconst fromConfig = 10\n")
+    (folder / "test_test.go").write_text('package raft\nimport "time"\nconst fromTests = time.Second\n')
+    assert passes(folder, "Persist1")
+
+
+@needs_go
+def test_busy_wait_and_crypto_rand_are_allowed(tmp_path) -> None:
+    spin = "go func() {\ncrand.Read(make([]byte, 1))\nfor rf.dead == 0 {\n}\n}()\ngo rf.ticker()"
+    assert passes(solution(tmp_path, "go rf.ticker()", spin, '"log"', '"log"\ncrand "crypto/rand"'), "InitialElection")
+
+
+@needs_go
+def test_missing_rpc_field_is_named(tmp_path) -> None:
+    folder = solution(tmp_path, "LastLogIndex", "Tail")
+    subject = UserRaft(str(folder), Options(MIXED), is_program=True, lab=build(str(folder), tmp_path))
+    assert subject.enabled_by["messages"] == "a LastLogIndex field in RequestVoteArgs"
+    assert "vote" not in subject.load().facts
+
+
+@pytest.mark.parametrize(
+    ("tester", "year"),
+    [
+        ("applyErr", 2018),
+        ("applyErr bytesTotal", 2020),
+        ("applyErr SnapshotValid rf.CondInstallSnapshot()", 2021),
+        ("applyErr ingestSnap rf.CondInstallSnapshot()", 2022),
+        ("applyErr ingestSnap // rf.CondInstallSnapshot()", 2023),
+    ],
+)
+def test_year_comes_from_the_tester(tmp_path, tester, year) -> None:
+    folder = solution(tmp_path)
+    (folder / "config.go").write_text(tester)
+    assert find_layout(str(folder)).year == year
+
+
+@pytest.mark.parametrize(("labrpc", "year"), [("svcMeth argsType", 2025), ("svcMeth", 2026)])
+def test_2026_is_recognized_by_its_labrpc(tmp_path, labrpc, year) -> None:
+    folder = solution(tmp_path, year=2025)
+    folder.with_name("labrpc").mkdir()
+    (folder.with_name("labrpc") / "labrpc.go").write_text(labrpc)
+    assert find_layout(str(folder)).year == year
+
+
+def test_commented_imports_are_ignored(tmp_path) -> None:
+    layout = find_layout(str(solution(tmp_path, "import (", '// import "../labrpc"\nimport (')))
+    assert (layout.prefix, layout.import_path) == ("lab/", "lab/raft")
+
+
+@pytest.mark.parametrize(
+    ("statement", "hook"),
+    [
+        ("rf.role, rf.votedFor = follower, -1", 'raftsimAt("rf.role,rf.votedFor"); rf.role'),
+        ("rf.nextIndex[peers[i]]--", 'raftsimAt("rf.nextIndex")'),
+        ("atomic.StoreInt32(&rf.state, 1)", 'raftsimAt("rf.state")'),
+        ("rf.applyCh <- message", 'raftsimAt("apply")'),
+        ("for !rf.killed() { // comment", "{ raftsimLoop(0); // comment"),
+        ("applyCh <-chan ApplyMsg", ""),
+        ("use(a,\n\trf.last.Add(timeout))", ""),
+        ("rf.term == args.Term {", ""),
+        ("for _, peer := range []int{", ""),
+    ],
+)
+def test_hooks_only_precede_statements(statement, hook) -> None:
+    source = f"\t{statement}\n"
+    hooked = with_hooks(source.encode(), count()).decode()
+    assert hook in hooked if hook else hooked == source
