@@ -19,10 +19,10 @@ addEventListener("hashchange", ({ newURL }) => {
 });
 if (trace) {
   const page = /** @type {HTMLTemplateElement} */ (document.getElementById("page")).content;
-  const back = /** @type {HTMLAnchorElement} */ (page.getElementById("again")); // replaces the tour link
+  const back = /** @type {HTMLAnchorElement} */ (page.getElementById("view-report"));
   back.href = trace.dataset.plan ? "#all" : `#run-${number}`;
-  back.textContent = "View report";
-  for (const id of ["open", "lecture", "decide"]) page.getElementById(id)?.toggleAttribute("hidden");
+  for (const id of ["view-report", "open", "learn", "again", "lecture", "decide"])
+    page.getElementById(id)?.toggleAttribute("hidden");
   trace.id = "trace";
   document.querySelector("style")?.remove();
   document.body.replaceChildren(trace, ...document.querySelectorAll("script[data-lecture]"), page);

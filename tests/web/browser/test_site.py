@@ -139,7 +139,7 @@ async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, li
     await expect(page.locator("#title")).to_have_text("Simulation")
     await expect(page.locator("#loading")).to_have_count(0)
     await page.get_by_role("button", name="Kill the leader").click()
-    await expect(page.locator("#done")).to_have_text('do {"crash":"leader"}.')
+    await expect(page.locator("#done")).to_have_text('Do {"crash":"leader"}.')
     await page.keyboard.press("ArrowLeft")
     async with page.expect_download() as saving:
         await page.get_by_role("button", name="Save the run").click()
