@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
@@ -16,9 +17,14 @@ from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import MAX_CHECKED_OPERATIONS
 
+Warn = Callable[[AmbiguousHistory], None]
 
-def check_history(text: str, reading: Reading) -> Clients | None:
-    """Return the result, or None if the history is empty. Raises BadHistory."""
+
+def check_history(text: str, reading: Reading, warn: Warn = lambda _: None) -> Clients | None:
+    """Return the result, or None if the history is empty. Raises BadHistory.
+
+    `warn` is called if the result depends on a default that the file gives reason to doubt.
+    """
     try:
         history = read_history(text, reading, MAX_CHECKED_OPERATIONS)
     except TooManyOperations:
@@ -27,15 +33,18 @@ def check_history(text: str, reading: Reading) -> Clients | None:
         ambiguity = error.with_traceback(None)  # the traceback would keep the parsed history in memory
     else:
         return None if history is None else _check(history)
-    return _check_every_meaning(text, reading, ambiguity)
+    return _check_every_meaning(text, reading, ambiguity, warn)
 
 
-def _check_every_meaning(text: str, reading: Reading, ambiguity: AmbiguousHistory) -> Clients | None:
-    """Return the result if it's the same for every meaning. Otherwise, the user has to choose one."""
-    changes: list[dict[str, Any]] = [{ambiguity.option: choice} for choice in ambiguity.choices]
-    results = [check_history(text, replace(reading, **change)) for change in changes]
-    if len({result and result.verdict for result in results}) == 1:
-        return results[0]
+def _check_every_meaning(text: str, reading: Reading, ambiguity: AmbiguousHistory, warn: Warn) -> Clients | None:
+    """Return the result that every meaning has, or else that of the default. Without one, the user has to choose."""
+    changes: dict[str, dict[str, Any]] = {choice: {ambiguity.option: choice} for choice in ambiguity.choices}
+    results = {choice: check_history(text, replace(reading, **change), warn) for choice, change in changes.items()}
+    if len({result and result.verdict for result in results.values()}) == 1:
+        return results[ambiguity.default or ambiguity.choices[0]]
+    if ambiguity.default:
+        warn(ambiguity)
+        return results[ambiguity.default]
     flags = " or ".join(f"-{ambiguity.option}={choice}" for choice in ambiguity.choices)
     raise BadHistory(ambiguity.line, f"{ambiguity}, and the result depends on it. Pass {flags}")
 

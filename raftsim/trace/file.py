@@ -59,6 +59,9 @@ _OPTIONAL_HEADER: Final = {
     "pending_requests": int,
     "rules": list,
 }
+# Earlier releases reject these keys, so a header omits them if it can. The values are part of the format, and they must
+# not change when the servers' defaults do.
+_USUAL_LIMITS: Final = {"command_bytes": 33_538_048, "pending_requests": 10_000}
 _ENDING: Final = {"events": int, "digest": str, "verdict": str, "reason": str, "judged": dict}
 _RECORD: Final = ("time", "seq", "node", "kind", "cause", "fields")
 _values: Final = itemgetter(*_RECORD)
@@ -93,7 +96,9 @@ class Header:
 
     def plain(self) -> dict[str, Any]:
         values = {"schema": SCHEMA, **{key: getattr(self, key) for key in _HEADER if key != "schema"}}
-        return values | {key: getattr(self, key) for key in _OPTIONAL_HEADER if getattr(self, key)}
+        values |= {key: getattr(self, key) for key in _OPTIONAL_HEADER if getattr(self, key)}
+        implied = _implied_limits(values)
+        return {key: value for key, value in values.items() if key not in implied or value != implied[key]}
 
     def line(self) -> str:
         """Return the first line of the file."""
@@ -274,6 +279,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         document = self._document()
         if type(document.get("schema")) is str and document["schema"] != SCHEMA:
             self._fail(f"unsupported schema {document['schema'][:40]!r} (expected {SCHEMA!r})")
+        document = _implied_limits(document) | document
         optional = {key: document.pop(key, type()) for key, type in _OPTIONAL_HEADER.items()}
         if (
             not _matches(document, _HEADER)
@@ -340,6 +346,11 @@ def _loads(line: bytes) -> Any:
     except ValueError:
         return json.loads(line)
     return document if text[end:] in ("\n", "\r\n") else json.loads(line)
+
+
+def _implied_limits(header: dict[str, Any]) -> dict[str, Any]:
+    """Return the limits that a header can omit. No release that didn't record them wrote both of these keys."""
+    return _USUAL_LIMITS if header.get("scenario") and header.get("uncommitted_bytes") else {}
 
 
 def _matches(document: dict[str, Any], types: dict[str, type]) -> bool:

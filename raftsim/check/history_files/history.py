@@ -35,12 +35,16 @@ class BadHistory(ValueError):
 
 
 class AmbiguousHistory(BadHistory):
-    """The history has several meanings. Each of `choices` is a value for the field `option` of `Reading`."""
+    """The history has several meanings. Each of `choices` is a value for the field `option` of `Reading`.
 
-    def __init__(self, line: int, message: str, option: str, choices: Sequence[str]) -> None:
+    `default` is the choice to use even if the result depends on it, or "" if the user then has to choose.
+    """
+
+    def __init__(self, line: int, message: str, option: str, choices: Sequence[str], default: str) -> None:
         super().__init__(line, message)
         self.option = option
         self.choices = choices
+        self.default = default
 
 
 class TooManyOperations(Exception):
@@ -53,7 +57,7 @@ class Reading:
 
     - `initial` is the initial value of every key.
     - `pairs` is "keys" if a pair is `[key value]`, "values" if it's a plain value, or "" to infer that.
-    - `order` is "file" or "time", or "" if both must agree.
+    - `order` is "file" or "time", or "" to use the file's order and compare the result with that of the times.
     - `ignored` has the names of harmless fields.
     - `skips_nil_reads` lets a read of nil match any value, as in Knossos.
     """

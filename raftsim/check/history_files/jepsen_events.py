@@ -103,6 +103,8 @@ def _event(line: int, position: int, form: Form, reading: Reading) -> Event | No
         if is_supported and kind == OK:
             raise BadHistory(line, f"the nemesis completes :{function}, which only a client can do")
         return None
+    if process.startswith(":") and kind == INFO and not is_supported:  # a nemesis with another name
+        return None
     if kind not in (INVOKE, OK, FAIL, INFO):
         raise BadHistory(line, f":type must be one of :invoke, :ok, :fail, :info, got {shown(fields['type']):.40}")
     if not is_supported:

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from raftsim.check.history_files.forms import NIL, Form, Records, name_of, shown
 from raftsim.check.history_files.history import (
+    APPEND,
     CAS,
     DELETE,
     FUNCTIONS,
@@ -56,14 +57,31 @@ def _has_key_pairs(history: Sequence[Exchange]) -> bool:
     aren't.
     """
     invocations = [invocation for invocation, _ in history if invocation.function != TXN]
-    for invocation in invocations:
-        match invocation.value:
-            case [_, value] if value == NIL and FUNCTIONS[invocation.function] in READS:
-                return True
+    if any(map(_is_read_of_key, invocations)):
+        return True
     if not invocations or not all(event.key is None and _could_have_key(event) for event in invocations):
         return False
+    if any(map(_needs_key, invocations)):
+        return True
+    # Any :cas that is left looks like it replaces a pair, so keys are no more likely than plain values.
+    default = "" if any(event.function == CAS for event in invocations) else "keys"
     problem = "a pair could be either [key value] or the value of a single register"
-    raise AmbiguousHistory(invocations[0].line, problem, "pairs", PAIRS)
+    raise AmbiguousHistory(invocations[0].line, problem, "pairs", PAIRS, default)
+
+
+def _is_read_of_key(invocation: Event) -> bool:
+    match invocation.value:
+        case [_, value]:
+            return value == NIL and FUNCTIONS[invocation.function] in READS
+    return False
+
+
+def _needs_key(invocation: Event) -> bool:
+    """Return whether the operation would make no sense on a register that holds only pairs."""
+    match invocation.value:
+        case [first, _] if invocation.function == CAS:
+            return first != NIL and not isinstance(first, list)
+    return invocation.function in (APPEND, DELETE)
 
 
 def _could_have_key(event: Event) -> bool:
@@ -88,7 +106,8 @@ def _clock(history: Sequence[Exchange], events: Sequence[Event], order: str) -> 
     if not order and not unusable:
         for earlier, later in pairwise(events):
             if times[later.position] < times[earlier.position]:
-                raise AmbiguousHistory(later.line, f":time is earlier than on line {earlier.line}", "order", ORDERS)
+                problem = f":time is earlier than on line {earlier.line}"
+                raise AmbiguousHistory(later.line, problem, "order", ORDERS, default="file")
     return {event.position: event.position for event in events}
 
 

@@ -14,6 +14,7 @@ _LINE: Final = re.compile(r"\S[^\n]*+")
 _ROW: Final = re.compile(r"(\S++)\s++(:(?:invoke|ok|fail|info))\s++(\S++)\s*+(.*+)")
 _LOGGER: Final = re.compile(r"jepsen\.(?:util|print)(?::| -)?\s++(?:\[ *+[0-9]++ *+\] )?")  # some tests add the time
 _TYPE_COLUMN: Final = re.compile(r":(?<=[ \t]:)(?<!:type :)(?:invoke|ok|fail|info)[ \t]++:")
+_ERROR_COLUMN: Final = re.compile(r"\t\[?:.*")  # even :ok can have an error, such as :not-found
 _TEST_START: Final = re.compile(r"jepsen\.core(?::| -)? Running test")
 MAX_LINES: Final = 1_000_000
 
@@ -55,7 +56,7 @@ def _record(line: int, row: re.Match[str]) -> Form:
     if kind in (":fail", ":info") or process == ":nemesis":  # the rest is free text, and it has no effect
         return record
     try:
-        values = edn_values(rest)
+        values = edn_values(_ERROR_COLUMN.sub("", rest))
     except BadHistory as error:
         raise BadHistory(line, str(error)) from None
     if len(values) != 1:

@@ -133,6 +133,8 @@ def _events(records: Records, reading: Reading) -> Iterator[_Exchange]:
 
 def _call(exchange: _Exchange, reading: Reading) -> Call:
     line = exchange.line
+    if exchange.input == {}:
+        raise BadHistory(line, "the input is empty. Go encodes only exported fields, so capitalize their names")
     request = _Struct(line, exchange.input, "the input", reading)
     operation, key = request.require("Op"), request.take("Key")
     expected = request.take("Expected", "Old", "From")
@@ -188,6 +190,8 @@ def _completed(call: Call, output: Form, reading: Reading) -> Call:
     if call.function in READS:
         if value is None and exists is not False:
             raise BadHistory(call.line, "the output has no 'Value'")
+        if exists is False and value not in _UNSET:
+            raise BadHistory(call.line, f"the output has a value for a key that doesn't exist: {shown(output):.60}")
         return replace(call, value=NIL if value is None or exists is False else value)
     if exists or value not in (*_UNSET, call.value if call.function == WRITE else None):
         raise BadHistory(call.line, f"{call.function} returns a result that can't be checked: {shown(output):.60}")

@@ -11,7 +11,7 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.check.history_files.edn_parser import edn_values
 from raftsim.check.history_files.forms import NIL, Form, quoted
-from raftsim.check.history_files.history import BadHistory, Reading
+from raftsim.check.history_files.history import AmbiguousHistory, BadHistory, Reading
 from raftsim.check.history_files.jepsen_reader import ORDERS, PAIRS
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import verdict_line
@@ -52,7 +52,7 @@ _STYLES = {"ok": Style.GOOD, "violated": Style.BAD}
     "order",
     value="file|time",
     type=click.Choice(ORDERS),
-    help="Whether a Jepsen history is ordered by position or by :time. Default: both must give the same result.",
+    help="Whether a Jepsen history is ordered by position or by :time. Default: file.",
 )
 def judge(
     *,
@@ -86,7 +86,7 @@ def judge(
     """
     ignored = frozenset(name.strip().removeprefix(":") for names in ignore for name in names.split(","))
     reading = Reading(_initial_value(initial), pairs or "", order or "", ignored, skip_nil_reads)
-    clients, invariants = check_file(file, reading)
+    clients, invariants = check_file(file, reading, _warn)
     result = plain_verdict(clients)
     if as_json:
         print(json.dumps(result | ({} if invariants is None else {"rules": invariants})))
@@ -109,11 +109,20 @@ def judge(
 def _initial_value(text: str) -> Form:
     with suppress(BadHistory):
         match edn_values(text):
+            case ["null"]:  # as a JSON history spells it
+                return NIL
             case [str(word)] if word.isidentifier() and word not in (NIL, "true", "false"):
                 return quoted(word)  # the shell has removed the quotes
             case [value]:
                 return value
     raise Failure(f"-initial must be one EDN value, such as 0 or [1 2], got {text!r:.40}", code=BAD_INPUT)
+
+
+def _warn(ambiguity: AmbiguousHistory) -> None:
+    flag = f"-{ambiguity.option}"
+    others = " or ".join(f"{flag}={choice}" for choice in ambiguity.choices if choice != ambiguity.default)
+    assumption = f"The result assumes {flag}={ambiguity.default}, and is different with {others}."
+    show(f"Warning: on line {ambiguity.line}, {ambiguity}. {assumption}", stream=sys.stderr)
 
 
 def _hint(clients: Clients, reading: Reading) -> str:

@@ -127,6 +127,42 @@ def test_a_trace_is_checked_against_the_limits_of_its_run(mutant, tmp_path, caps
     assert check(old_header, passed) == (0, None, ["bounded queues"])
 
 
+def test_a_header_omits_the_usual_limits_because_earlier_releases_reject_them(crash, capsys):
+    with open_decompressed(crash) as file:
+        assert not json.loads(file.readline()).keys() & {"command_bytes", "pending_requests"}
+    assert main(["judge", "-json", crash]) == 0
+    assert "bounded queues" in json.loads(capsys.readouterr().out)["rules"]["held"]
+
+
+@pytest.mark.parametrize(
+    ("events", "code", "warning"),
+    [
+        (
+            [("write", 1, 0, 9), ("read", None, 1, 2)],
+            1,
+            "line 2. The result assumes -order=file, and is different with -order=time",
+        ),
+        ([("write", 1, 0, 9), ("read", 1, 1, 2)], 0, None),
+        ([("write", [1, 2], 0, 1), ("write", [3, 4], 2, 3), ("read", [1, 2], 4, 5)], 0, "assumes -pairs=keys"),
+    ],
+)
+def test_a_result_that_depends_on_a_default_has_a_warning(events, code, warning, tmp_path, capsys):
+    lines = [
+        json.dumps({"process": process, "type": kind, "f": function, "value": value, "time": time})
+        for process, (function, value, *times) in enumerate(events)
+        for kind, time in zip(("invoke", "ok"), times, strict=True)
+    ]
+    (tmp_path / "history.json").write_text("\n".join(lines))
+    assert main(["judge", "-json", str(tmp_path / "history.json")]) == code
+    errors = capsys.readouterr().err
+    assert warning in errors if warning else not errors
+
+
+def test_an_initial_value_of_null_is_nil(tmp_path):
+    (tmp_path / "history.txt").write_text("0 :invoke :read nil\n0 :ok :read nil\n")
+    assert main(["judge", "-initial=null", str(tmp_path / "history.txt")]) == 0
+
+
 def test_durability_is_not_listed_as_held_if_the_run_lost_a_write(crash, tmp_path, capsys):
     with open_decompressed(crash) as file:
         *lines, ending = file.read().decode().splitlines()
