@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 globalThis.matchMedia = () => ({ addEventListener() {} });
-globalThis.document = {};
+globalThis.document = { body: { hasAttribute: () => false } };
 globalThis.getComputedStyle = () => ({ getPropertyValue: () => "" });
 const { drawClients } = await import("../../raftsim/web/static/drawing/clients.js");
 
@@ -16,7 +16,9 @@ test("a request appears at its event, and a crashed server doesn't reply", () =>
     const texts = [];
     const fillText = (text) => texts.push(text);
     const context = new Proxy({ fillText }, { get: (own, name) => own[name] ?? (() => ({ width: 0 })) });
-    drawClients(context, { run, seq, place: 0, axis: { of: () => 0 }, state: { servers: new Map() } }, points, 0);
+    drawClients(context, { run, seq, place: 0, axis: { of: () => 0 }, state: { servers: new Map() } }, points, {
+      top: 0,
+    });
     return texts;
   };
   assert.deepEqual(labels(2), ["client"]); // at the same time as the request
