@@ -103,7 +103,9 @@ def debrief(course: DrillRecord, events: Sequence[HistoryEvent], ended: float, m
             detected = elapsed_s
             lines.append((elapsed_s, "started investigating"))
         if text := _text(event):
-            is_needed = event.what in _STOPS and event.time < recovered.get(event.node, 0.0)
+            precedes_recovery = event.time < recovered.get(event.node, 0.0)
+            # Stopping an unreachable server does no harm, and is a sensible step before removing it.
+            is_needed = event.what in _STOPS and (precedes_recovery or event.node in course.unreachable)
             request = history.logged_request(event)
             has_failed = request is not None and request.status >= 400
             is_wrong = (event.what in _HARMFUL and not is_needed) or has_failed

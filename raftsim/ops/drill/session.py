@@ -12,7 +12,7 @@ from threading import Event, Thread
 from typing import Any, Final
 
 from raftsim.agent.process import RUNNING
-from raftsim.local_cluster.cluster import LocalCluster, entry_point, remove_abandoned
+from raftsim.local_cluster.cluster import LocalCluster, remove_abandoned
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
@@ -115,6 +115,7 @@ class DrillRecord:
     fault_lines: list[str]  # a description of each fault
     repaired_at: float | None
     write_times: list[float]  # the times of the drill client's successful writes
+    unreachable: frozenset[str] = frozenset()  # the servers that the drill isolated or paused
 
 
 class Drill:
@@ -140,7 +141,8 @@ class Drill:
         if report.verdict not in (PASS, VACUOUS):  # it's too early to know whether a partition takes effect
             raise ClusterError(f"can't start the drill: {report.reason}")
         faults = [_describe_fault(line) for line in output if line.verb in FAULT_STEPS]
-        return DrillRecord(time.time(), faults, None, self._write_times)
+        unreachable = frozenset(name for line in output if line.verb in ("isolate", "pause") for name in line.servers)
+        return DrillRecord(time.time(), faults, None, self._write_times, unreachable)
 
     def wait(
         self, course: DrillRecord, limit_s: float, on_progress: Callable[[Progress], None] = lambda _: None
@@ -219,8 +221,12 @@ def _describe_fault(line: Line) -> str:
 
 
 def first_address(cluster: LocalCluster) -> str:
-    """Return the HTTP address that the trainee should connect to first."""
-    return entry_point(cluster.status()).http_address
+    """Return the HTTP address that the trainee should connect to first.
+
+    This sends no requests, because the debrief would take them for the start of the trainee's investigation.
+    """
+    nodes = list(cluster.nodes.values())
+    return next((node for node in nodes if node.state() == RUNNING), nodes[0]).plan.http_address
 
 
 def _status(node: ClusterNode) -> dict[str, Any] | None:

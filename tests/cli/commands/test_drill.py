@@ -81,5 +81,6 @@ def test_giving_up_shows_the_debrief(tmp_path):
         assert terminal.wait() == 130
         assert terminal.is_restored
         assert terminal.transcript.count("the drill killed n") == 2
+        assert "Detected        never" in terminal.transcript  # the drill's own requests don't count
         assert "Grade           F" in terminal.transcript
     assert not list(tmp_path.glob("clusters/*"))

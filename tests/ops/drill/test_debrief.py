@@ -69,6 +69,13 @@ def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
     assert debrief(course, [*stops, recovery, late], 120.0, MARK).wrong == 1
 
 
+def test_stopping_the_isolated_server_is_not_penalized() -> None:
+    course = DrillRecord(100.0, ["the drill isolated n1"], 120.0, [99.9], frozenset({"n1"}))
+    restart = [HistoryEvent(110.0, action_log.STOP, "n1"), HistoryEvent(111.0, action_log.RESTART, "n1")]
+    assert debrief(course, restart, 120.0, MARK).grade == "A"
+    assert debrief(course, [HistoryEvent(105.0, action_log.STOP, "n2"), *restart], 120.0, MARK).grade == "B"
+
+
 def test_debrief_when_the_trainee_did_nothing() -> None:
     found = debrief(DrillRecord(100.0, ["isolate n1"], None, [99.9]), [], 160.0, MARK)
     assert (found.detected_s, found.mended_s, found.wrong, found.lost_s, found.grade) == (None, None, 0, 60.1, "F")
