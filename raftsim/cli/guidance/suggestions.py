@@ -13,7 +13,7 @@ import click
 
 from raftsim.cli.arguments.go_style_options import GoGroup
 from raftsim.cli.guidance.complete_command import complete_command
-from raftsim.cli.guidance.vocabulary import FILLERS, PADDING, PHRASES, SERVER, SYNONYMS
+from raftsim.cli.guidance.vocabulary import FILLERS, PADDING, PHRASES, SERVER, SYNONYMS, is_disruptive
 
 _MOST_SUGGESTIONS: Final = 3
 _SHORTEST_TYPO: Final = 4  # Shorter words are too similar to each other.
@@ -31,6 +31,11 @@ class _Pattern(NamedTuple):
     @property
     def takes_server(self) -> bool:
         return self.needs_server or self.path[:2] in (("cluster", "node"), ("cluster", "logs"))
+
+    @property
+    def allows_typos(self) -> bool:
+        """A misspelled synonym is too weak a reason to suggest a disruptive command, as with `clear` for `clean`."""
+        return not (self.is_phrase and is_disruptive(self.path))
 
 
 class _Rank(NamedTuple):
@@ -123,7 +128,8 @@ def _tree_patterns(root: GoGroup, groups: Collection[str]) -> Iterator[_Pattern]
 
 
 def _best(patterns: Sequence[_Pattern], words: Sequence[str], known_words: int) -> list[_Match]:
-    attempts = (_match(pattern, words, typos=typos) for pattern in patterns for typos in (False, True))
+    attempts = [_match(pattern, words, typos=False) for pattern in patterns]
+    attempts += [_match(pattern, words, typos=True) for pattern in patterns if pattern.allows_typos]
     matches = [match for match in attempts if match and match.rank.explained_words > known_words]
     best_rank = max((match.rank for match in matches), default=None)
     return [match for match in matches if match.rank == best_rank]

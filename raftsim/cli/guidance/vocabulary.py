@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
 SERVER: Final = re.compile(r"n\d+|leader|follower")
@@ -11,7 +12,7 @@ FILLERS: Final = frozenset(
     "all cluster node server operator raft raftsim nomad consul etcd etcdctl docker compose".split()  # noqa: SIM905
 )
 # Words that can be skipped, as in `show logs` or `current leader`.
-PADDING: Final = frozenset({"bring", "current", "describe", "display", "is", "my", "print", "show", "the", "who"})
+PADDING: Final = frozenset({"bring", "current", "describe", "display", "is", "me", "my", "print", "show", "the", "who"})
 # The subcommands that are interchangeable once the group is known, as in `acl token rm`.
 SYNONYMS: Final = (
     frozenset({"delete", "del", "destroy", "purge", "remove", "rm"}),
@@ -23,17 +24,24 @@ SYNONYMS: Final = (
 # Maps each command to the phrases that suggest it. The words of a phrase can come in any order, and `|` separates
 # alternatives. A phrase that contains SERVER only applies if the user specified a server.
 PHRASES: Final = {
-    "demo": ("up|dashboard|tui|top|dev|quickstart|playground|serve", "run demo"),
+    "demo": ("up|dashboard|tui|top|dev|quickstart|playground|serve", "run|start demo"),
     "cluster start": ("start|up|create|init|launch|bootstrap|restart", "new|run cluster"),
     "cluster stop": ("stop|down|shutdown|halt|quit|exit", "kill all|cluster"),
     "cluster destroy": ("clean|cleanup|reset|prune|teardown|rm", "delete|remove cluster"),
-    "cluster status": ("ps|ls|state|info|node|cluster|endpoint", "status", "list|show|get|describe cluster|status"),
+    "cluster status": (
+        "ps|ls|state|info|node|cluster|endpoint|term",
+        "status",
+        "list|show|get|describe cluster|status",
+    ),
     "cluster logs": ("log|logs|tail",),
-    "cluster heal": ("reconnect|unisolate|unpartition|connect", "network heal|connect"),
+    "cluster heal": (
+        "reconnect|unisolate|unpartition|connect",
+        "clear|connect|heal|remove|reset|stop|undo fault|isolation|network|partition",
+    ),
     "cluster node add": ("scale|grow", "add|new|create node|server"),
     "cluster node kill": ("crash|fail|break|terminate|failover|chaos", "destroy SERVER"),
     "cluster node stop": ("stop|down|shutdown|halt SERVER",),
-    "cluster node start": ("start|up|revive|recover SERVER",),
+    "cluster node start": ("start|up|back|revive|recover SERVER",),
     "cluster node restart": ("restart|reboot|bounce",),
     "cluster node pause": ("freeze|suspend|hang",),
     "cluster node resume": ("unpause|unfreeze|thaw|wake|continue",),
@@ -64,7 +72,8 @@ PHRASES: Final = {
     "var get": ("get|read", "kv|key|variable get|read"),
     "var list": ("kv|key|variable", "kv|key|variable list|ls|export"),
     "var purge": ("del|delete", "kv|key|variable del|delete|rm"),
-    "why": ("health|healthcheck|doctor|diagnose|debug|troubleshoot|alarm", "endpoint|check health", "alarm list"),
+    "acl token self": ("whoami",),
+    "why": ("health|healthcheck|doctor|diagnose|debug|troubleshoot|fix|alarm", "endpoint|check health", "alarm list"),
     "guide": ("doc|documentation|manual|man|readme|howto|faq",),
     "guide tutorial": ("tutorial|intro|quickstart", "getting|get started"),
     "guide lost-quorum": ("recover|recovery|repair", "lost|recover quorum"),
@@ -83,3 +92,17 @@ PHRASES: Final = {
     "agent-info": ("stats|info",),
     "completion": ("autocomplete",),
 }
+# The subcommands that discard data or change the membership.
+_DESTRUCTIVE: Final = frozenset(
+    "delete destroy force-leave peers-json purge readdress redact remove remove-peer replace-peers restore wipe".split()  # noqa: SIM905
+)
+
+
+def is_destructive(path: Sequence[str]) -> bool:
+    """Return whether the command at `path` does something that's hard to undo."""
+    return path[-1] in _DESTRUCTIVE
+
+
+def is_disruptive(path: Sequence[str]) -> bool:
+    """Return whether the command at `path` is destructive or takes servers down."""
+    return is_destructive(path) or path[-1] in ("kill", "stop")

@@ -43,6 +43,17 @@ GUESSES = {
     "get a -token=secret -address=http://me:secret@x": "var get -token=TOKEN -address=http://x a",
     "acl token rm x": "acl token delete x",
     "del": "var purge -help",
+    "bring back n2": "cluster node start n2",
+    "clear faults": "cluster heal",
+    "reset network": "cluster heal",
+    "remove partition": "cluster heal",
+    "show me the leader": "operator raft list-peers",
+    "start demo": "demo",
+    "term": "cluster status",
+    "whoami": "acl token self",
+    "cluster destory": "cluster destroy",
+    "put a 1 --user root:secret": "var put a value=1",
+    "curl -H 'X-Nomad-Token: secret' http://me:secret@x/v1": "operator api '-H=X-Nomad-Token: TOKEN' http://x/v1",
     "help kill": "cluster node kill -help",
     "docs": "guide",
     "leader-crash": "run leader-crash",
@@ -59,9 +70,35 @@ def test_a_guess_leads_to_one_complete_command(guess: str) -> None:
     assert suggestions(raftsim, shlex.split(guess), groups=GROUPS) == [f"raftsim {GUESSES[guess]}"]
 
 
-@pytest.mark.parametrize("guess", ["deploy", "xyz", "cluster foo", "fill", "''"])
+@pytest.mark.parametrize("guess", ["deploy", "xyz", "cluster foo", "fill", "clear", "''"])
 def test_a_poor_match_is_not_offered(guess: str) -> None:
     assert suggestions(raftsim, shlex.split(guess), groups=GROUPS) == []
+
+
+@pytest.mark.parametrize(
+    "guess",
+    [
+        "rm app/config",
+        "cluster delete staging",
+        "clean -dry-run",
+        "reset leader",
+        "stop web",
+        "force-leave",
+        "redact",
+        "member remove --endpoints 10.0.0.1:2379 abc",
+    ],
+)
+def test_a_destructive_command_is_not_completed_from_a_partial_match(guess: str) -> None:
+    [line] = suggestions(raftsim, guess.split(), groups=GROUPS)
+    assert line.endswith(" -help")
+
+
+def test_a_cluster_name_becomes_an_option(tmp_path: Path) -> None:
+    directory = tmp_path / "clusters" / "staging"
+    directory.mkdir(parents=True)
+    lines = suggestions(raftsim, ["destroy", "staging"], groups=GROUPS)
+    directory.rmdir()  # the cleanup opens every cluster
+    assert lines == ["raftsim cluster destroy -name=staging"]
 
 
 def test_the_whole_tree_is_searched_and_every_phrase_has_a_command() -> None:
