@@ -177,6 +177,8 @@ def raft_multiplier(value: object) -> int:
 
 
 def scheduler_algorithm(value: object) -> str:
+    if value == "":  # Nomad treats this as the default
+        return ALGORITHMS[0]
     if value not in ALGORITHMS:
         raise ValueError(f"invalid scheduler algorithm: {show(value)}. Must be {' or '.join(ALGORITHMS)}")
     return str(value)

@@ -121,7 +121,7 @@ def _cannot_lead(raft: RaftState, now: float) -> dict[str, str]:
         elif not raft.config.is_voter(id):
             reasons[id] = "it's a non-voter"
         elif silent_s > raft.settings.election_timeout_max_s:
-            reasons[id] = f"it was last heard from {silent_s:.1f} s ago"
+            reasons[id] = f"it hasn't responded for {silent_s:.1f} s"
         elif not progress.match:
             reasons[id] = "it hasn't responded to this leader yet"
         elif progress.match < raft.commit:

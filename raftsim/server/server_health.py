@@ -51,7 +51,7 @@ def health(
     last_term = raft.log.term_at(match) or 0
     trouble = _trouble(raft, config, contact_s, last_term, match, new_leader=new_leader)
     if not alive:
-        trouble = f"it was last heard from {contact_s:.1f} s ago"
+        trouble = f"it hasn't responded for {contact_s:.1f} s"
     return Health(
         id=id,
         voter=id in raft.config.voters,
@@ -69,7 +69,7 @@ def _trouble(
     threshold_s = config.last_contact_threshold_ns / 1e9
     behind = raft.log.last_index - match
     if contact_s > threshold_s:
-        return f"it was last heard from {contact_s:.3f} s ago, but LastContactThreshold is {threshold_s:g} s"
+        return f"it hasn't responded for {contact_s:.3f} s, which exceeds LastContactThreshold ({threshold_s:g} s)"
     if new_leader:
         return ""
     if last_term != raft.log.last_term:

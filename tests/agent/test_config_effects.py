@@ -57,6 +57,7 @@ def test_the_scheduler_block_replaces_the_defaults_and_earlier_blocks(tmp_path: 
     assert loaded(tmp_path, first).node_settings.first_scheduler == expected
     replaced = loaded(tmp_path, first, nested(block, {}))
     assert replaced.node_settings.first_scheduler == SchedulerConfig(preempt_for_system=False)
+    assert loaded(tmp_path, nested(block, {"scheduler_algorithm": ""})).node_settings == replaced.node_settings
     with pytest.raises(ConfigError, match="invalid scheduler algorithm"):
         loaded(tmp_path, nested(block, {"scheduler_algorithm": "best"}))
 

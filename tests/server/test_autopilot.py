@@ -35,14 +35,14 @@ def test_a_responsive_up_to_date_follower_is_healthy() -> None:
 def test_silence_beyond_the_threshold_is_unhealthy() -> None:
     station = leader_of_three()
     station.clock.time += 0.25
-    assert trouble(station, "b") == "it was last heard from 0.250 s ago, but LastContactThreshold is 0.2 s"
+    assert trouble(station, "b") == "it hasn't responded for 0.250 s, which exceeds LastContactThreshold (0.2 s)"
     assert trouble(station, "b", last_contact_threshold_ns=250_000_001) == ""
     assert trouble(station, "a") == ""
 
 
 def test_a_negative_threshold_makes_even_the_leader_unhealthy() -> None:
     station = leader_of_three()
-    assert trouble(station, "a", last_contact_threshold_ns=-1).startswith("it was last heard from 0.000 s ago")
+    assert trouble(station, "a", last_contact_threshold_ns=-1).startswith("it hasn't responded for 0.000 s")
 
 
 def test_a_log_that_ends_in_an_earlier_term_is_unhealthy() -> None:
@@ -62,7 +62,7 @@ def test_dead_servers_are_distinguished_from_silent_ones() -> None:
     station.clock.time += 60
     raft, now = station.node.raft, station.now()
     dead = health(raft, "b", AutopilotConfig(last_contact_threshold_ns=1 << 60), 60.0, now)
-    assert (dead.alive, dead.trouble) == (False, "it was last heard from 60.0 s ago")
+    assert (dead.alive, dead.trouble) == (False, "it hasn't responded for 60.0 s")
     assert health(raft, "b", AutopilotConfig(last_contact_threshold_ns=1 << 60), 60.1, now).alive
     assert health(raft, "a", AutopilotConfig(), 0.0, now).alive
 
@@ -204,7 +204,7 @@ def test_requests_one_change_at_a_time_and_only_as_leader() -> None:
     assert left[-2:] == ["e", ""]
     made = [(wish.op, wish.id, wish.reason) for kind, wish in station.told if kind == AUTOPILOT_CHANGE]
     assert [(op, id) for op, id, _ in made] == [(REMOVE, "d"), (REMOVE, "e")]
-    assert all(re.fullmatch(r"it was last heard from \d+\.\d s ago", reason) for *_, reason in made)
+    assert all(re.fullmatch(r"it hasn't responded for \d+\.\d s", reason) for *_, reason in made)
     assert station.node.autopilot.view() is not None
     station.node.raft.follow(9, None)
     station.turn()

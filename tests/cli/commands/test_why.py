@@ -67,9 +67,9 @@ def test_it_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
 
 
 def test_the_verdict_comes_first(stub: Stub, why: Why) -> None:
-    serve(stub, leading(9.0, cannot_lead={N2: "it was last heard from 9.0 s ago"}))
+    serve(stub, leading(9.0, cannot_lead={N2: "it hasn't responded for 9.0 s"}))
     verdict = "Degraded: leader n1, 2/3 voters reachable, no fault tolerance"
-    reason = "n2.global can't be elected: it was last heard from 9.0 s ago."
+    reason = "n2.global can't be elected: it hasn't responded for 9.0 s."
     code, out = why()
     assert code == 0
     assert out.startswith(f"{verdict}\n\nn2 isn't responding.\n")

@@ -105,6 +105,30 @@ def test_concurrent_rotations_keep_both_keys(servers: SimulatedAclCluster) -> No
     assert sorted(states(servers).values()) == ["active", "inactive", "inactive"]
 
 
+@pytest.mark.parametrize("delay_ms", [0, 1, 2, 4, 8, 50])
+def test_a_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAclCluster, delay_ms: int) -> None:
+    [old] = states(servers)
+    replies = servers.begin("PUT", f"{KEYRING}/rotate", via=servers.follower)
+    servers.pass_time(delay_ms / 1000)
+    servers.target.crash(servers.leader)
+    servers.pass_time(15)
+    [reply] = replies
+    keys = states(servers)
+    if reply.status == 200:
+        assert keys == {old: "inactive", reply.json["Key"]["KeyID"]: "active"}
+    else:
+        assert sorted(keys.values()) in (["active"], ["active", "inactive"])
+
+
+def test_a_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster) -> None:
+    servers.ahead_s[servers.leader] = EPOCH_NS / 1e9  # match the clock that the leader activates keys by
+    [old] = states(servers)
+    new = rotate(servers, f"publish_time={write(servers, 'a')['ModifyTime'] + 4 * 10**9}")
+    servers.target.crash(servers.leader)
+    servers.pass_time(15)
+    assert states(servers) == {old: "inactive", new: "active"}
+
+
 def test_the_limit_drops_only_unused_keys(servers: SimulatedAclCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(keyring, "MAX_ROOT_KEYS", 2)
     [first] = states(servers)
