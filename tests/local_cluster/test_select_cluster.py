@@ -1,7 +1,10 @@
 """Choosing among several local clusters."""
 
+import os
+
 import pytest
 
+from raftsim.agent.process import ProcessId
 from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
 from raftsim.local_cluster.errors import NoCluster
 from raftsim.local_cluster.select_cluster import select_cluster
@@ -33,6 +36,18 @@ def test_a_name_and_the_default_cluster_take_precedence():
     assert select_cluster("demo").name == "demo"
     create("default", 8000)
     assert select_cluster(None).name == "default"
+
+
+def test_a_running_drill_at_the_address_takes_precedence_over_the_default_cluster(monkeypatch):
+    create("default", 9000)
+    create("drill-9000", 9000)
+    owner = cluster_dir("drill-9000") / "owner"
+    owner.write_text(f"{ProcessId.of(os.getpid())}\n")
+    elsewhere = select_cluster(None).name
+    monkeypatch.setenv("NOMAD_ADDR", "http://127.0.0.1:9010")
+    during_drill = select_cluster(None).name
+    owner.unlink()
+    assert (elsewhere, during_drill, select_cluster(None).name) == ("default", "drill-9000", "default")
 
 
 def test_an_ambiguous_or_unknown_address_selects_nothing(monkeypatch):

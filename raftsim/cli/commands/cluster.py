@@ -20,11 +20,11 @@ from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import command_line, suggestion
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, role_style, show, styled
-from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of
+from raftsim.local_cluster.cluster import LocalCluster, entry_point
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.select_cluster import select_cluster
-from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names, only_cluster
+from raftsim.local_cluster.select_cluster import drill_at_address, running_drills, select_cluster
+from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, only_cluster
 from raftsim.products.programs import adapter_of
 
 _LEADER_WAIT_S = 30.0
@@ -45,7 +45,10 @@ _name_option = option(
     "name",
     value="NAME",
     shell_complete=shell_completion.clusters,
-    help="The cluster name. Default: 'default' if it exists, otherwise the only cluster or the one at NOMAD_ADDR.",
+    help=(
+        "The cluster name. Default: the drill at NOMAD_ADDR, then 'default' if it exists, otherwise the only cluster "
+        "or the one at NOMAD_ADDR."
+    ),
 )
 _node_argument = click.argument("node", metavar="NODE", shell_complete=shell_completion.nodes)
 
@@ -315,9 +318,9 @@ def heal(*, name: str | None) -> None:
 
 
 def _drill_cluster() -> str | None:
-    """Return the name of the running drill's cluster, or None unless exactly one drill is running."""
-    drills = [name for name in cluster_names() if name.startswith("drill-") and owner_of(cluster_dir(name))]
-    return drills[0] if len(drills) == 1 else None
+    """Return the cluster name of the only running drill, or else of the drill at NOMAD_ADDR."""
+    drills = running_drills()
+    return drills[0] if len(drills) == 1 else drill_at_address()
 
 
 def _open(name: str | None) -> LocalCluster:

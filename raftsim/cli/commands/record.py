@@ -30,7 +30,10 @@ NO_ACTIONS, UNREACHABLE = 3, 4
     "name",
     value="NAME",
     shell_complete=shell_completion.clusters,
-    help="The cluster name. Default: 'default' if it exists, otherwise the only cluster or the one at NOMAD_ADDR.",
+    help=(
+        "The cluster name. Default: the drill at NOMAD_ADDR, then 'default' if it exists, otherwise the only cluster "
+        "or the one at NOMAD_ADDR."
+    ),
 )
 @option(
     "o",
