@@ -22,6 +22,7 @@ from raftsim.grader.trial_runs import NONDETERMINISTIC
 
 SCHEMA: Final = "raftsim.test/1"
 MAX_WARNINGS: Final = 10
+EXPLAINING_SEEDS: Final = 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,6 +150,9 @@ def grade(
             _run_remaining_seeds(subject, seeds, results, report_count, workers)
         results.sort(key=lambda result: result.seed)
     failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
+    if failure is not None and failure.judge == LAB_CHECKS:
+        progress("a lab check failed; looking for an invariant that explains why")
+        failure = _violation_after(subject, seeds, results, failure.seed) or failure
     seed = seeds[0] if failure is None else failure.seed
     plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None and failure.judge != LAB_CHECKS:
@@ -156,6 +160,18 @@ def grade(
         search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{status} (attempt {runs})"))
         plan = search.shortest(plan, failure.judge)
     return GraderResult(subject, results, failure, seed, plan)
+
+
+def _violation_after(subject: UserRaft, seeds: Sequence[int], results: list[Result], failed_seed: int) -> Result | None:
+    """Try a few more simulations after a lab check fails, because a violated invariant points closer to the bug.
+
+    Returns the first failure, after adding it to `results`.
+    """
+    for seed in seeds[failed_seed - seeds[0] + 1 :][:EXPLAINING_SEEDS]:
+        if not subject.lab_checks(seed) and (result := subject.run(seed)).judge:
+            results[:] = [*(earlier for earlier in results if earlier.seed < seed), result]
+            return result
+    return None
 
 
 class _FirstFailureFound(Exception):
