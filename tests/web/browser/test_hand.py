@@ -119,7 +119,7 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         await page.keyboard.press(first[1])
         await page.get_by_label("Value").fill("alice")
         await press(page, "Write", f"{first} responded: value=alice was written and committed by a majority.")
-        await page.get_by_text("Link faults", exact=True).click()
+        await page.locator("#actions").get_by_text("Link faults").click()
         await press(page, "Apply", f"Updated the link {first} -> {other}.")
         await page.keyboard.press(other[1])
         await press(page, "Make leader", f"Transferred leadership to {other}.")
