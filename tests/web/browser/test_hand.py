@@ -124,7 +124,7 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         await page.keyboard.press(other[1])
         await press(page, "Make leader", f"Transferred leadership to {other}.")
         await page.keyboard.press(first[1])
-        await page.get_by_text("Disk and clock").click()
+        await page.locator("#actions summary", has_text="Disk and clock faults").click()
         await press(page, "Speed up clock", f"Adjusted the clock on {first}.")
         fast = re.compile(f"{first}, .*clock runs at 2x speed")
         await expect(page.get_by_role("button", name=fast)).to_be_visible()
