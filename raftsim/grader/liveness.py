@@ -12,12 +12,17 @@ from typing import Final
 
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.grader.client_commands import PROBE_WRITE
-from raftsim.grader.cluster import UserCluster
+from raftsim.grader.cluster import Livelock, UserCluster
 from raftsim.grader.host import UserHost
 from raftsim.grader.rules import CATCH_UP, SERVICE
 from raftsim.grader.state_facts import ROLE, TERM
 from raftsim.server.requests import OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.simulation import Simulation
+from raftsim.trace import events
+from raftsim.trace.events import Event
+
+# A leader that retries a hopeless request after every rejection would take minutes to simulate until the deadline.
+MAX_IDLE_MESSAGES: Final = 100_000
 
 # The following durations are in election timeouts.
 RECOVERY_DEADLINE: Final = 60.0
@@ -43,6 +48,10 @@ class Recovery:
         self._unit_s = cluster.timeout_s
         longest_log = len(cluster.applied) + cluster.unanswered
         self._allowance = RECOVERY_DEADLINE + TIME_PER_ENTRY * longest_log
+        self._idle_messages = 0  # messages delivered since any server applied an entry
+        if cluster.applied:
+            world.listeners[events.DELIVER].append(self._on_deliver)
+            world.listeners[events.APPLY].append(self._on_apply)
 
     def await_stable_leader(self) -> None:
         """Wait until one server has remained the leader for STABLE_LEADER_TIME."""
@@ -87,6 +96,14 @@ class Recovery:
             raise self._missed_deadline(SERVICE, "", f"the cluster {failure}")
         failure = "didn't apply a new command" if was_accepted else "didn't accept a command"
         raise self._missed_deadline(SERVICE, leader.name, f"{leader.name} is the leader but {failure}")
+
+    def _on_deliver(self, _: Event) -> None:
+        self._idle_messages += 1
+        if self._idle_messages > MAX_IDLE_MESSAGES:
+            raise Livelock
+
+    def _on_apply(self, _: Event) -> None:
+        self._idle_messages = 0
 
     def _commit_in_current_term(self) -> None:
         leader = current_leader(self._world)

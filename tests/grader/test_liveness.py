@@ -79,3 +79,8 @@ class AcceptsOnlyInTheFirstTerm(Raft):
 def test_every_leader_must_accept_commands() -> None:
     violation = violation_of(AcceptsOnlyInTheFirstTerm, Fault("crash", 10, 5, "n1", "n2", at_leader=True, fraction=0))
     assert violation.sentence.startswith(f"{violation.node} is the leader but didn't accept a command")
+
+
+def test_endless_messages_without_progress_end_the_run_early(monkeypatch) -> None:
+    monkeypatch.setattr("raftsim.grader.liveness.MAX_IDLE_MESSAGES", 500)
+    assert "is being called nonstop" in violation_of(OnlyLeadersApply).sentence
