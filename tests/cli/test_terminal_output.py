@@ -104,6 +104,22 @@ def test_output_about_a_live_cluster_fits_80_columns(tmp_path: Path) -> None:
         run("cluster", "destroy", RAFTSIM_HOME=home)
 
 
+@pytest.mark.slow
+@pytest.mark.live
+@pytest.mark.parametrize("options", ["-plain -rpc-port=0", "-time=virtual"])
+def test_the_plain_demo_fits_80_columns(options: str, tmp_path: Path) -> None:
+    with PseudoTerminal([*COMMAND, "demo", "-http-port=0", *options.split()], RAFTSIM_HOME=str(tmp_path)) as terminal:
+        terminal.wait_for("Press Ctrl-C")
+        terminal.type(CTRL_C)
+        assert terminal.wait() == 0
+        assert_fits(terminal.output.decode())
+
+
+def test_a_scenario_cannot_control_the_terminal(tmp_path: Path) -> None:
+    (tmp_path / "mine.yaml").write_text('name: mine\nabout: "A \\e]0;title\\a"\nsteps:\n  - wait: 1s\n')
+    assert r"A \x1b]0;title\x07" in shown("run mine.yaml", tmp_path)
+
+
 def test_results_and_roles_are_colored(tmp_path: Path) -> None:
     output = shown("run leader-crash -seed=1", tmp_path)
     assert "\x1b[32mPASS\x1b[0m" in output

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from raftsim.base.errors import Failure
 from raftsim.cli.page.demo_page import print_stopping, protocol_line, serve_page
 from raftsim.cli.printing.cluster_output import LIST_PEERS, show_next_steps
+from raftsim.cli.printing.terminal import show
 from raftsim.scenario.load_by_name import load_all
 
 if TYPE_CHECKING:
@@ -81,9 +82,9 @@ def _show_banner(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, see
     from raftsim.agent.client_environment import client_environment
 
     names = servers.names
-    print(f"==> Starting raftsim demo: {len(names)} simulated servers in virtual time, seed {seed}")
+    show(f"==> Starting raftsim demo: {len(names)} simulated servers in virtual time, seed {seed}")
     for name in names:
         print(f"    {name:<3} http {ports.address(name)}  rpc {servers.address(name)} (simulated)")
     environment = client_environment(f"http://{ports.address(names[0])}")
-    print(protocol_line(scenario.cluster.raft_protocol))
+    show(protocol_line(scenario.cluster.raft_protocol))
     show_next_steps(ui_url, environment, LIST_PEERS, acl=scenario.cluster.acl)

@@ -83,7 +83,7 @@ def drill(
     The exit code is 0 if the cluster recovered, 1 if it didn't, 2 for invalid input, 4 if the cluster can't be started,
     and 130 after Ctrl-C, which also deletes the cluster.
     """
-    from raftsim.cli.printing.drill_output import say, suggest
+    from raftsim.cli.printing.drill_output import say
     from raftsim.local_cluster.errors import ClusterError
     from raftsim.ops.drill import session as drills
     from raftsim.scenario.live.on_product import on_product
@@ -95,8 +95,7 @@ def drill(
         repeat_command = f"raftsim drill {loaded.name} -seed={seed}"
         if on:
             repeat_command += f" -on={shlex.quote(on)}"
-        say(f"Selected drill: {loaded.name}. To repeat it, run:")
-        suggest(repeat_command)
+        say(f"Selected drill: {loaded.name}. To repeat it, run:", repeat_command)
     unwind_on_signals()
     try:
         drills.cut_before_repair(loaded, 0.0)  # reject an unsuitable scenario before choosing ports for it
@@ -172,29 +171,27 @@ def _conduct(running: Drill, scenario: Scenario, limit: str, limit_s: float) -> 
     except KeyboardInterrupt:
         return course, True
     if course.repaired_at is None:
-        drill_output.say("Time is up.", Style.BAD)
+        drill_output.say("Time is up.", style=Style.BAD)
     return course, False
 
 
 def _announce_outage(cluster: LocalCluster, scenario: Scenario) -> None:
     from raftsim.base.manual import guide_to
-    from raftsim.cli.printing.drill_output import say, show_alert, suggest
-    from raftsim.local_cluster.state_dir import cluster_names
+    from raftsim.cli.printing.cluster_output import name_options
+    from raftsim.cli.printing.drill_output import say, show_alert
     from raftsim.ops.drill.session import first_address
     from raftsim.scenario.live.on_product import product_of
 
-    name_flag = "" if len(cluster_names()) == 1 else f" -name={cluster.directory.name}"
-    commands = ["raftsim why", f"raftsim cluster status{name_flag}"]
+    commands = ["raftsim why", " ".join(["raftsim cluster status", *name_options(cluster.directory)])]
     if program := cluster.plan.spec.program:
         commands.append(product_of(program).members)
     show_alert(cluster.environment(first_address(cluster)), *commands)
-    say("If you get stuck, read the guide:")
-    suggest(f"raftsim guide {guide_to(scenario.name) or _GENERAL_GUIDE}")
+    say("If you get stuck, read the guide:", f"raftsim guide {guide_to(scenario.name) or _GENERAL_GUIDE}")
 
 
 def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed: int, *, as_json: bool) -> None:
     from raftsim.base.manual import guide_to
-    from raftsim.cli.printing.drill_output import debrief_lines, say, suggest
+    from raftsim.cli.printing.drill_output import debrief_lines, say
     from raftsim.local_cluster.history import read_history
     from raftsim.ops.drill.debrief import debrief
     from raftsim.ops.drill.session import MARK
@@ -211,5 +208,4 @@ def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed:
         show_json({"schema": "raftsim.drill/1", "scenario": scenario.name, "seed": seed, **result.plain()})
         return
     print("\n".join(debrief_lines(scenario.name, titles.title(scenario), result)), end="\n\n", flush=True)
-    say("To learn more about this kind of outage, run:")
-    suggest(f"raftsim guide {guide_to(scenario.name) or _GENERAL_GUIDE}")
+    say("To learn more about this kind of outage, run:", f"raftsim guide {guide_to(scenario.name) or _GENERAL_GUIDE}")

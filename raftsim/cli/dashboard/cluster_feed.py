@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterator
+from itertools import takewhile
 from typing import Final, NamedTuple, Self
 
 from raftsim.agent.deferred_signals import DeferredSignals
@@ -19,6 +20,7 @@ from raftsim.trace.sentences import phrase
 from raftsim.trace.server_names import Names
 
 MAX_EVENTS: Final = 200
+_PRE_VOTE_LABELS: Final = ("PRE-CANDIDATE", "FOLLOWER")  # a server that loses a pre-vote alternates between these
 _BUSY_POLL_S: Final = 0.1
 _QUIET_POLL_S: Final = 0.5
 
@@ -26,6 +28,14 @@ _QUIET_POLL_S: Final = 0.5
 class Event(NamedTuple):
     time: float  # Unix timestamp
     change: Change
+
+
+def with_event(events: tuple[Event, ...], new: Event) -> tuple[Event, ...]:
+    """Append an event. A repeated pre-vote replaces the previous one, so that it can't crowd out the other events."""
+    pre_votes = list(takewhile(lambda event: event.change.label in _PRE_VOTE_LABELS, reversed(events)))
+    earlier = events[: len(events) - len(pre_votes)]
+    different = [event for event in reversed(pre_votes) if event.change != new.change]
+    return (*earlier, *different, new)[-MAX_EVENTS:]
 
 
 class ClusterFeed:
@@ -78,7 +88,8 @@ class ClusterFeed:
 
     def add_events(self, *changes: Change) -> None:
         with self._lock:
-            self.events = (*self.events, *(Event(time.time(), change) for change in changes))[-MAX_EVENTS:]
+            for change in changes:
+                self.events = with_event(self.events, Event(time.time(), change))
 
     def _observe(self, previous: ClusterView | None) -> ClusterView:
         watcher = self._watcher

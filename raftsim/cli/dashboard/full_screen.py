@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple, Self
 
 from raftsim.base import system
 from raftsim.cli.dashboard.keyboard import CTRL_L, CTRL_Z, KeyDecoder
-from raftsim.cli.printing.terminal import is_terminal
+from raftsim.cli.printing.terminal import is_foreground
 
 if sys.platform == "win32":  # Windows has no live servers, so it never shows the dashboard.
     termios: Any
@@ -47,14 +47,11 @@ class Line(NamedTuple):
 def can_take_over() -> bool:
     """Return whether this process is the foreground job of a capable terminal, for both its input and its output."""
     is_capable = os.environ.get("TERM", "dumb") not in ("", "dumb", "unknown")
-    return is_capable and is_terminal(sys.stdin) and is_terminal(sys.stdout) and _is_foreground()
+    return is_capable and _is_foreground()
 
 
 def _is_foreground() -> bool:
-    try:
-        return all(posix.tcgetpgrp(stream.fileno()) == posix.getpgrp() for stream in (sys.stdin, sys.stdout))
-    except OSError:  # not the controlling terminal, or it has been closed
-        return False
+    return is_foreground(sys.stdin) and is_foreground(sys.stdout)
 
 
 class FullScreen:

@@ -5,18 +5,18 @@ from __future__ import annotations
 import json
 import os
 import shlex
-import shutil
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
 from raftsim.agent.client_environment import reach_loopback
+from raftsim.cli.printing.cluster_output import name_options, script_off_path
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.credentials import TOKEN
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ApiRequest
-from raftsim.local_cluster.state_dir import cluster_names, state_dir
+from raftsim.local_cluster.state_dir import state_dir
 
 Command = tuple[str, ...]  # quoted shell text, split wherever a line may break
 
@@ -27,19 +27,16 @@ _CONTINUATION: Final = " \\"
 def cluster_command(cluster: LocalCluster, subcommand: str, *arguments: str) -> Command:
     """Return a `raftsim cluster` command, such as `node kill` with the argument `leader`."""
     home = [f"RAFTSIM_HOME={_path(state_dir())}"] if os.environ.get("RAFTSIM_HOME") else []
-    name = [] if len(cluster_names()) == 1 else [f"-name={cluster.directory.name}"]
+    name = name_options(cluster.directory)
     return (*home, program(), f"cluster {subcommand}", *name, *map(shlex.quote, arguments))
 
 
 def program() -> str:
     """Return how to run this installation of raftsim, which may not be on the PATH."""
-    script = Path(sys.argv[0]).absolute()
-    if script.name != "raftsim":
+    if Path(sys.argv[0]).name != "raftsim":
         return f"{_path(Path(sys.executable))} -m raftsim"
-    on_path = shutil.which("raftsim")
-    is_temporary_path = "UV" in os.environ  # uvx adds the script to the PATH of this process only
-    is_on_path = on_path is not None and Path(on_path).resolve() == script.resolve() and not is_temporary_path
-    return "raftsim" if is_on_path else _path(script)
+    script = script_off_path()
+    return _path(script) if script else "raftsim"
 
 
 def curl_command(cluster: LocalCluster, node: ClusterNode, request: ApiRequest) -> Command:

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import shlex
+import shutil
+import sys
 from collections.abc import Mapping
+from pathlib import Path
+from typing import Final, TextIO
 
 from raftsim.base import system
-from raftsim.cli.printing.results import command_line
+from raftsim.cli.printing.results import announce
+from raftsim.cli.printing.terminal import is_terminal
+
+LIST_PEERS: Final = "raftsim operator raft list-peers"
 
 
 def export_line(environment: Mapping[str, str]) -> str:
@@ -16,16 +24,31 @@ def export_line(environment: Mapping[str, str]) -> str:
     return " ".join(["export", *(f"{name}={shlex.quote(value)}" for name, value in environment.items())])
 
 
-LIST_PEERS = "raftsim operator raft list-peers"
-_COMMAND_INDENT = " " * 6
+def script_off_path() -> Path | None:
+    """Return the `raftsim` script that's running, if typing `raftsim` in a new shell wouldn't run it."""
+    script = Path(sys.argv[0]).absolute()
+    on_path = shutil.which("raftsim")
+    is_temporary_path = "UV" in os.environ  # uvx adds the script to the PATH of this process only
+    is_on_path = on_path is not None and Path(on_path).resolve() == script.resolve() and not is_temporary_path
+    return script if script.name == "raftsim" and not is_on_path else None
+
+
+def shell_setup(environment: Mapping[str, str], stream: TextIO) -> list[str]:
+    """Return the commands that prepare another terminal for `raftsim` commands. Piped output never changes the PATH."""
+    script = script_off_path() if is_terminal(stream) and not system.IS_WINDOWS else None
+    path_lines = [f'export PATH={shlex.quote(str(script.parent))}:"$PATH"'] if script else []
+    return [*path_lines, export_line(environment)]
+
+
+def name_options(directory: Path) -> list[str]:
+    """Return the options that `raftsim cluster` needs to select the cluster in `directory`."""
+    from raftsim.local_cluster.state_dir import cluster_names
+
+    return [] if len(cluster_names()) == 1 else [f"-name={directory.name}"]
 
 
 def show_next_steps(ui_url: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
     print(f"==> Web UI: {ui_url}")
-    print("==> In another terminal, run:")
-    print(command_line(export_line(environment), _COMMAND_INDENT))
-    if acl:
-        print(command_line("raftsim acl bootstrap   # then: export NOMAD_TOKEN=<Secret ID>", _COMMAND_INDENT))
-    for line in commands:
-        print(command_line(line, _COMMAND_INDENT))
-    print("==> Press Ctrl-C to stop.", flush=True)
+    bootstrap = ["raftsim acl bootstrap   # then: export NOMAD_TOKEN=<Secret ID>"] if acl else []
+    announce("In another terminal, run:", *shell_setup(environment, sys.stdout), *bootstrap, *commands)
+    announce("Press Ctrl-C to stop.")

@@ -6,18 +6,16 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from raftsim.cli.printing.cluster_output import export_line
-from raftsim.cli.printing.terminal import Style, is_terminal, rich_console, styled, wrapped
+from raftsim.cli.printing.cluster_output import shell_setup
+from raftsim.cli.printing.footer import Footer
+from raftsim.cli.printing.results import INDENT, announce
+from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.ops.drill.debrief import DETECTION_LIMIT_S, FAILED, GRADES, REPAIR_LIMIT_S, Debrief, Penalty, clock
 from raftsim.ops.drill.progress import Progress
 
-if TYPE_CHECKING:
-    from rich.text import Text
-
-_PREFIX: Final = "==> "
-_INDENT: Final = " " * len(_PREFIX)
+_MARKS: Final = {True: ("[x]", Style.GOOD), False: ("[ ]", Style.BAD), None: ("[?]", Style.DIM)}
 _PENALTIES: Final = {
     Penalty.SLOW_DETECTION: f"You took more than {DETECTION_LIMIT_S:g} seconds to start investigating.",
     Penalty.SLOW_REPAIR: f"The repair took more than {REPAIR_LIMIT_S / 60:g} minutes.",
@@ -25,32 +23,21 @@ _PENALTIES: Final = {
 }
 
 
-def say(message: str, style: Style | None = None) -> None:
-    """Print a message to stderr, wrapped to the terminal's width."""
-    print(_format(message, style), file=sys.stderr, flush=True)
-
-
-def _format(message: str, style: Style | None) -> str:
-    text = wrapped(_PREFIX + message, hanging=_INDENT, stream=sys.stderr)
-    return styled(text, style, sys.stderr) if style else text
-
-
-def suggest(*commands: str) -> None:
-    for command in commands:
-        print(f"{_INDENT}  {styled(command, Style.COMMAND, sys.stderr)}", file=sys.stderr, flush=True)
+def say(message: str, *commands: str, style: Style | None = None) -> None:
+    """Announce a message on stderr, since stdout is reserved for the debrief."""
+    announce(message, *commands, style=style, stream=sys.stderr)
 
 
 def show_goal(servers: int, limit: str) -> None:
-    say(f"{servers} servers are healthy. An outage starts in a few seconds.", Style.BOLD)
+    say(f"{servers} servers are healthy. An outage starts in a few seconds.", style=Style.BOLD)
     say(f"Your goal: within {limit}, get the cluster to elect a leader and accept writes.")
     say("Then bring back or remove every peer that isn't following the leader.")
 
 
 def show_alert(environment: dict[str, str], *commands: str) -> None:
     print(file=sys.stderr)
-    say("ALERT: The outage has started, and the clock is running.", Style.BAD)
-    say("To investigate, run this in another terminal:")
-    suggest(export_line(environment), *commands)
+    say("ALERT: The outage has started, and the clock is running.", style=Style.BAD)
+    say("To investigate, run this in another terminal:", *shell_setup(environment, sys.stderr), *commands)
 
 
 def describe_progress(progress: Progress) -> str:
@@ -71,25 +58,18 @@ def progress_display(limit_s: float) -> Iterator[Callable[[Progress], None]]:
     """Yield a function that reports progress. On a terminal, also keep a clock and a checklist at the bottom."""
     checklist = _Checklist(limit_s)
 
-    def record(progress: Progress) -> str:
+    def report(progress: Progress) -> None:
         checklist.progress = progress
-        style = Style.GOOD if progress.is_complete else Style.WARNING
-        return _format(f"{clock(checklist.elapsed_s)}  {describe_progress(progress)}", style)
+        with footer.erased():
+            style = Style.GOOD if progress.is_complete else Style.WARNING
+            say(f"{clock(checklist.elapsed_s)}  {describe_progress(progress)}", style=style)
 
-    if not is_terminal(sys.stderr):
-        yield lambda progress: print(record(progress), file=sys.stderr, flush=True)
-        return
-
-    from rich.live import Live
-    from rich.text import Text
-
-    console = rich_console(sys.stderr)
-    with Live(checklist, console=console, transient=True, redirect_stdout=False, redirect_stderr=False):
-        yield lambda progress: console.print(Text.from_ansi(record(progress)), soft_wrap=True)
+    with Footer(checklist.lines) as footer:
+        yield report
 
 
 class _Checklist:
-    """The clock and the goals. rich redraws it several times a second."""
+    """The clock and the goals."""
 
     def __init__(self, limit_s: float) -> None:
         self.progress: Progress | None = None
@@ -100,16 +80,13 @@ class _Checklist:
     def elapsed_s(self) -> float:
         return time.monotonic() - self._started
 
-    def __rich__(self) -> Text:
-        from rich.text import Text
-
-        text = Text(f"\n{_INDENT}")
-        text.append(f"Time {clock(self.elapsed_s)}", Style.BOLD.value)
-        text.append(f" of {clock(self._limit_s)}", Style.DIM.value)
+    def lines(self) -> list[str]:
+        elapsed = styled(f"Time {clock(self.elapsed_s)}", Style.BOLD, sys.stderr)
+        lines = ["", f"{INDENT}{elapsed} {styled(f'of {clock(self._limit_s)}', Style.DIM, sys.stderr)}"]
         for goal, is_met in self._goals():
-            mark, style = {True: ("[x]", Style.GOOD), False: ("[ ]", Style.BAD), None: ("[?]", Style.DIM)}[is_met]
-            text.append(f"\n{_INDENT}{mark}", style.value).append(f" {goal}")
-        return text
+            mark, style = _MARKS[is_met]
+            lines.append(f"{INDENT}{styled(mark, style, sys.stderr)} {goal}")
+        return lines
 
     def _goals(self) -> list[tuple[str, bool | None]]:
         """Return each goal and whether it's met, or None if that's unknown."""
@@ -124,7 +101,7 @@ class _Checklist:
 
 def debrief_lines(name: str, title: str, debrief: Debrief) -> list[str]:
     """Format the debrief: what the outage was, a timeline, the measurements, and the reasons for the grade."""
-    lines = ["", styled(f"Debrief: {name}", Style.BOLD)]
+    lines = ["", wrapped(styled(f"Debrief: {name}", Style.BOLD))]
     if title:
         lines.append(wrapped(f"{title}."))
     lines.append("")

@@ -10,6 +10,7 @@ from typing import Final, TextIO
 from raftsim.cli.printing.terminal import Style, styled, terminal_width, wrapped
 
 INDENT: Final = "    "
+_ANNOUNCED_INDENT: Final = " " * 6
 _GOOD_LABELS: Final = ("PASS", "SAME", "SHRUNK", "WITHIN")
 _BAD_LABELS: Final = ("FAIL", "ERROR", "VIOLATED", "DIFFERS", "OUTSIDE")
 _EVENT_MARGIN: Final = 19  # the width of an event's time and number
@@ -51,6 +52,14 @@ def suggestion(introduction: str, command: str, *, indent: str = "", stream: Tex
         return f"{indent}{introduction}: {command}"
     heading = wrapped(f"{introduction}:", indent=indent, stream=stream)
     return f"{heading}\n{command_line(command, indent + INDENT, stream)}"
+
+
+def announce(message: str, *commands: str, style: Style | None = None, stream: TextIO | None = None) -> None:
+    """Print `==> message`, which reports the progress of a long-running command, and any commands below it."""
+    text = wrapped(f"==> {message}", stream=stream)
+    lines = [styled(text, style, stream) if style else text]
+    lines += [command_line(command, _ANNOUNCED_INDENT, stream) for command in commands]
+    print("\n".join(lines), file=stream, flush=True)
 
 
 def with_commands(text: str, stream: TextIO | None = None) -> str:

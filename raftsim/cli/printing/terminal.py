@@ -6,7 +6,9 @@ Every `stream` parameter defaults to stdout. Commands that match Nomad's output 
 from __future__ import annotations
 
 import os
+import re
 import sys
+from contextlib import suppress
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, TextIO
 
@@ -26,6 +28,9 @@ _SGR_CODES: Final = {
     "magenta": 35,
     "cyan": 36,
 }
+# A control character other than a tab, a newline, or `word_wrap.GLUE`, unless it starts a code that `styled` writes.
+_OWN_CODE: Final = "|".join(map(str, [0, *_SGR_CODES.values()]))
+_FOREIGN_CONTROL: Final = rf"(?!\x1b\[(?:1;)?(?:{_OWN_CODE})m)[\x00-\x08\x0b-\x1e\x7f-\x9f]"
 _color_flags: set[str] = set()
 
 
@@ -83,6 +88,14 @@ def is_terminal(stream: TextIO | None) -> bool:
     return stream is not None and stream.isatty()
 
 
+def is_foreground(stream: TextIO | None) -> bool:
+    """Return whether `stream` is a terminal that has this process as its foreground job."""
+    if sys.platform != "win32" and stream is not None and stream.isatty():
+        with suppress(OSError):  # not the controlling terminal, or it has been closed
+            return os.tcgetpgrp(stream.fileno()) == os.getpgrp()
+    return False
+
+
 def uses_color(stream: TextIO | None = None) -> bool:
     """Return whether output to `stream` is colored. Flags take precedence over environment variables."""
     if _color_flags:
@@ -120,7 +133,7 @@ def wrapped(text: str, *, indent: str = "", hanging: str | None = None, stream: 
     """Prefix each line of `text` with `indent`, and wrap it to the terminal's width. Piped text isn't wrapped.
 
     Continuation lines start with `hanging`, which defaults to the line's own indentation. The text can be styled.
-    Commands, paths, and URLs are never broken.
+    Commands, paths, and URLs are never broken. On a terminal, other control characters are shown as escapes.
     """
     lines = [indent + line if line else line for line in text.split("\n")]
     width = terminal_width(stream)
@@ -128,7 +141,11 @@ def wrapped(text: str, *, indent: str = "", hanging: str | None = None, stream: 
         return "\n".join(lines)
     from raftsim.cli.printing.word_wrap import wrap_line
 
-    return "\n".join(part for line in lines for part in wrap_line(line, width, hanging))
+    return "\n".join(part for line in lines for part in wrap_line(_harmless(line), width, hanging))
+
+
+def _harmless(line: str) -> str:
+    return re.sub(_FOREIGN_CONTROL, lambda match: match[0].encode("unicode_escape").decode(), line)
 
 
 def show(text: str = "", *, hanging: str | None = None, stream: TextIO | None = None) -> None:

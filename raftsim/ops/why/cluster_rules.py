@@ -203,4 +203,4 @@ def membership_advice(case: Case) -> Iterator[Step]:
             command = case.product.promote_by_id.format(id=quote(server.member.id))
             yield Step(f"{case.name(server)} is a non-voter. To promote it, run", command)
     if len(cluster.voters) == len(cluster.members) == 2 and cluster.is_fully_verified:
-        yield Step("To tolerate a failure, add a third voter, or restart the one that autopilot removed")
+        yield Step("To tolerate a failure, add a third voter, or bring back one that was removed")

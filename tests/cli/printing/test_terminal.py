@@ -5,9 +5,11 @@ from __future__ import annotations
 import io
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
+from raftsim.cli.printing.cluster_output import shell_setup
 from raftsim.cli.printing.error_output import show_error
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
@@ -106,3 +108,26 @@ def test_progress_stays_on_one_line(monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = use_terminal(monkeypatch)
     Progress().show("x" * 50, always=True)
     assert terminal.getvalue().count("x") == 29
+
+
+def test_wrapped_text_cannot_control_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    text = "\x1b]0;a\x07 \x1b[8m \r\x9b"
+    assert wrapped(text) == text
+    use_terminal(monkeypatch)
+    monkeypatch.delenv("NO_COLOR")
+    monkeypatch.setenv("TERM", "xterm")
+    assert wrapped(text) == r"\x1b]0;a\x07 \x1b[8m \r\x9b"
+    for style in Style:
+        assert wrapped(styled("a", style)) == styled("a", style)
+
+
+def test_a_second_terminal_gets_the_path_if_it_needs_it(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    script = tmp_path / "my venv" / "raftsim"
+    script.parent.mkdir()
+    script.touch(mode=0o755)
+    monkeypatch.setattr(sys, "argv", [str(script)])
+    monkeypatch.delenv("UV", raising=False)
+    assert shell_setup({"A": "1"}, Terminal()) == [f"export PATH='{script.parent}':\"$PATH\"", "export A=1"]
+    assert shell_setup({"A": "1"}, io.StringIO()) == ["export A=1"]
+    monkeypatch.setenv("PATH", str(script.parent))
+    assert shell_setup({"A": "1"}, Terminal()) == ["export A=1"]
