@@ -237,3 +237,10 @@ def test_the_others_of_a_local_cluster_answer_for_a_server_that_is_down_or_cut_o
         assert re.search(r"n[23].* is the leader in term ", run("why", "leader", **home).out)
     finally:
         run("cluster", "destroy", "-name=c", **home)
+
+
+def test_two_voters_are_not_blamed_on_autopilot(stub: Stub, why: Why) -> None:
+    document = leading()
+    del document["configuration"]["servers"][2:], document["followers"][1:]
+    serve(stub, document)
+    assert why()[1].endswith("add a third voter, or bring back one that was removed.\n")
