@@ -115,9 +115,10 @@ class _Translator:
                     yield sender, events.SEND, message
             case "deliver" | "drop", [id] if id in self._rpcs:
                 message, request, term = self._rpcs[id]
-                if id >= self._first_traced:
-                    arrival = (events.DELIVER, message) if kind == "deliver" else (events.DROP, (message, DROPPED))
-                    yield message.dst, *arrival
+                if id >= self._first_traced and kind == "deliver":
+                    yield message.dst, events.DELIVER, message
+                elif id >= self._first_traced:
+                    yield message.dst, events.DROP, (message, DROPPED)
                 if kind == "deliver" and (request == "AppendEntries" or term > self._roles[message.dst][1]):
                     yield from self._advance(message.dst, FOLLOWER, term)
 
