@@ -126,7 +126,7 @@ def test_long_running_steps_are_replayed(history: RewindableCluster) -> None:
     middle = json.loads(events(history)[-1])["time"]
     pass_time(history, 5)
     assert [answer.result(0) for answer in (joined, written)] == [
-        "n4 joined as a voter",
+        "added n4",
         "put 20 via any  20 writes: 20 acknowledged",
     ]
     whole = events(history)
@@ -152,7 +152,7 @@ def test_manual_steps() -> None:
         assert written.result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
         with pytest.raises(Refused, match="unknown server 'n9'"):
             cluster.step_runner.do({"crash": "n9"}).result(PATIENCE_S)
-        assert cluster.step_runner.do({"join": 1}).result(PATIENCE_S) == "n4 joined as a voter"
+        assert cluster.step_runner.do({"join": 1}).result(PATIENCE_S) == "added n4"
         with asked(ports, "n4", "/v1/status/leader"):
             pass
         assert f"\n  - crash: {gone}\n  - put: 1\n" in cluster.step_runner.script

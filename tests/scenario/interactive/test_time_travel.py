@@ -49,7 +49,7 @@ def last(lines: list[str]) -> tuple[float, int]:
 def test_a_cluster_goes_back_and_continues_from_there(served: tuple[RewindableCluster, HttpPorts]) -> None:
     history, ports = served
     write(ports, "before")
-    assert history.do({"join": 1}).result(PATIENCE_S) == "n4 joined as a voter"
+    assert history.do({"join": 1}).result(PATIENCE_S) == "added n4"
     history.pace.set(0)
     moment = last(before := events(history))
     address = ports.address("n1")
