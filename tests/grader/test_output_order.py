@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from raftsim.grader import contract
 from raftsim.grader.implementation import implementation
 from raftsim.grader.run import Run
 
@@ -30,5 +31,5 @@ def test_follower_commit_is_reported_after_the_save_that_it_depends_on() -> None
     host = run.world.hosts["n1"]
     host.start()
     kinds.clear()
-    host._call(host.node.timeout)
+    host._call(contract.TIMEOUT, host.node.timeout)
     assert kinds[:4] == ["send", "write", "synced", "commit"]
