@@ -64,6 +64,7 @@ class UserCluster:
     applied: list[Entry] = field(default_factory=list)
     snapshot_entries: int = 0  # number of entries between snapshots, or 0 for no snapshots
     lazy_snapshots: tuple[str, ...] = ()  # servers that take snapshots less often
+    snapshot_s: float = 0.0  # how long it takes to write a snapshot
     payloads: dict[int, tuple[Sent, bytes]] = field(default_factory=dict)
     tracebacks: list[str] = field(default_factory=list)
     calls: int = 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
 
@@ -14,6 +14,7 @@ from raftsim.grader.faults import Fault, Trigger
 from raftsim.grader.host import UserHost
 from raftsim.grader.liveness import current_leader
 from raftsim.raft.roles import LEADER
+from raftsim.server.faults.delays import LongTail
 from raftsim.server.faults.link_model import Link
 from raftsim.sim.simulation import Simulation
 from raftsim.trace import events
@@ -25,7 +26,11 @@ TRIGGER_DELAY: Final = 0.1  # longest time from a trigger to its fault, which is
 COMMAND_GAP: Final = 0.005  # time between the commands of a burst
 SLOWEST_SAVE: Final = 0.5
 REJOIN_TIME: Final = 0.5  # shortest time for a server to catch up after a fault, before its comeback
+LONG_DELAY: Final = 1.0  # the median delay of a delayed message, which many later ones overtake
 LONGEST_TIMER: Final = 2.0
+HURRY_STEP: Final = 0.001  # how often to check whether a server with a hurried clock has timed out
+HURRIED_RATE: Final = 100.0
+MAX_HURRIED_CALLS: Final = 500  # so that a server that polls its clock very often doesn't look like a livelock
 
 # Bursts end once a run reaches either limit, so that an implementation that sends a lot doesn't take long to test.
 MAX_BURST_COMMANDS: Final = 300
@@ -53,8 +58,10 @@ class FaultInjector:
         self._cuts: Counter[Link] = Counter()  # the number of active faults that cut each link
         self._armed: list[Fault] = []  # faults that are waiting for their trigger
         self._skewed: set[str] = set()  # servers whose clock runs at the wrong rate
+        self._restarts_until: dict[str, float] = {}  # until when each server restarts after its next message
         self._ended = False
-        for kind in (events.ROLE, events.WRITE, events.APPLY):
+        world.listeners[events.SEND].append(self._on_send)
+        for kind in (events.ROLE, events.WRITE, events.APPLY, events.SNAPSHOT):
             world.listeners[kind].append(self._on_event)
 
     def schedule(self, faults: Sequence[Fault]) -> None:
@@ -66,6 +73,7 @@ class FaultInjector:
         """Clear all faults and restart any crashed servers."""
         self._ended = True
         self._world.heal()
+        self._undelay(sorted(self._world.network.models))
         for name, host in self._world.hosts.items():
             self._resume(name)
             self._reset_clock(name)
@@ -94,6 +102,10 @@ class FaultInjector:
             if fault is not None:
                 self._fire(fault, event.node)
 
+    def _on_send(self, event: Event) -> None:
+        if self._restarts_until and event.time < self._restarts_until.pop(event.node, 0.0):
+            self._later(0.0, partial(self._crash_and_restart, event.node))
+
     def _fire(self, fault: Fault, server: str) -> None:
         if fault in self._armed:
             self._armed.remove(fault)
@@ -111,7 +123,9 @@ class FaultInjector:
             rejoin_time = REJOIN_TIME * (1 + 2 * fault.fraction)
             self._later(fault.length + rejoin_time, partial(self._expire_timer, server))
         if fault.commands:
-            self._send_burst(Burst(self._world.now, server), fault.commands)
+            # Delays reorder messages, which only matters if consecutive messages differ.
+            gap = fault.length / fault.commands if fault.kind.startswith("delay") else COMMAND_GAP
+            self._send_burst(Burst(self._world.now, server), fault.commands, gap)
 
     def _links(self, kind: str, server: str, other: str) -> list[Link]:
         """Return the links that a fault of this kind affects."""
@@ -122,9 +136,9 @@ class FaultInjector:
         match kind:
             case "isolate" | "split":
                 return sorted(outbound + inbound)
-            case "cut outbound":
+            case "cut outbound" | "delay outbound":
                 return outbound
-            case "cut inbound" | "clog inbound":
+            case "cut inbound" | "clog inbound" | "delay inbound":
                 return inbound
             case "cut" | "clog" if server != other:
                 return [(server, other)]
@@ -134,6 +148,12 @@ class FaultInjector:
         if fault.kind.startswith("clog"):
             for link in links:
                 self._world.clog(*link, self._seconds(fault.length))
+            return
+        if fault.kind.startswith("delay"):
+            delay = LongTail(self._seconds(LONG_DELAY), self._seconds(3 * LONG_DELAY))
+            for link in links:
+                self._world.link(*link, replace(self._world.network.model, delay=delay, duplicate=0.0))
+            self._later(fault.length, partial(self._undelay, links))
             return
         for link in links:
             if not self._cuts[link]:
@@ -152,6 +172,10 @@ class FaultInjector:
             case "crash in call" if is_up:
                 host.crash_in_call(fault.fraction)
                 self._later(fault.length, partial(self._restart, server))
+            case "restart after send":
+                self._restarts_until[server] = world.now + self._seconds(fault.length)
+            case "timeout" if is_up:
+                self._expire_timer(server)
             case "pause" if is_up and not host.paused:
                 world.pause(server)
                 self._later(fault.length, partial(self._resume, server))
@@ -166,10 +190,35 @@ class FaultInjector:
                 self._later(fault.length, partial(host.slow_disk, 0.0))
 
     def _expire_timer(self, server: str) -> None:
-        if self._world.hosts[server].leader_term is None:
+        """Make a server start an election, unless it's the leader."""
+        host = self._world.hosts[server]
+        if host.leader_term is None:
             self._world.set_clock(server, jump_s=self._seconds(LONGEST_TIMER))
+            self._later(HURRY_STEP, partial(self._hurry_clock, host, host.messages_sent))
 
-    def _send_burst(self, burst: Burst, count: int) -> None:
+    def _hurry_clock(self, host: UserHost, messages_sent: int) -> None:
+        """Speed up a clock until its server sends a message. A server that counts ticks sees a jump as only one."""
+        if host.messages_sent != messages_sent or host.node is None or host.paused:
+            return
+        last_call = self._cluster.calls + MAX_HURRIED_CALLS
+        end = self._world.now + self._seconds(LONGEST_TIMER / HURRIED_RATE)
+
+        def check() -> None:
+            if host.messages_sent == messages_sent and self._cluster.calls < last_call and self._world.now < end:
+                self._later(HURRY_STEP, check)
+            else:
+                self._reset_clock(host.name)
+
+        self._skewed.add(host.name)
+        self._world.set_clock(host.name, rate=HURRIED_RATE)
+        check()
+
+    def _crash_and_restart(self, server: str) -> None:
+        if self._world.hosts[server].node is not None:
+            self._world.crash(server)
+            self._restart(server)
+
+    def _send_burst(self, burst: Burst, count: int, gap: float) -> None:
         """Send `count` commands to a server, or fewer if it rejects one."""
         host = self._world.hosts[burst.server]
         is_rejecting = host.node is None or (burst.commands and host.rejected_last_command)
@@ -180,7 +229,7 @@ class FaultInjector:
         burst.commands += 1
         self._commands_left -= 1
         self._world.submit(burst.server, filler_write(self._commands_left))
-        self._later(COMMAND_GAP, partial(self._send_burst, burst, count))
+        self._later(gap, partial(self._send_burst, burst, count, gap))
 
     # Clearing faults
 
@@ -189,6 +238,11 @@ class FaultInjector:
         self._cuts -= Counter(links)
         if len(self._cuts) < cut_count:
             self._world.heal(but=self._cuts.keys())
+
+    def _undelay(self, links: Iterable[Link]) -> None:
+        for link in links:
+            if link in self._world.network.models:
+                self._world.link(*link, None)
 
     def _restart(self, name: str) -> None:
         self._world.hosts[name].crash_in_call(None)
@@ -218,4 +272,4 @@ def _trigger_of(event: Event) -> Trigger | None:
         return Trigger.ELECTED if subject.role == LEADER else None
     if event.kind == events.WRITE:
         return Trigger.VOTED if subject.hard is not None and subject.hard.vote not in (None, event.node) else None
-    return Trigger.APPLIED
+    return Trigger.APPLIED if event.kind == events.APPLY else Trigger.SNAPSHOTTED

@@ -13,12 +13,13 @@ from math import exp, log
 from random import Random
 from typing import Final
 
-from raftsim.grader.faults import BASELINE_LATE, FAULT_PHASE, Fault, Plan, Trigger
+from raftsim.grader.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Fault, Plan, Trigger
 
 # A kind that's listed twice is chosen twice as often.
-NETWORK_FAULTS: Final = ("isolate", "isolate", "split", "cut", "cut outbound", "cut inbound", "clog", "clog inbound")
-CRASH_FAULTS: Final = ("crash", "crash", "crash in call", "crash in call")
-OTHER_FAULTS: Final = ("pause", "clock", "clock jump", "slow disk")
+CUTS: Final = ("isolate", "isolate", "split", "cut", "cut outbound", "cut inbound")
+NETWORK_FAULTS: Final = (*CUTS, "clog", "clog inbound", "delay outbound", "delay inbound")
+CRASH_FAULTS: Final = ("crash", "crash", "crash in call", "crash in call", "restart after send")
+OTHER_FAULTS: Final = ("pause", "clock", "clock jump", "timeout", "slow disk")
 DEPOSING_FAULTS: Final = ("isolate", "split", "split", "split", "cut outbound")
 DEPOSING_TRIGGERS: Final[Sequence[Sequence[Trigger | None]]] = (
     (None,),
@@ -32,6 +33,10 @@ ONE_ELECTION: Final = (1.0, 3.0)
 SEVERAL_ELECTIONS: Final = (4.0, 12.0)
 FIRST_FAULT_AT: Final = 1.0
 MEAN_GAPS: Final = (0.7, 1.5, 3.0)  # possible mean times between random faults
+ROUND_TRIP: Final = 2 * MEDIAN_DELAY
+MOMENT: Final = (0.05, 0.4)  # about one heartbeat
+SNAPSHOT_TIMES: Final = (0.0, 1.0)
+COMMAND_RATE: Final = 8  # commands per election timeout, which is enough for every heartbeat to carry new entries
 STALL: Final = 3.0
 BURST_SIZES: Final = (3, 10, 50, 150)  # possible numbers of commands in a run's largest burst
 LAB_BURST_SIZES: Final = (3, 10, 10, 50)  # calls into a lab solution are slower
@@ -40,7 +45,8 @@ LAB_BURST_SIZES: Final = (3, 10, 10, 50)  # calls into a lab solution are slower
 def draw(rng: Random, names: Sequence[str], *, crashes: bool, is_lab: bool) -> Plan:
     """Generate a random fault plan for one run."""
     schedule = _Schedule(rng, names, crashes, rng.choice(LAB_BURST_SIZES if is_lab else BURST_SIZES))
-    style = rng.choice([schedule.random_faults, schedule.short_terms, schedule.stranded_leaders])
+    common_styles = [schedule.random_faults, schedule.short_terms, schedule.stranded_leaders, schedule.lagging_replies]
+    style = rng.choice([*common_styles, *common_styles, schedule.contested_elections])
     return Plan(
         tuple(sorted(style(), key=lambda fault: fault.at)),
         loss=rng.choice([0.0, 0.0, 0.05, 0.2]),
@@ -49,6 +55,7 @@ def draw(rng: Random, names: Sequence[str], *, crashes: bool, is_lab: bool) -> P
         echo=rng.choice([0.0, 0.2, 0.7]),
         stall=rng.choice([0.0, STALL if is_lab else 0.0]),
         lazy_snapshots=tuple(name for name in names if rng.random() < 0.4),
+        snapshot_time=0.0 if is_lab else rng.choice(SNAPSHOT_TIMES),  # the lab's tester writes them at once
     )
 
 
@@ -96,6 +103,37 @@ class _Schedule:
                 length = rng.uniform(*rng.choice([BRIEF, ONE_ELECTION]))
                 yield self._deposal(at, length) if rng.random() < 0.6 else self._fault("burst", at, 0.0)
             at = end + rng.uniform(*ONE_ELECTION)
+
+    def contested_elections(self) -> Iterator[Fault]:
+        """Time out two servers at once, while others restart between one message and the next."""
+        rng = self.rng
+        at = FIRST_FAULT_AT
+        while at < FAULT_PHASE:
+            rivals = rng.sample(self.names, min(2, len(self.names)))
+            for name in self.names:
+                if name in rivals:
+                    yield self._fault_on(name, "timeout", at + rng.uniform(0, ROUND_TRIP / 2), 0.0)
+                if self.crashes and rng.random() < (0.15 if name in rivals else 0.8):
+                    yield self._fault_on(name, "restart after send", at, rng.uniform(*BRIEF))
+            at += rng.uniform(*rng.choice([BRIEF, ONE_ELECTION]))
+
+    def lagging_replies(self) -> Iterator[Fault]:
+        """Keep the leader behind on what its followers have, so that it sends them things that they no longer need."""
+        rng = self.rng
+        at = FIRST_FAULT_AT
+        while at < FAULT_PHASE:
+            length = rng.uniform(*ONE_ELECTION)
+            for name in rng.sample(self.names, len(self.names) // 2):
+                yield self._fault_on(name, rng.choice(["cut outbound", "delay outbound"]), at, length)
+            if rng.random() < 0.5:
+                yield replace(self._fault("delay inbound", at, length), commands=round(length * COMMAND_RATE))
+            for _ in range(3):
+                delay = self._fault("delay outbound", at + rng.uniform(0, length), rng.uniform(*MOMENT))
+                yield replace(delay, trigger=rng.choice([None, Trigger.SNAPSHOTTED]), commands=rng.randint(1, 6))
+            at += length + rng.uniform(*BRIEF)
+
+    def _fault_on(self, server: str, kind: str, at: float, length: float) -> Fault:
+        return replace(self._fault(kind, at, length), server=server, at_leader=False)
 
     def _deposal(self, at: float, length: float) -> Fault:
         return self._fault(self.rng.choice([*DEPOSING_FAULTS, *(["crash"] if self.crashes else [])]), at, length)

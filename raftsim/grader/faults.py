@@ -21,6 +21,7 @@ class Trigger(Enum):
     ELECTED = auto()
     VOTED = auto()
     APPLIED = auto()
+    SNAPSHOTTED = auto()
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +60,8 @@ class Plan:
     `stall` is the longest that a goroutine in a lab solution waits for a free lock. Some RPC replies are held for
     longer.
 
-    The servers in `lazy_snapshots` take snapshots less often than the others.
+    The servers in `lazy_snapshots` take snapshots less often than the others. A server receives each snapshot
+    `snapshot_time` after it was taken, and may apply more entries in the meantime.
 
     Changing `variant` produces a different run with the same faults.
     """
@@ -72,6 +74,7 @@ class Plan:
     echo: float = 0.0
     stall: float = 0.0
     lazy_snapshots: tuple[str, ...] = ()
+    snapshot_time: float = 0.0
 
     def conditions(self, unit_s: float) -> list[str]:
         """Describe the faults that apply to the entire run. `unit_s` is the election timeout."""
@@ -85,4 +88,6 @@ class Plan:
         conditions = [f"message faults: {', '.join(parts)}"] if parts else []
         if self.stall:
             conditions.append("some goroutines are delayed before they acquire a lock or receive an RPC reply")
+        if self.snapshot_time:
+            conditions.append(f"each snapshot takes {self.snapshot_time * unit_s:.3g} s to write")
         return conditions

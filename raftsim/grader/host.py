@@ -10,6 +10,7 @@ Messages are datagrams, so there are no connections to break.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from hashlib import blake2b
 from math import inf
 from random import Random
@@ -44,6 +45,13 @@ class _Request(NamedTuple):
     term: int
 
 
+class _Snapshot(NamedTuple):
+    """The state machine's contents as of the entry at `last_index`."""
+
+    last_index: int
+    state: object
+
+
 class UserHost:
     """The host for one of the user's servers. `node` is None while the server is down."""
 
@@ -71,10 +79,12 @@ class UserHost:
         self._clients: dict[int, _Request] = {}  # keyed by command ID
         self._requests = 0
         self.rejected_last_command = False
+        self.messages_sent = 0
         self._store = KeyValueStore()
         self.applied = 0  # the last index that this incarnation applied
         self.applied_term = 0  # the term of the last applied entry whose term is known
         self._snapshot = 0  # index of the last snapshot
+        self._unwritten: _Snapshot | None = None  # the snapshot that's being written
         # The fraction of outputs that take effect before a crash during the next call that saves state.
         self._crash_after: float | None = None
         self._save_s = 0.0  # how long the disk takes to save a state
@@ -113,6 +123,7 @@ class UserHost:
         self._deadline = inf
         self._crash_after = None
         self._saving = None
+        self._unwritten = None
         self._waiting.clear()
         self.emit(events.CRASH, self._state.durable_seq)
         clients, self._clients = self._clients, {}
@@ -270,8 +281,8 @@ class UserHost:
             self._timeline.at(self._timeline.now + self._save_s, self._on_saved, call)
             return
         snapshot_interval = self._cluster.snapshot_interval(self.name)
-        if self.node is not None and 0 < snapshot_interval <= self.applied - self._snapshot:
-            self._take_snapshot(self.node)
+        if self.node is not None and self._unwritten is None and 0 < snapshot_interval <= self.applied - self._snapshot:
+            self._take_snapshot()
 
     def _on_saved(self, call: Iterator[None]) -> None:
         """Continue a call after its save completes, unless the server has crashed in the meantime."""
@@ -281,12 +292,23 @@ class UserHost:
             if not self.paused:
                 self._drain_queue()
 
-    def _take_snapshot(self, node: Raft) -> None:
-        index = self._snapshot = self.applied
-        state = self._store.state()
-        self._call(
-            contract.SNAPSHOT, getattr(node, contract.SNAPSHOT), index - self._cluster.user.numbering.apply, state
-        )
+    def _take_snapshot(self) -> None:
+        self._snapshot = self.applied
+        snapshot = self._unwritten = _Snapshot(self.applied, self._store.state())
+        if self._cluster.snapshot_s:
+            written_at = self._timeline.now + self._cluster.snapshot_s
+            self._timeline.at(written_at, partial(self._input, self._hand_over), snapshot)
+        else:
+            self._hand_over(snapshot)
+
+    def _hand_over(self, snapshot: _Snapshot) -> None:
+        """Pass a written snapshot to the server, unless it has since crashed or restored another snapshot."""
+        if snapshot is not self._unwritten:
+            return
+        self._unwritten = None
+        index, state = snapshot
+        method = getattr(self.node, contract.SNAPSHOT)
+        self._call(contract.SNAPSHOT, method, index - self._cluster.user.numbering.apply, state)
         if self.node is not None:
             self._state.has_snapshot(index, _digest(state))
 
@@ -370,6 +392,7 @@ class UserHost:
     def _send(self, output: Output) -> None:
         message: Sent = output.facts
         self._cluster.payloads[id(message)] = message, output.value
+        self.messages_sent += 1
         self.emit(events.SEND, message)
         self._network.send(self, message)  # type: ignore[arg-type]
 
@@ -378,6 +401,7 @@ class UserHost:
         content = contract.unpacked(output.value)
         self._state.restored(index, _digest(content))
         self.applied = self._snapshot = index
+        self._unwritten = None
         self._store = KeyValueStore(content)
 
     def _apply(self, output: Output) -> None:

@@ -27,8 +27,7 @@ def out_of_scope(subject: UserRaft, seeds: Sequence[int]) -> list[str]:
         omissions.append("snapshots (part D of the lab)" if subject.lab else "snapshots")
     if subject.lab and not any(map(subject.lab_checks, seeds)):
         omissions.append("the lab's limits on time, RPCs, and log size (run without -seed to check them)")
-    *smaller, largest = map(str, sorted({len(subject.options.names(seed)) for seed in seeds}))
-    separator = ", or " if len(smaller) > 1 else " or "
-    sizes = f"{', '.join(smaller)}{separator}{largest}" if smaller else largest
-    omissions.append(f"cluster sizes other than {sizes} (use -servers)")
+    sizes = sorted({len(subject.options.names(seed)) for seed in seeds})
+    advice = "some bugs only show up with -servers=4 or -servers=5" if sizes[-1] < 4 else "use -servers"
+    omissions.append(f"cluster sizes other than {' or '.join(map(str, sizes))} ({advice})")
     return [*omissions, *(_NEVER_TESTED_IN_LABS if subject.lab else _NEVER_TESTED)]

@@ -49,10 +49,7 @@ ELECTIONS: Final = "elections"  # no commands and no crashes
 REPLICATION: Final = "replication"  # no crashes
 PERSISTENCE: Final = "persistence"  # no snapshots
 SNAPSHOTS: Final = "snapshots"
-# Special server counts. Consecutive seeds cycle through their cluster sizes.
-MIXED: Final = 0  # the MIT lab only has odd sizes
-ANY_SIZE: Final = -1
-CLUSTER_SIZES: Final = {MIXED: (3, 5), ANY_SIZE: (3, 5, 3, 5, 3, 4)}
+MIXED: Final = 0  # a special server count: consecutive seeds alternate between three and five servers
 SNAPSHOT_ENTRIES: Final = (4, 12)  # possible numbers of entries between snapshots
 
 
@@ -60,13 +57,12 @@ SNAPSHOT_ENTRIES: Final = (4, 12)  # possible numbers of entries between snapsho
 class Options:
     """The user's options. `only` is the part to test, such as ELECTIONS, or "" to test everything."""
 
-    servers: int = ANY_SIZE
+    servers: int = 3
     only: str = ""
 
     def names(self, seed: int) -> tuple[str, ...]:
         """Return the server names for this seed's run."""
-        sizes = CLUSTER_SIZES.get(self.servers, (self.servers,))
-        count = sizes[seed % len(sizes)]
+        count = (3, 5)[seed % 2] if self.servers == MIXED else self.servers
         return tuple(f"n{number + 1}" for number in range(count))
 
     @property
@@ -201,6 +197,7 @@ class Run:
         plan = self.plan
         world.network.model = NetworkModel(_delay(plan.late, unit_s), plan.loss, plan.duplicate)
         self.cluster.stall_s = plan.stall * unit_s
+        self.cluster.snapshot_s = plan.snapshot_time * unit_s
         stale_messages = StaleMessages(world, unit_s, plan.echo, Random(f"{self._seed}/echo"))
         self._injector.schedule(plan.faults)
         world.run(FAULT_PHASE * unit_s)

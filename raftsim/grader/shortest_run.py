@@ -77,7 +77,7 @@ class Search:
         self._best = plan
         self._fails(plan, rule)  # drops the faults that come after the failure
         if not self._fails(Plan(self._best.faults), rule):
-            for setting in ("loss", "duplicate", "late", "echo", "stall", "lazy_snapshots"):
+            for setting in ("loss", "duplicate", "late", "echo", "stall", "lazy_snapshots", "snapshot_time"):
                 simpler = replace(self._best, **{setting: getattr(Plan(()), setting)})
                 if simpler != self._best:
                     self._fails(simpler, rule)

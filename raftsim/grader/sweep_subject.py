@@ -15,7 +15,7 @@ from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.lab import checks
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES
-from raftsim.grader.run import ANY_SIZE, ELECTIONS, MIXED, SNAPSHOTS, Options, Run
+from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Options, Run
 from raftsim.grader.state_facts import ROLE, TERM, VOTE
 from raftsim.grader.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_quote
@@ -118,7 +118,7 @@ class UserRaft:
         words = ["raftsim test", shell_quote(self.source)]
         if self.is_program:
             words[-1] = f"{LAB if self.lab else EXEC}{words[-1]}"
-        if self.options.servers not in (MIXED, ANY_SIZE):
+        if self.options.servers != (MIXED if self.lab else Options().servers):
             words.append(f"-servers={self.options.servers}")
         if only:
             words.append(f"-only={only}")

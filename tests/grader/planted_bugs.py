@@ -111,6 +111,10 @@ BUGS = CLASSIC_BUGS | {
         "if index > self.commitIndex:\n            self.keep",
         "if True:\n            self.keep",
     ),
+    "a snapshot of applied entries is installed": (
+        "if index > self.commitIndex:\n            self.keep",
+        "if index > self.snapshotIndex:\n            self.keep",
+    ),
     "a received snapshot discards the whole log": (
         'self.keep_snapshot(index, term, message["data"])',
         'self.log = []\n            self.keep_snapshot(index, term, message["data"])',

@@ -143,4 +143,4 @@ def test_a_pass_states_what_it_did_not_check(capsys) -> None:
     assert main(["test", str(MY_RAFT), "-only=replication", "-seeds=2", "-j=1"]) == 0
     not_checked = capsys.readouterr().out.partition("Not checked:")[2]
     assert "crashes and snapshots" in not_checked
-    assert "cluster sizes other than 3 or 5" in not_checked
+    assert "cluster sizes other than 3 (some bugs only show up with -servers=4 or -servers=5)" in not_checked

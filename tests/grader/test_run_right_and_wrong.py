@@ -2,7 +2,7 @@
 
 import pytest
 
-from raftsim.grader.run import ANY_SIZE, Options, Run
+from raftsim.grader.run import Options, Run
 from raftsim.grader.sweep_subject import UserRaft
 from tests.grader.planted_bugs import CLASSIC_BUGS, MY_RAFT, OPTIMISATIONS, planted
 
@@ -44,7 +44,7 @@ def test_no_false_alarm_in_many_seeds(servers) -> None:
 def test_a_bug_is_found(tmp_path, bug) -> None:
     source = tmp_path / "my_raft.py"
     source.write_text(planted(bug))
-    assert first_failure(source, SEEDS, ANY_SIZE) is not None
+    assert first_failure(source, SEEDS) is not None
 
 
 # my_raft.py as other people write it. This class shows raftsim the state and the messages in another form.

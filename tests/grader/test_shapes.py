@@ -9,13 +9,7 @@ from tests.grader.planted_bugs import BUGS
 from tests.grader.shapes import COMMITS_WHOLE_LOG, SEEDS, SHAPES, first_failing_seed, harmless_because, shaped
 
 HARMFUL = [(shape, bug) for shape in SHAPES for bug in BUGS if not harmless_because(shape, bug)]
-# raftsim can't see a vote in a custom message, and the resulting harm is too rare to occur within 300 seeds.
-KNOWN_MISS = ("terse_raft.py", "doesn't save its vote")
-HELD_OUT_BUGS = [
-    pytest.param(file, bug, marks=pytest.mark.xfail((file, bug) == KNOWN_MISS, reason="a known miss", strict=True))
-    for file, bugs in HELD_OUT.items()
-    for bug in bugs
-]
+HELD_OUT_BUGS = [(file, bug) for file, bugs in HELD_OUT.items() for bug in bugs]
 
 
 @pytest.mark.slow

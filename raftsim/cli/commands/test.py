@@ -64,7 +64,7 @@ LAB_PARTS: Final = {lab + letter: part for lab in "23" for letter, part in zip("
     "servers",
     value="N",
     type=click.IntRange(1, MAX_SERVERS),
-    help="Number of servers in the cluster. Default: 3, 4, or 5, depending on the seed (3 or 5 with -lab).",
+    help="Number of servers in the cluster. Default: 3. With -lab, seeds alternate between 3 and 5.",
 )
 @option(
     "only",
