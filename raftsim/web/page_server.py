@@ -92,6 +92,7 @@ class PageServer:
         self._feed = feed
         self._tour = tour
         self._past = past
+        self._is_simulated = clock is not None
         self._document = document
         self._actions = page_actions(runner, clock, past, partial(in_thread, search) if search else None)
 
@@ -138,6 +139,7 @@ class PageServer:
         yield web.get(PAGE + "parts", self._send_parts)
         if self._feed is not None:
             yield web.get(PAGE + "live", partial(self._follow, self._feed), allow_head=False)
+            yield web.get(PAGE + "cluster", self._describe_cluster)
         if self._past is not None:
             yield web.get(PAGE + "recorded", partial(self._send_recorded, self._past))
         for name, action in self._actions.items():
@@ -184,6 +186,9 @@ class PageServer:
             await asyncio.sleep(0 if catching_up else WINDOW_S)
             if self._stopped.done():
                 return
+
+    async def _describe_cluster(self, _: web.Request) -> web.Response:
+        return _json_response(200, simulated=self._is_simulated)
 
     async def _send_recorded(self, past: TimeTravel, _: web.Request) -> web.Response:
         lines = await self._calls.result(in_thread, _join_lines, past.recorded())

@@ -225,8 +225,8 @@ def _without_values(document: Step, action: Operator) -> Step:
 def _format_response(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
     """Format the response to an `operator` step.
 
-    A variable is shown as its items, as in `n1 responded: user=alice`, with a confirmation if it was written. Any other
-    response is shown as is. If `secret` is set, values that were read are redacted and locks are omitted.
+    A variable is shown with its path and items, as in `read app/db (user=alice) through n1`. Any other response is
+    shown as is. If `secret` is set, values that were read are redacted and locks are omitted.
     """
     if reply.status == HTTPStatus.CONFLICT:  # the body is the stored variable, not the one that was sent
         return f"{name} responded: 409 Conflict, so nothing was written"
@@ -235,7 +235,16 @@ def _format_response(name: str, action: Operator, reply: Reply, *, secret: bool)
         items = variable.get("Items", {}) if secret and "Path" in variable else variable["Items"]
         if secret and action.method == "GET":
             items = dict.fromkeys(items, SECRET)
-        confirmation = "" if action.method == "GET" else " was written and committed by a majority"
-        return f"{name} responded: {', '.join(f'{key}={value}' for key, value in items.items())}{confirmation}"
+        contents = _format_variable(variable["Path"], items)
     except (ValueError, TypeError, KeyError, AttributeError):
         return f"{name} responded: {response_matching.format_reply(reply)}"
+    if action.method == "GET":
+        return f"read {contents} through {name}"
+    return f"wrote {contents} through {name}, and a majority committed it"
+
+
+def _format_variable(path: str, items: dict[str, str]) -> str:
+    if list(items) == ["value"]:  # the only item that the web UI's form writes
+        return f"{path} = {items['value']}"
+    listed_items = ", ".join(f"{key}={value}" for key, value in items.items())
+    return f"{path} ({listed_items or 'no items'})"

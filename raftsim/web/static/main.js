@@ -9,7 +9,15 @@ import { Tour } from "./guided_tour/tour.js";
 import { OwnRaftPanel } from "./own_raft/own_raft_panel.js";
 import { byId, setAttributes, setText } from "./page/dom.js";
 import { count } from "./page/number_format.js";
-import { openOtherTrace, openTrace, playRun, prepareRuns, startTest, watchLoading } from "./page/server_requests.js";
+import {
+  fetchIsSimulated,
+  openOtherTrace,
+  openTrace,
+  playRun,
+  prepareRuns,
+  startTest,
+  watchLoading,
+} from "./page/server_requests.js";
 import { detachFromUrl, urlValue } from "./page/url_state.js";
 import { ClusterStart } from "./panels/cluster_start.js";
 import { help, listen } from "./panels/keys.js";
@@ -27,6 +35,7 @@ import { BadTrace } from "./trace/trace_format.js";
 let viewer = null;
 /** @type {SimulatedClock | null} */
 let clock = null;
+let isSimulated = false; // a read-only view of a simulated cluster has no clock
 /** @type {import("./panels/long_run.js").LongRun | null} */
 let longRun = null;
 const actions = new ActionsPanel(
@@ -141,7 +150,7 @@ function watch(run) {
     plan?.draw();
   };
   const chosen = run.live && viewer ? viewer.player.chosen : null;
-  viewer = new RunView(run, afterDraw, run.live ? clock : null);
+  viewer = new RunView(run, afterDraw, run.live ? clock : null, isSimulated);
   viewer.player.chosen = chosen;
   setAttributes(byId("welcome"), { hidden: true });
   setAttributes(byId("player"), { hidden: false });
@@ -182,7 +191,7 @@ if (embeddedTrace?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) 
   for (const id of ["again", "lecture", "decide"]) setAttributes(byId(id), { target: "_blank" });
   const start = watchLoading && new ClusterStart(watchLoading, watch);
   welcome("Connecting to the cluster", start ? "Loading the simulator…" : "Looking for it on this machine…");
-  clock = await SimulatedClock.find();
+  [clock, isSimulated] = await Promise.all([SimulatedClock.find(), fetchIsSimulated()]);
   let at = start ? "" : urlValue("at"); // the past time that was displayed before a reload
   followCluster(
     (run) => {

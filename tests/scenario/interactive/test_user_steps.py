@@ -35,14 +35,14 @@ def test_steps_are_recorded_and_can_be_repeated(runner: InteractiveSteps, target
     assert runner.script == ""
     leader = str(target.leader())
     other, third = (name for name in target.names if name != leader)
-    assert runner.do(WRITE) == "n1 responded: user=alice was written and committed by a majority"
+    assert runner.do(WRITE) == "wrote app/db (user=alice) through n1, and a majority committed it"
     assert runner.do({"transfer": other}) == f"transferred leadership to {other}"
     assert runner.do({"isolate": "leader"}) == f"isolated {other}"
     target.wait(lambda: False, 3)
     assert runner.do({"heal": "all"}) == "healed all links"
     assert runner.do({"crash": third}) == f"killed {third}"
     assert runner.do({"restart": third}) == f"restarted {third}"
-    assert runner.do(READ) == "n2 responded: user=alice"
+    assert runner.do(READ) == "read app/db (user=alice) through n2"
     assert runner.do({"operator": {"get": "/v1/var/none"}}).endswith("responded: 404 variable not found")
 
     told: list[Line] = []
@@ -62,15 +62,15 @@ def test_a_conflict_is_not_reported_as_a_write(runner: InteractiveSteps) -> None
 
 def test_replies_reveal_no_secrets_when_acls_are_enabled(target: SimTarget) -> None:
     runner = InteractiveSteps(target, {}, target.now, acl=True)
-    assert runner.do(WRITE) == "n1 responded: user=alice was written and committed by a majority"
-    assert runner.do(READ) == "n2 responded: user=(secret)"
+    assert runner.do(WRITE) == "wrote app/db (user=alice) through n1, and a majority committed it"
+    assert runner.do(READ) == "read app/db (user=(secret)) through n2"
     assert "alice" not in runner.script
     assert play_simulated(parse(runner.script, "again"), 1, lambda _: None).reason == ""
     lock = target.call("n1", Call("PUT", "/v1/var/locked?lock-acquire", b'{"Lock": {"TTL": "10s"}}'))
     assert target.wait(lambda: lock.reply is not None, 10)
     assert lock.reply is not None
     assert (lock.reply.status, '"ID"' in lock.reply.body) == (200, True)
-    assert runner.do({"operator": {"node": "n1", "get": "/v1/var/locked"}}) == "n1 responded: "
+    assert runner.do({"operator": {"node": "n1", "get": "/v1/var/locked"}}) == "read locked (no items) through n1"
     for path in ("/v1/acl/tokens", "/v1/var/a?cas=0", "/v1/operator/snapshot"):
         with pytest.raises(Refused, match="this request needs a token"):
             runner.do({"operator": {"get": path}})

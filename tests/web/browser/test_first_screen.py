@@ -24,6 +24,19 @@ SCREENS = {  # the parts that fit on the screen
     (1024, 576): ("#headline", "#bar", "#ring", "#verbs button", "#request", "#told"),
     (390, 844): ("#headline", "#ring", "#verbs button", "#request", "#bar"),
 }
+TOP_EVENT_IS_WHOLE = """() => {
+  const list = document.querySelector("#told");
+  const {top} = list.getBoundingClientRect();
+  return list.scrollTop > 0 && [...list.children].some((row) => Math.abs(row.getBoundingClientRect().top - top) <= 1);
+}"""
+HEADER_GROWTH = """(text) => {
+  const [header, headline] = [document.querySelector(".top"), document.querySelector("#headline")];
+  const [height, children] = [header.offsetHeight, [...headline.childNodes]];
+  headline.replaceChildren(text);
+  const growth = header.offsetHeight - height;
+  headline.replaceChildren(...children);
+  return growth;
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -56,17 +69,33 @@ async def test_the_main_panels_still_fit_after_writes_and_faults(visit: Visit, s
             await asyncio.wrap_future(history.do({"put": 40}))
             await page.get_by_label("Value").fill("a value that's far too long for a log cell or for the diagram")
             await page.get_by_role("button", name="Write").click()
-            await expect(page.locator("#done")).to_contain_text("was written")
+            await expect(page.locator("#done")).to_contain_text("a majority committed it")
             await page.get_by_role("button", name="Kill the leader").click()
             await expect(page.locator("#result")).to_contain_text("no leader for")
             await page.keyboard.press("2")
             await expect(page.locator("#whom")).to_be_visible()
             for part in ("#cluster", "#logs", "#timeline", "#actions", "#further", "#story", "#rows tr:last-child td"):
                 await expect(page.locator(part).last).to_be_in_viewport(ratio=1)
+            await page.wait_for_function(TOP_EVENT_IS_WHOLE)
             assert await label_problems(page) == []
             await visit.leave()
     finally:
         await asyncio.to_thread(stack.close)
+
+
+async def test_a_long_headline_does_not_move_the_buttons(visit: Visit, address: str) -> None:
+    page = await visit(address, width=1280)
+    await expect(page.locator("#headline")).to_contain_text("Leader")
+    headline = "(!) No new leader yet: n3 (term 1) is isolated but doesn't know it (replay)"
+    assert await page.evaluate(HEADER_GROWTH, headline) == 0
+
+
+async def test_a_zoomed_window_shows_the_result_of_an_action(visit: Visit, address: str) -> None:
+    page = await visit(address)
+    await page.set_viewport_size({"width": 720, "height": 450})  # 1440x900 at 200%
+    await page.get_by_role("button", name="Heal and restart all").click()
+    await expect(page.locator("#done")).to_have_text("Nothing to heal or restart.")
+    await expect(page.locator("#done")).to_be_in_viewport(ratio=1)
 
 
 async def test_a_view_without_its_token_says_how_to_get_control(visit: Visit, address: str) -> None:
@@ -74,6 +103,7 @@ async def test_a_view_without_its_token_says_how_to_get_control(visit: Visit, ad
     notice = page.get_by_role("region", name="This view is read-only")
     await expect(notice).to_contain_text("open the full web UI link")
     await expect(notice).to_be_in_viewport(ratio=1)
+    await expect(page.locator("#title")).to_have_text("Simulation")
     await assert_accessible(page)
     await page.evaluate("url => { location.href = url }", address)  # only the fragment changes
     await expect(page.get_by_role("button", name="Kill the leader")).to_be_visible()
@@ -92,7 +122,7 @@ async def test_common_actions_work_without_a_selection(visit: Visit, address: st
     act = page.get_by_role("region", name="Actions")
     await expect(headline).to_have_text(re.compile(r"Leader: n[123] \(3/3 servers up\)"))
     await act.get_by_role("button", name="Write").click()
-    await expect(done).to_have_text(re.compile("n[123] responded: value=1 was written and committed by a majority."))
+    await expect(done).to_have_text(re.compile("Wrote web/x = 1 through n[123], and a majority committed it."))
     await expect(act.get_by_label("Value")).to_have_value("2")
     await act.get_by_role("button", name="Kill the leader").click()
     await expect(done).to_have_text(re.compile("Killed n[123]."))

@@ -59,7 +59,7 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     await page.locator("#to").select_option(third)
     await press(page, "Hold", f"Holding append messages to {third} as m1.")
     await page.get_by_label("Value").fill("alice")
-    await press(page, "Write", f"{first} responded: value=alice was written and committed by a majority.")
+    await press(page, "Write", f"Wrote web/x = alice through {first}, and a majority committed it.")
     await press(page, "Deliver m1", re.compile(r"Delivered [1-9]\d* messages? held as m1\."))
     await page.keyboard.press("i")
     await expect(page.locator("#done")).to_have_text(f"Isolated {first}.")
@@ -82,7 +82,7 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     await press(page, "Remove peer", f"Removed {second}.")  # after three seconds in which it can be cancelled
     await expect(page.locator("#clock")).to_have_text("now")
     await page.keyboard.press(third[1])
-    await press(page, "Read", f"{third} responded: value=alice.")
+    await press(page, "Read", f"Read web/x = alice through {third}.")
     # The events of a server can reach the page later than its response.
     await expect(page.get_by_text("Requests so far: 2 ok, 0 refused, 0 unknown, 0 pending.")).to_be_visible()
     await page.get_by_role("button", name="Check the client history").click()
@@ -118,7 +118,7 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         other = "n2" if first == "n1" else "n1"
         await page.keyboard.press(first[1])
         await page.get_by_label("Value").fill("alice")
-        await press(page, "Write", f"{first} responded: value=alice was written and committed by a majority.")
+        await press(page, "Write", f"Wrote web/x = alice through {first}, and a majority committed it.")
         await page.locator("#actions").get_by_text("Link faults").click()
         await press(page, "Apply", f"Updated the link {first} -> {other}.")
         await page.keyboard.press(other[1])

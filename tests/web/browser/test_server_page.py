@@ -58,7 +58,33 @@ async def test_the_page_links_to_the_read_only_live_view(visit: Visit, cluster: 
         await assert_accessible(page)
         await page.get_by_role("link", name="Open the live view").click()
         await expect(page.get_by_role("heading", name="This view is read-only")).to_be_visible()
+        await expect(page.locator("#title")).to_have_text("Live cluster")
         await visit.leave()
+
+
+async def test_an_isolated_server_is_not_shown_as_a_follower(visit: Visit, cluster: LocalCluster) -> None:
+    cluster.isolate("n3")
+    try:
+        page = await visit(f"http://{cluster.plan.nodes[2].http_address}/ui/")
+        await expect(page.get_by_role("status")).to_contain_text("n3.global has no leader")
+        await expect(page.get_by_role("row", name="n3.global")).to_contain_text("pre-candidate")
+        await expect(page.locator("#servers .unreachable")).to_have_count(2)
+        await page.goto(f"http://{cluster.plan.nodes[0].http_address}/ui/")
+        await expect(page.get_by_role("row", name="n3.global")).to_contain_text("unreachable")
+    finally:
+        cluster.heal()
+
+
+async def test_a_paused_server_is_not_shown_with_its_old_status(visit: Visit, cluster: LocalCluster) -> None:
+    page = await visit(f"http://{cluster.plan.nodes[0].http_address}/ui/")
+    await expect(page.locator("#servers .leader")).to_be_visible()
+    cluster.pause("n1")
+    try:
+        await expect(page.get_by_role("status")).to_have_text("This server isn't responding.")
+        await expect(page.locator("#servers")).to_be_hidden()
+    finally:
+        cluster.resume("n1")
+    await expect(page.locator("#servers .leader")).to_be_visible()
 
 
 async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, cluster: LocalCluster) -> None:
@@ -67,7 +93,7 @@ async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, cluster
     cluster.kill("n2")
     cluster.kill("n3")
     page = await visit(f"{address}/ui/")
-    await expect(page.get_by_role("status")).to_have_text(re.compile("No leader"))
+    await expect(page.get_by_role("status")).to_have_text(re.compile("n1.global has no leader"))
     await expect(page.get_by_role("cell", name="kept", exact=True)).to_be_visible()
 
 

@@ -86,6 +86,9 @@ export const openRecorded = () => host.open("recorded");
  */
 export const fetchActions = async () => (host.acts && live ? host.ask("actions") : {});
 
+/** Return whether the running cluster is simulated. This doesn't require the token. @returns {Promise<boolean>} */
+export const fetchIsSimulated = async () => host === siteFolder || !!(await host.ask("cluster")).simulated;
+
 /** Run one step on the cluster. @type {(step: Step) => Promise<Answer>} */
 export const doStep = (step) => host.ask("do", step);
 

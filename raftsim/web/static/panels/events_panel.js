@@ -93,7 +93,7 @@ class EventList {
   #knownServers = 0; // the number of servers whose names are known
   #moved = false;
   #focused = false;
-  #height = 0; // the list's height when it last scrolled
+  #size = ""; // the list's size when it last scrolled
 
   /** @param {HTMLElement} list @param {(seq: number) => void} go */
   constructor(list, go) {
@@ -117,14 +117,27 @@ class EventList {
 
   /** Scroll to the current event, and focus it if the list had the focus. */
   scroll() {
-    const height = this.list.clientHeight; // 0 for a hidden panel, which has no layout
-    if (!height || (!this.#moved && height === this.#height)) return;
-    this.#height = height;
+    const { clientWidth: width, clientHeight: height } = this.list; // 0 for a hidden panel, which has no layout
+    const size = `${width} ${height}`;
+    if (!height || (!this.#moved && size === this.#size)) return;
+    this.#size = size;
     const current = /** @type {HTMLElement | null} */ (this.list.querySelector("[aria-current]"));
-    if (current) this.list.scrollTop = current.offsetTop - this.list.clientHeight / 3;
+    if (current) this.#scrollToRowNear(current.offsetTop - height / 3, height);
     if (this.#focused && current) current.focus({ preventScroll: true });
     else if (this.#focused) /** @type {HTMLElement} */ (document.activeElement).blur();
     this.#moved = this.#focused = false;
+  }
+
+  /** Scroll to the start of a row, so that the top row isn't cut in half. @param {number} offset @param {number} height */
+  #scrollToRowNear(offset, height) {
+    const rows = /** @type {HTMLElement[]} */ ([...this.list.children]);
+    const lastRow = rows[rows.length - 1];
+    const maxOffset = lastRow.offsetTop + lastRow.offsetHeight - height;
+    const rowOffsets = rows.map((row) => row.offsetTop - rows[0].offsetTop);
+    const scrollTop = rowOffsets.find((rowOffset) => rowOffset >= Math.min(offset, maxOffset)) ?? offset;
+    // The last rows rarely fill the list exactly, so it needs some blank space at the end to scroll that far.
+    this.list.style.setProperty("--end-space", `${scrollTop && Math.max(0, scrollTop - maxOffset)}px`);
+    this.list.scrollTop = scrollTop;
   }
 }
 

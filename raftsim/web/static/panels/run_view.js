@@ -44,15 +44,17 @@ export class RunView {
 
   /**
    * @param {Run} run @param {() => void} drawn called after every redraw
-   * @param {import("../run/simulated_clock.js").SimulatedClock | null} clock the clock, if the cluster is simulated
+   * @param {import("../run/simulated_clock.js").SimulatedClock | null} clock the clock, if the user can control it
+   * @param {boolean} isSimulated whether the running cluster is simulated
    */
-  constructor(run, drawn, clock) {
+  constructor(run, drawn, clock, isSimulated) {
     const player = (this.player = new Player(run, () => this.#changed(), clock));
     const go = (/** @type {number} */ seq, origin = 0) => player.go(seq, origin);
     const choose = (/** @type {string} */ name) => this.#choose(name);
     const elements = { ring: byId("ring"), quorum: byId("quorum"), standing: byId("standing"), flaws: byId("flaws") };
     this.run = run;
     this.clock = clock;
+    this.isSimulated = isSimulated;
     this.drawn = drawn;
     this.diagram = new ClusterDiagram(elements, choose, maxElectionTimeout(run.header.scenario));
     this.logs = new Logs(byId("rows"), (query) => this.#searchFor(query));
@@ -252,8 +254,8 @@ export class RunView {
     const { header, ending, live, lost } = this.run;
     setAttributes(document.body, { "data-live": live });
     if (live || lost) {
-      const where = this.clock ? `seed ${header.seed}` : "on this machine";
-      setText(byId("title"), this.clock ? "Simulation" : "Live cluster");
+      const where = this.isSimulated ? `seed ${header.seed}` : "on this machine";
+      setText(byId("title"), this.isSimulated ? "Simulation" : "Live cluster");
       setText(byId("facts"), `${count(this.run.present.servers.size, "server")}, ${where}`);
       setAttributes(byId("alarm"), { hidden: true });
       setAttributes(byId("now"), { hidden: lost });
