@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from raftsim.grader.client_commands import filler_write
 from raftsim.grader.cluster import UserCluster
@@ -29,7 +29,9 @@ REJOIN_TIME: Final = 0.5  # shortest time for a server to catch up after a fault
 LONG_DELAY: Final = 1.0  # the median delay of a delayed message, which many later ones overtake
 LONGEST_TIMER: Final = 2.0
 HURRY_STEP: Final = 0.001  # how often to check whether a server with a hurried clock has timed out
+
 HURRIED_RATE: Final = 100.0
+RESTARTS_IN_A_ROW: Final = 4  # the message that matters may come after a heartbeat or a few pre-votes
 MAX_HURRIED_CALLS: Final = 500  # so that a server that polls its clock very often doesn't look like a livelock
 
 # Bursts end once a run reaches either limit, so that an implementation that sends a lot doesn't take long to test.
@@ -46,6 +48,13 @@ class Burst:
     commands: int = 0
 
 
+class _Restarts(NamedTuple):
+    """A server restarts each time it sends a message, `left` more times or until the time `until` (in seconds)."""
+
+    left: int
+    until: float
+
+
 class FaultInjector:
     """Injects faults into a simulation. If `sends_commands` is false, it skips all bursts of commands."""
 
@@ -58,7 +67,7 @@ class FaultInjector:
         self._cuts: Counter[Link] = Counter()  # the number of active faults that cut each link
         self._armed: list[Fault] = []  # faults that are waiting for their trigger
         self._skewed: set[str] = set()  # servers whose clock runs at the wrong rate
-        self._restarts_until: dict[str, float] = {}  # until when each server restarts after its next message
+        self._restarts: dict[str, _Restarts] = {}  # keyed by server
         self._ended = False
         world.listeners[events.SEND].append(self._on_send)
         for kind in (events.ROLE, events.WRITE, events.APPLY, events.SNAPSHOT):
@@ -103,8 +112,9 @@ class FaultInjector:
                 self._fire(fault, event.node)
 
     def _on_send(self, event: Event) -> None:
-        if self._restarts_until and event.time < self._restarts_until.pop(event.node, 0.0):
-            self._later(0.0, partial(self._crash_and_restart, event.node))
+        restarts = self._restarts.pop(event.node, None)
+        if restarts is not None and event.time < restarts.until:
+            self._later(0.0, partial(self._crash_and_restart, event.node, restarts))
 
     def _fire(self, fault: Fault, server: str) -> None:
         if fault in self._armed:
@@ -173,7 +183,7 @@ class FaultInjector:
                 host.crash_in_call(fault.fraction)
                 self._later(fault.length, partial(self._restart, server))
             case "restart after send":
-                self._restarts_until[server] = world.now + self._seconds(fault.length)
+                self._restarts[server] = _Restarts(RESTARTS_IN_A_ROW, until=world.now + self._seconds(fault.length))
             case "timeout" if is_up:
                 self._expire_timer(server)
             case "pause" if is_up and not host.paused:
@@ -213,10 +223,12 @@ class FaultInjector:
         self._world.set_clock(host.name, rate=HURRIED_RATE)
         check()
 
-    def _crash_and_restart(self, server: str) -> None:
+    def _crash_and_restart(self, server: str, restarts: _Restarts) -> None:
         if self._world.hosts[server].node is not None:
             self._world.crash(server)
             self._restart(server)
+        if restarts.left > 1:
+            self._restarts[server] = restarts._replace(left=restarts.left - 1)
 
     def _send_burst(self, burst: Burst, count: int, gap: float) -> None:
         """Send `count` commands to a server, or fewer if it rejects one."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import permutations
 from math import exp, log
 from random import Random
 from typing import Final
@@ -110,6 +111,9 @@ class _Schedule:
         at = FIRST_FAULT_AT
         while at < FAULT_PHASE:
             rivals = rng.sample(self.names, min(2, len(self.names)))
+            if rng.random() < 0.7:  # otherwise, the faster one usually ends the contest
+                for name, other in permutations(rivals, 2):
+                    yield replace(self._fault_on(name, "clog", at, rng.uniform(*MOMENT)), other=other, commands=0)
             for name in self.names:
                 if name in rivals:
                     yield self._fault_on(name, "timeout", at + rng.uniform(0, ROUND_TRIP / 2), 0.0)

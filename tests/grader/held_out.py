@@ -1,4 +1,4 @@
-"""Bugs in two Rafts that were written after the fault schedule, so the schedule wasn't tuned to them."""
+"""Bugs in Rafts that share no code with my_raft.py."""
 
 from __future__ import annotations
 
@@ -42,6 +42,25 @@ HELD_OUT: Final = {
         "acknowledges its whole log": ('"ack", end', '"ack", len(self.log)'),
         "counts a vote twice": (" and sender not in self.ayes", ""),
         "doesn't save entries": ("self.flush()\n        self.deliver", "self.deliver"),
+    },
+    "cautious_raft.py": {
+        "commits up to the end of its log": ("min(commit, after + len(entries))", "min(commit, self.end())"),
+        "commits older terms": (" and self.term_at(index) == self.term:", ":"),
+        "doesn't save its vote": ("self.vote = sender\n            self.store()", "self.vote = sender"),
+        "counts pre-votes as votes": ("self.is_polling if is_poll else self.role", "self.is_polling or self.role"),
+        "forgets its vote on hearing from a leader": (
+            "def follow(self):\n",
+            "def follow(self):\n        self.vote = None\n",
+        ),
+        "saves only full batches": (
+            "self.store()\n            self.advance(",
+            "len(entries) < BATCH or self.store()\n            self.advance(",
+        ),
+        "compacts up to its commit index": (
+            "self.compact(index, self.term_at(index), state)",
+            "self.compact(self.commit, self.term_at(self.commit), state)",
+        ),
+        "installs a snapshot of applied entries": ("if index > self.commit:\n", "if index > self.base:\n"),
     },
 }
 
