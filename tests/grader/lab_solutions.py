@@ -54,6 +54,31 @@ FORMS = {
         *("Term        int\n\tVote", "VoterTerm int\nVote", "Term, NextIndex int", "VoterTerm, NextIndex int"),
         *("reply.Term", "reply.VoterTerm"),
     ),
+    "a candidate that loses takes back its own vote": (
+        "rf.role = follower\n\trf.wait",
+        "if rf.role == candidate {\nrf.votedFor = -1\nrf.persist()\n}\nrf.role = follower\nrf.wait",
+        *("300+rand.Intn(300)", "300+rand.Intn(20)"),  # so that most elections have several candidates
+    ),
+    "the leader replaces the vote in votedFor": (
+        *("Term, PrevLogIndex,", "LeaderId, Term, PrevLogIndex,"),
+        *("AppendEntriesArgs{rf.currentTerm", "AppendEntriesArgs{rf.me, rf.currentTerm"),
+        *("\tindex := args.PrevLogIndex", "rf.votedFor = args.LeaderId\nrf.persist()\nindex := args.PrevLogIndex"),
+        *("300+rand.Intn(300)", "300+rand.Intn(20)"),
+    ),
+    "a logger with its own lock runs after a vote": (
+        *("reply *RequestVoteReply) {", "reply *RequestVoteReply) {\ndefer debug()"),
+        "// Elections",
+        "var output sync.Mutex\nfunc debug() {\nfor range 40 {\noutput.Lock()\noutput.Unlock()\n}\n}",
+    ),
+    "own names for the parameter types": (
+        *("Start(command interface{})", "Start(command Operation)", "snapshot []byte)", "snapshot Data)"),
+        *("// Elections", "type Operation interface{}\ntype Data []byte"),
+    ),
+    "the dummy entry is sent too": (
+        "rf.commitIndex, entries}",
+        "rf.commitIndex, entries}\nif previous == 0 && len(entries) > 0 {\nWITH_DUMMY\n}",
+        *("WITH_DUMMY", "args.PrevLogIndex, args.Entries = -1, append([]Entry{{}}, entries...)"),
+    ),
     "chance from maps and the clock": (
         "func (rf *Raft) waitForLeader() {",
         "var random = rand.New(rand.NewSource(time.Now().UnixNano()))\nfunc (rf *Raft) waitForLeader() {",

@@ -108,6 +108,16 @@ def test_log_indexes_must_start_at_1(tmp_path) -> None:
 
 
 @needs_go
+def test_entry_from_a_deposed_leader_is_blamed_on_start(tmp_path) -> None:
+    append = "rf.log = append(rf.log, Entry{rf.currentTerm, command})"
+    folder = solution(tmp_path, append, f"rf.mu.Unlock()\ntime.Sleep(time.Second)\nrf.mu.Lock()\n{append}")
+    ending = first_violation(loaded(folder), 8)
+    assert "isn't the leader in that term" in ending.violation.sentence
+    line = [text.strip() for text in (folder / "raft.go").read_text().splitlines()].index(append) + 1
+    assert f"\nat raft.go:{line} in Start" in ending.tracebacks[-1]
+
+
+@needs_go
 @pytest.mark.parametrize("form", UNSAVED)
 def test_a_part_passes_before_anything_is_persisted(tmp_path, form) -> None:
     part, *edits = UNSAVED[form]
@@ -138,7 +148,7 @@ def test_failure_shows_the_invariant_line_and_output(tmp_path) -> None:
         block.body for block in blocks(DOCS / "how-to" / "test-an-mit-lab-solution.md") if block.language == "text"
     )
     assert f"{example[1]}\n" in result.stdout  # the invariant
-    assert f"{example[3]}\n    rf.persister.Save(" in result.stdout
+    assert f"{example[3]}\n    rf.log = append(rf.log[:" in result.stdout
     assert "Last lines printed by your code:" in result.stdout
     assert f"Replay: raftsim test -lab={folder} -only=replication -seed=" in result.stdout
 

@@ -94,6 +94,8 @@ def test_commented_imports_are_ignored(tmp_path) -> None:
         ("rf.role, rf.votedFor = follower, -1", 'raftsimAt("rf.role,rf.votedFor"); rf.role'),
         ("rf.nextIndex[peers[i]]--", 'raftsimAt("rf.nextIndex")'),
         ("atomic.StoreInt32(&rf.state, 1)", 'raftsimAt("rf.state")'),
+        ("atomic.StoreInt32((*int32)(unsafe.Pointer(&rf.state)), 1)", 'raftsimAt("rf.state")'),
+        ("rf.state.set(leader)", 'raftsimAt("rf.state")'),
         ("rf.applyCh <- message", 'raftsimAt("apply")'),
         ("for !rf.killed() { // comment", "{ raftsimLoop(0); // comment"),
         ("applyCh <-chan ApplyMsg", ""),

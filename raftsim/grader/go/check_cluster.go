@@ -248,7 +248,7 @@ func (s *server) state() (term int, isLeader bool) {
 // submit calls Start, unless the server is down.
 func (s *server) submit(command any) (index, term int, isLeader bool) {
 	if running := s.running; s.isUp() {
-		running.call("Start", func() { index, term, isLeader = running.raft.Start(command) })
+		running.call("Start", func() { index, term, isLeader = callStart(running.raft, command) })
 	}
 	return index, term, isLeader
 }

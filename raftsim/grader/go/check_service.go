@@ -41,9 +41,9 @@ func (c *cluster) apply(r *incarnation, index int, command any) {
 		}
 	}
 	r.applied[index], r.lastApplied = command, index
-	if server, canSnapshot := r.raft.(snapshotter); canSnapshot && c.takesSnapshots && (index+1)%snapshotInterval == 0 {
+	if c.takesSnapshots && (index+1)%snapshotInterval == 0 && canSnapshot(r.raft) {
 		data := r.snapshot(index)
-		r.call("Snapshot", func() { server.Snapshot(index, data) })
+		r.call("Snapshot", func() { callSnapshot(r.raft, index, data) })
 	}
 }
 

@@ -65,9 +65,20 @@ func requestForm(method string, args any) (request form, missing string) {
 		request[wanted.key] = number(field)
 	}
 	if kind == "AppendEntries" {
-		request["entries"] = readEntries(find(args, isLog))
+		setEntries(request, readEntries(find(args, isLog)))
 	}
 	return request, ""
+}
+
+// setEntries adds the entries to a request. A previous index of -1 is harmless if it just makes the leader send its
+// dummy entry, or if there are no entries, so it's converted to the start of the log.
+func setEntries(request form, entries []entry) {
+	if request["prevLogIndex"] == -1 && len(entries) == 0 {
+		request["prevLogIndex"], request["prevLogTerm"] = nil, nil
+	} else if request["prevLogIndex"] == -1 && entries[0].command == "" && entries[0].term <= 0 {
+		request["prevLogIndex"], request["prevLogTerm"], entries = 0, 0, entries[1:]
+	}
+	request["entries"] = entries
 }
 
 // replyForm converts a reply. It includes details of the original request, because the handler may return in a later
@@ -93,7 +104,7 @@ func replyForm(method string, request form, reply any) (converted form, missing 
 		converted["term"] = max(number(term), request["term"].(int))
 	}
 	if isAppend {
-		if converted["matchIndex"] = request["prevLogIndex"]; grant.Bool() {
+		if converted["matchIndex"] = request["prevLogIndex"]; grant.Bool() && len(entries) > 0 {
 			converted["matchIndex"] = request["prevLogIndex"].(int) + len(entries)
 		}
 	}

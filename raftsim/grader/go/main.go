@@ -36,13 +36,8 @@ type call struct {
 	Index                   int
 }
 
-type raft interface {
-	GetState() (int, bool)
-	Start(command any) (int, int, bool)
-}
-
-// The Snapshot method was added in the 2021 lab.
-type snapshotter interface{ Snapshot(int, []byte) }
+// Start and Snapshot are called by reflection, because a solution may give the types of their parameters its own names.
+type raft interface{ GetState() (int, bool) }
 
 // Only the testers from 2021 and 2022 call CondInstallSnapshot.
 type conditionalInstaller interface{ CondInstallSnapshot(int, int, []byte) bool }
@@ -125,6 +120,24 @@ func callMake(links []link, me int, persister, applyCh reflect.Value) raft {
 	server := makeRaft.Call([]reflect.Value{peers, number, persister, applyCh})[0].Interface().(raft)
 	raftType = reflect.TypeOf(server)
 	return server
+}
+
+func callStart(server raft, command any) (index, term int, isLeader bool) {
+	results := reflect.ValueOf(server).MethodByName("Start").Call([]reflect.Value{reflect.ValueOf(command)})
+	return number(results[0]), number(results[1]), results[2].Bool()
+}
+
+// canSnapshot reports whether the solution has the Snapshot method that was added in the 2021 lab.
+func canSnapshot(server raft) bool {
+	method := reflect.ValueOf(server).MethodByName("Snapshot")
+	if year < 2021 || !method.IsValid() || method.Type().NumIn() != 2 {
+		return false
+	}
+	return method.Type().In(0) == reflect.TypeFor[int]() && reflect.TypeFor[[]byte]().AssignableTo(method.Type().In(1))
+}
+
+func callSnapshot(server raft, index int, data []byte) {
+	reflect.ValueOf(server).MethodByName("Snapshot").Call([]reflect.Value{reflect.ValueOf(index), reflect.ValueOf(data)})
 }
 
 func readApplyMsg(value reflect.Value) (message applyMsg) {

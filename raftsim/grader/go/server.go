@@ -29,6 +29,8 @@ var (
 	actions  [][]any
 	promised = map[string]int{} // the index that Start returned for each command
 	offered  *snapshot          // the applier passes this to Snapshot after the next command
+
+	takesSnapshots bool
 )
 
 // serve handles calls until stdin is closed.
@@ -87,6 +89,7 @@ func start() {
 	applyCh := newApplyCh()
 	go applier(applyCh)
 	rf = callMake(links, me, newPersister(persister.State, persister.Snapshot), applyCh)
+	takesSnapshots = canSnapshot(rf)
 	close(made)
 	findFields()
 	if savedInMake {
@@ -97,7 +100,7 @@ func start() {
 func request(command string, accepted *bool) {
 	*accepted = true // treat the command as accepted until Start returns
 	indexes[commandID(command)] = unplaced
-	index, _, isLeader := rf.Start(command)
+	index, _, isLeader := callStart(rf, command)
 	if *accepted = isLeader; isLeader {
 		promised[command] = index
 	} else {
@@ -117,7 +120,7 @@ func takeSnapshot() {
 	if snap := offered; snap != nil {
 		offered = nil
 		data, _ := json.Marshal(snap)
-		rf.(snapshotter).Snapshot(snap.Index, data)
+		callSnapshot(rf, snap.Index, data)
 	}
 }
 
@@ -160,8 +163,7 @@ func respond(accepted bool) {
 	if next, isSet := nextTimer(); isSet {
 		actions = slices.Insert(actions, 0, []any{"set_timer", next.Seconds()})
 	}
-	_, snapshots := rf.(snapshotter)
-	response := map[string]any{"do": actions, "accepted": accepted, "state": state, "snapshots": snapshots && year >= 2021}
+	response := map[string]any{"do": actions, "accepted": accepted, "state": state, "snapshots": takesSnapshots}
 	if err := output.Encode(response); err != nil {
 		fail(serverMarks["log"].String(), "the log or a message contains a command that was never passed to Start: %v", err)
 	}

@@ -65,10 +65,18 @@ func isLocked() bool {
 // BeforeLock occasionally stalls a goroutine, as a busy machine would, so that the state can change between two
 // critical sections. It never stalls while one of Raft's locks is held, because the state may be only partly updated.
 func BeforeLock() {
-	if current.Stall == 0 || !blockedSince.IsZero() || len(locks) == 0 || !chance(stallOdds) || isLocked() {
+	if current.Stall == 0 || !blockedSince.IsZero() || len(locks) == 0 || !chance(stallOdds) || isLocked() || hasUnsentGrant() {
 		return
 	}
 	wait(rand.Float64()*current.Stall, "the lock", func(changed bool) bool { return changed && chance(2) })
+}
+
+// hasUnsentGrant reports whether a handler has granted a request but hasn't returned yet. Stalling it would make the
+// checkers compare its reply with a later state than the one that it was based on.
+func hasUnsentGrant() bool {
+	return slices.ContainsFunc(handling, func(call *handlerCall) bool {
+		return isTrue(findFirst(call.reply.Interface(), flagNamed, grantNames))
+	})
 }
 
 // holdReply delays a few AppendEntries replies until their recipient is the leader of a later term.

@@ -31,6 +31,8 @@ func (e entry) MarshalJSON() ([]byte, error) {
 type history struct {
 	Term, VoteField int    // the values most recently read
 	Vote            string // the vote cast in Term
+	LostTerm        int    // the last term in which another server was the leader
+	Winner          string // the leader of LostTerm
 	Base            int    // the index of the last saved snapshot
 	HasBareVote     bool   // whether a field named "vote" holds the vote, rather than a count
 }
@@ -48,6 +50,9 @@ var (
 	campaignTerm int // the term of this server's last RequestVote
 	ledTerm      int // the term of the last AppendEntries
 	ledBy        string
+	lastTermLed  int
+	appendedTerm int // the term of the last entry that Start created
+	appendedAt   stack
 
 	termField, voteField, commitField, baseField, logField path
 
@@ -95,6 +100,7 @@ func changedState() map[string]any {
 		state["commit"] = number(commitField.in(rf))
 	}
 	first, entries := readLog()
+	checkAppender(term)
 	logChanged := logField != nil && (hasOwnEntries || first != reportedFirst || !slices.Equal(entries, reportedLog))
 	releaseStalled(logChanged || !maps.Equal(state, reported))
 	reported, reportedFirst, reportedLog = maps.Clone(state), first, entries
@@ -136,7 +142,9 @@ func getState() (term int) {
 func noteRequest(sender string, request form) {
 	term, _ := request["term"].(int)
 	if request["type"] == "AppendEntries" && term > ledTerm {
-		ledBy, ledTerm = sender, term
+		if ledBy, ledTerm = sender, term; sender != names[me] && term > seen.LostTerm {
+			seen.LostTerm, seen.Winner = term, sender
+		}
 	} else if request["type"] == "RequestVote" && sender == names[me] {
 		campaignTerm = max(campaignTerm, term)
 		noteVote(term, sender, place())
@@ -147,7 +155,7 @@ func noteRequest(sender string, request form) {
 // isn't reliable, because some solutions leave an old vote in it or use it to store the leader.
 func readVote(term int) any {
 	field := number(voteField.in(rf))
-	if term != seen.Term || field < 0 {
+	if term != seen.Term || field < 0 && !hasConceded(term) {
 		seen.Vote = ""
 	}
 	if len(names) == 1 && term > 0 { // a single server doesn't send RequestVote
@@ -157,6 +165,19 @@ func readVote(term int) any {
 		return nil
 	}
 	return seen.Vote
+}
+
+// hasConceded reports whether this server ran in the given term and then heard from the winner. It may take back its
+// vote for itself, because no other server can have counted that vote.
+func hasConceded(term int) bool {
+	return seen.Term == term && seen.Vote == names[me] && seen.LostTerm == term
+}
+
+// isHarmlessSecondVote reports whether granting a vote would be this server's second in the term, but can't help elect a
+// second leader. Either it took back its own vote, or the candidate has already won.
+func isHarmlessSecondVote(term int, candidate string) bool {
+	votedForOther := seen.Term == term && seen.Vote != "" && seen.Vote != candidate
+	return hasConceded(term) || votedForOther && seen.LostTerm == term && seen.Winner == candidate
 }
 
 // noteVote records a vote just before a message reveals it. The vote is durable if the vote field's current value has
@@ -188,12 +209,24 @@ func readLog() (first int, entries []entry) {
 	first = base + 1
 	for i, entry := range entries {
 		if id := commandID(entry.command); indexes[id] == unplaced {
-			indexes[id] = first + i
+			indexes[id], appendedTerm, appendedAt = first+i, entry.term, serverMarks["log"]
 		} else if i == 0 {
 			first = indexes[id]
 		}
 	}
 	return first, entries
+}
+
+// checkAppender fails if Start has created an entry for a term that this server doesn't lead. The invariants would only
+// catch that much later, at a line that has nothing to do with it.
+func checkAppender(term int) {
+	if leads {
+		lastTermLed = term
+	}
+	if appendedTerm == term && term > lastTermLed && blockedSince.IsZero() {
+		place := cmp.Or(appendedAt.String(), methodPlace("Start"))
+		fail(place, "Start appended an entry for term %d, but this server isn't the leader in that term", term)
+	}
 }
 
 // The lab's tests only allow client commands in the log. A solution that adds its own entries has to hide them by
@@ -260,6 +293,8 @@ type disk struct {
 	Indexes         map[string]int
 	Seen            history
 	SavedAt         string
+	first           int // the index of log[0]
+	log             []entry
 }
 
 var (
@@ -297,8 +332,19 @@ func (p *disk) report(place string) {
 	}
 	if first, entries := readLog(); logField != nil {
 		saved["first_index"], saved["log"] = first, logJSON(entries)
+		if p.losesEntries(first, entries) { // any bug is in the truncation rather than in persist
+			place = cmp.Or(serverMarks["log"].String(), place)
+		}
+		p.first, p.log = first, entries
 	}
 	p.Indexes, p.Seen = indexesIn(p.State), seen
 	saved["persister"] = *p
 	act("save", saved, place)
+}
+
+// losesEntries reports whether saving the given log would remove or replace the last saved entry, other than by taking
+// a snapshot.
+func (p *disk) losesEntries(first int, entries []entry) bool {
+	position := p.first + len(p.log) - 1 - first
+	return len(p.log) > 0 && position >= 0 && (position >= len(entries) || entries[position] != p.log[len(p.log)-1])
 }

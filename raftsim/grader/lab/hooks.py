@@ -18,7 +18,7 @@ _INDENT: Final = rb"(?m)^[ \t]*"
 _TARGET: Final = rb"\*?\w+(?:\.\w+|\[[^\n=]*?\])+"
 _ASSIGNMENT: Final = re.compile(_INDENT + rb"(?=(%b(?:, *%b)*) *(?:[-+]?=[^=]|\+\+|--))" % (_TARGET, _TARGET))
 _ATOMIC_WRITE: Final = re.compile(
-    _INDENT + rb"(?=atomic\.(?:Store|Add)\w+\((?:\(\*\w+\)\()?&([\w.]+)|([\w.]+)\.(?:Store|Add)\()"
+    _INDENT + rb"(?=atomic\.(?:Store|Add|Swap|Compare)\w+\([\w.*()]*&([\w.]+)|([\w.]+)\.(?:Store|Add|[Ss]et)\()"
 )
 _LOG_WRITE: Final = re.compile(_INDENT + rb"(?=(\w+\.\w+)\.(?i:append|trunc|add|cut|trim)\w*\()")
 _APPLY: Final = re.compile(_INDENT + rb"(?=(?i:[\w.]*apply\w*) *<- *(?!chan\b)[\w*])")
