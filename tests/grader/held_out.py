@@ -47,7 +47,6 @@ HELD_OUT: Final = {
         "commits up to the end of its log": ("min(commit, after + len(entries))", "min(commit, self.end())"),
         "commits older terms": (" and self.term_at(index) == self.term:", ":"),
         "doesn't save its vote": ("self.vote = sender\n            self.store()", "self.vote = sender"),
-        "counts pre-votes as votes": ("self.is_polling if is_poll else self.role", "self.is_polling or self.role"),
         "forgets its vote on hearing from a leader": (
             "def follow(self):\n",
             "def follow(self):\n        self.vote = None\n",

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.grader.implementation import Implementation, implementation
 from raftsim.grader.rules import MESSAGES
-from raftsim.grader.run import Run
+from raftsim.grader.run import Options, Run
 from tests.grader.planted_bugs import BUGS, MY_RAFT
 
 SEEDS: Final = 300
@@ -60,5 +60,5 @@ def harmless_because(shape: str, bug: str) -> str:
     return ""
 
 
-def first_failing_seed(user: Implementation, seeds: int = SEEDS) -> int | None:
-    return next((seed for seed in range(seeds) if Run(user, seed).play().violation), None)
+def first_failing_seed(user: Implementation, seeds: int = SEEDS, servers: int = 3) -> int | None:
+    return next((seed for seed in range(seeds) if Run(user, seed, Options(servers)).play().violation), None)

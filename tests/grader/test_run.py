@@ -6,8 +6,9 @@ import sys
 
 import pytest
 
+from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import implementation
-from raftsim.grader.run import Run
+from raftsim.grader.run import Options, Run
 from raftsim.grader.state_facts import FactReader
 from tests.grader.boss import Boss
 from tests.grader.my_raft import Raft as MyRaft
@@ -29,6 +30,29 @@ def test_applied_entries_are_checked_without_any_exposed_state() -> None:
 
 def test_requests_must_eventually_be_served() -> None:
     assert violations(Partial, range(2)) == {"service"}
+
+
+class ForThreeServers(MyRaft):
+    def is_majority(self, servers):
+        return servers >= 2
+
+
+def test_the_default_cluster_has_three_servers() -> None:
+    assert {Options().names(seed) for seed in range(12)} == {("n1", "n2", "n3")}
+    assert violations(ForThreeServers, range(2)) == {None}
+
+
+def test_a_server_applies_more_entries_while_its_snapshot_is_written() -> None:
+    lags = []
+
+    class Observed(MyRaft):
+        def snapshot(self, index, state):
+            lags.append(self.lastApplied - index)
+            super().snapshot(index, state)
+
+    ending = Run(implementation(Observed), 0, Options(only="snapshots"), Plan((), snapshot_time=1.0)).play()
+    assert ending.violation is None
+    assert max(lags) > 0
 
 
 class Endless(Boss):
