@@ -206,8 +206,9 @@ class _FailureObserver:
         return (*(self._event_clues or clues.for_ending(violation)),)
 
     def _place(self, event: Event) -> str:
-        if event.kind == ERROR:
-            return self._journal.files.innermost_frame(self.run.cluster.tracebacks[-1])
+        tracebacks = self.run.cluster.tracebacks
+        if event.kind == ERROR and tracebacks:
+            return self._journal.files.innermost_frame(tracebacks[-1])
         return self.run.world.hosts[event.node].place
 
 
