@@ -75,7 +75,7 @@ class MessageForms:
         try:
             match kind:
                 case "Vote":
-                    last = self._position(message, _LAST_INDEX, _LAST_TERM)
+                    last = self._position(message, _LAST_INDEX, _LAST_TERM, self._numbering.last_index)
                     return Vote(_int(message, _TERM), src, dst, *last, pre=_is_pre(message))
                 case "VoteReply":
                     pre = received.pre if isinstance(received, Vote) else _is_pre(message)
@@ -102,13 +102,13 @@ class MessageForms:
         return max(self._index(message, _MATCH_INDEX, self._numbering.message), 0)
 
     def _position(
-        self, message: Mapping[str, Any], indexes: tuple[str, ...], terms: tuple[str, ...]
+        self, message: Mapping[str, Any], indexes: tuple[str, ...], terms: tuple[str, ...], shift: int = 0
     ) -> tuple[int, int]:
         """Return an entry's index and term, or (0, 0) if the message refers to no entry.
 
         Any other negative index is passed through so that the checkers can report it.
         """
-        index = self._index(message, indexes, self._numbering.message)
+        index = self._index(message, indexes, self._numbering.message + shift)
         is_none = index in (0, self._numbering.nothing) and _field(message, terms) in (None, 0, -1)
         return (0, 0) if is_none else (index, _int(message, terms))
 

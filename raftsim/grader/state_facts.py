@@ -54,6 +54,7 @@ class Numbering(NamedTuple):
     commit: int = 0
     apply: int = 0
     nothing: int = 0  # -1 if messages use -1 for "no entry" even though indexes start at 1
+    last_index: int = 0  # -1 if a vote request holds the length of a log with a dummy entry, rather than its last index
 
 
 _ALL_NAMES: Final = tuple(NAMES.values())

@@ -47,10 +47,11 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
     Raises BadImplementation if the source can't be loaded, or if repeating a run produces different events.
     """
     if lab:
-        file = str(Path(source, "raft.go").resolve())
-        user = replace(implementation(Programs(lab, LabServer).start, file=file, limit_s=0), is_lab=True)
+        user = _load_lab(source, lab)
+    elif is_program:
+        user = load_program(source)
     else:
-        user = load_program(source) if is_program else load(source)
+        user = load(source)
     trial = replace(user, facts=user.facts | {MESSAGES})
     with _no_real_clock(user):
         first = _Trial(trial)
@@ -60,7 +61,7 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
         trial = replace(trial, facts=trial.facts - first.unreadable)
         first = _Trial(trial)
     if first.violates_invariant:
-        for numbering in (*_NUMBERINGS, Numbering(nothing=-1)):
+        for numbering in (*_NUMBERINGS, Numbering(nothing=-1), Numbering(last_index=-1)):
             renumbered = replace(trial, numbering=numbering)
             other = _Trial(renumbered)
             if not other.violates_invariant:
@@ -68,6 +69,15 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
                 first = other
                 break
     return replace(trial, facts=_confirmed_facts(trial, first), missing_fields=first.missing_fields)
+
+
+def _load_lab(source: str, command: tuple[str, ...]) -> Implementation:
+    file = str(Path(source, "raft.go").resolve())
+    try:
+        return replace(implementation(Programs(command, LabServer).start, file=file, limit_s=0), is_lab=True)
+    except BadImplementation as error:
+        cause = str(error).removeprefix('during the "start" call: ')
+        raise BadImplementation(f"{source}: the solution crashed as soon as it started:\n{cause}") from None
 
 
 def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:

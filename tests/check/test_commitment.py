@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry
 from raftsim.raft.messages import AppendReply, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
@@ -42,6 +43,26 @@ def committed_entries_written_again(story: Story) -> None:
     story.replicate("n1", "n2", 1, 2)
     story.commit("n1", 3, LEADER)
     story.replicate("n1", "n2", 1, 2)
+
+
+@keeps
+def uncounted_copy_replaced_by_an_earlier_leader(story: Story) -> None:
+    """n3 has index 5, and loses it to the leader of term 2 after the leader of term 3 has committed it."""
+    story.lead_and_commit()
+    for followers in (("n2", "n3", "n4"), ("n2", "n3", "n4", "n5")):
+        story.commit("n1", story.change("n1", of("n1", *followers), *followers), LEADER)
+    story.lead_write("n1", command(1))
+    story.replicate("n1", "n3", 1, 5)
+    for leader, term in (("n2", 2), ("n1", 3)):
+        story.campaign(leader, term, "n4", "n5")
+        story.grant("n4", term, leader)
+        story.grant("n5", term, leader)
+        story.role(leader, LEADER, term)
+        story.lead_write(leader, Entry(term, NOOP))
+    story.replicate("n1", "n4", 3, 5)
+    story.replicate("n1", "n5", 3, 5)
+    story.commit("n1", 6, LEADER, term=3)
+    story.replicate("n2", "n3", 2, 5)
 
 
 @breaks("commit quorum")

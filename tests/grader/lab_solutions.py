@@ -70,6 +70,16 @@ FORMS = {
         "// Elections",
         "var output sync.Mutex\nfunc debug() {\nfor range 40 {\noutput.Lock()\noutput.Unlock()\n}\n}",
     ),
+    "the dummy entry is sent after index 0": (
+        "rf.commitIndex, entries}",
+        "rf.commitIndex, entries}\nif previous == 0 {\nargs.Entries = append([]Entry{{}}, entries...)\n}",
+        "\tindex := args.PrevLogIndex",
+        "index := args.PrevLogIndex\nif index == 0 {\nargs.Entries = args.Entries[1:]\n}",
+    ),
+    "the length of the log in RequestVote": (
+        *("rf.me, rf.lastIndex(), rf.termAt", "rf.me, rf.lastIndex() + 1, rf.termAt"),
+        *("args.LastLogIndex >= rf.lastIndex()", "args.LastLogIndex > rf.lastIndex()"),
+    ),
     "own names for the parameter types": (
         *("Start(command interface{})", "Start(command Operation)", "snapshot []byte)", "snapshot Data)"),
         *("// Elections", "type Operation interface{}\ntype Data []byte"),
@@ -103,6 +113,7 @@ UNSAVED = {
         ),
     ),
     "a log from 0": ("3B", *FROM_0, "Index: index}", "Index: index + 1}", "lastIndex(), rf.cu", "lastIndex()+1, rf.cu"),
+    "a dummy entry from term 1": ("3B", "[]Entry{{}}}", "[]Entry{{Term: 1}}, currentTerm: 1}"),
     "an entry of each new leader": (
         "3A",
         "rf.role = leader\n",

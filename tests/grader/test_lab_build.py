@@ -13,7 +13,7 @@ from raftsim.grader.lab.layout import find_layout
 from raftsim.grader.run import MIXED, Options
 from raftsim.grader.sweep_subject import UserRaft
 from tests.grader.lab_solutions import solution
-from tests.grader.test_lab import needs_go
+from tests.grader.test_lab import needs_go, run_grader
 
 PERSISTER = """package raft
 type Persister struct { raftstate, snapshot []byte }
@@ -49,6 +49,22 @@ def test_gopath_import_private_persister_and_names_from_the_tester(tmp_path) -> 
 def test_busy_wait_and_crypto_rand_are_allowed(tmp_path) -> None:
     spin = "go func() {\ncrand.Read(make([]byte, 1))\nfor rf.dead == 0 {\n}\n}()\ngo rf.ticker()"
     assert passes(solution(tmp_path, "go rf.ticker()", spin, '"log"', '"log"\ncrand "crypto/rand"'), "InitialElection")
+
+
+@needs_go
+@pytest.mark.parametrize("wait", ["time.Sleep(time.Second)", "<-time.After(time.Second)"])
+def test_a_wait_ends_after_its_deadline(tmp_path, wait) -> None:
+    check = "if !time.Now().After(end) {\npanic(end)\n}"
+    waiter = f"go func() {{\nend := time.Now().Add(time.Second)\n{wait}\n{check}\n}}()"
+    assert passes(solution(tmp_path, "go rf.ticker()", f"{waiter}\ngo rf.ticker()"), "InitialElection")
+
+
+@needs_go
+def test_panic_at_startup_names_the_solution(tmp_path) -> None:
+    result = run_grader(solution(tmp_path, "go rf.ticker()", "_ = rf.log[9]"), "-seeds=1")
+    assert result.returncode == 2
+    assert "the solution crashed as soon as it started" in result.stderr
+    assert "in Make" in result.stderr
 
 
 @needs_go

@@ -70,12 +70,13 @@ func requestForm(method string, args any) (request form, missing string) {
 	return request, ""
 }
 
-// setEntries adds the entries to a request. A previous index of -1 is harmless if it just makes the leader send its
-// dummy entry, or if there are no entries, so it's converted to the start of the log.
+// setEntries adds the entries to a request. It leaves out the dummy entry, which some leaders send, and treats a previous
+// index of -1 as the start of the log if no entries follow it.
 func setEntries(request form, entries []entry) {
-	if request["prevLogIndex"] == -1 && len(entries) == 0 {
+	previous := request["prevLogIndex"].(int)
+	if previous == -1 && len(entries) == 0 {
 		request["prevLogIndex"], request["prevLogTerm"] = nil, nil
-	} else if request["prevLogIndex"] == -1 && entries[0].command == "" && entries[0].term <= 0 {
+	} else if (previous == -1 || previous == 0) && len(entries) > 0 && entries[0].command == "" && entries[0].term <= 0 {
 		request["prevLogIndex"], request["prevLogTerm"], entries = 0, 0, entries[1:]
 	}
 	request["entries"] = entries

@@ -233,11 +233,11 @@ func checkAppender(term int) {
 // keeping a second set of indexes.
 var hasOwnEntries bool
 
-// logJSON returns the entries to report. If the log's indexes differ from those on applyCh, it returns an invalid entry
-// so that raftsim treats the log as unreadable.
+// logJSON returns the entries to report. If the log's indexes differ from those on applyCh, it returns invalid entries
+// so that raftsim treats the log as unreadable. A single one would be mistaken for a dummy entry.
 func logJSON(entries []entry) any {
 	if hasOwnEntries {
-		return []any{nil}
+		return []any{nil, nil}
 	}
 	return entries
 }

@@ -25,6 +25,7 @@ _APPLY: Final = re.compile(_INDENT + rb"(?=(?i:[\w.]*apply\w*) *<- *(?!chan\b)[\
 _APPLY_CASE: Final = re.compile(rb"(?m)^([ \t]*)(select \{\s*case (?i:[\w.]*apply\w*) *<-)")
 _LOCK: Final = re.compile(rb"(?m)^([ \t]*)([\w.]+\.R?Lock\(\))(?=[ \t]*(?:\r?$|//|;))")
 _LOOP: Final = re.compile(_INDENT + rb"for(?: (?:(?!\brange\b)[^;{\n])*)? ?\{(?=[ \t]*(?:\r?$|//|\}))")
+_SLEEP: Final = re.compile(rb"\btime\.Sleep\(")
 _PERSISTER_WRITE: Final = re.compile(_INDENT + rb"(?=([\w.]+)\.(?:raftstate|snapshot)(?:, *[\w.]+)* *=[^=])")
 _CALL: Final = re.compile(rb"func \((\w+) \*ClientEnd\) Call\((\w+) string, (\w+)[^,]*, (\w+) [^)]*\) bool \{")
 
@@ -34,6 +35,7 @@ def with_hooks(text: bytes, loop_numbers: Iterator[int]) -> bytes:
     text = _LOOP.sub(lambda loop: b"%b raftsimLoop(%d);" % (loop[0], next(loop_numbers)), text)
     for statement in (_ASSIGNMENT, _ATOMIC_WRITE, _LOG_WRITE):
         text = statement.sub(_record_targets, text)
+    text = _SLEEP.sub(rb"\g<0>1+", text)  # a real sleep ends after its deadline, never exactly on it
     text = _APPLY.sub(rb'\g<0>raftsimAt("apply"); ', text)
     text = _APPLY_CASE.sub(rb'\1raftsimAt("apply"); \2', text)
     return _LOCK.sub(rb'\1raftsimBeforeLock(); \2; raftsimAt("lock")', text)

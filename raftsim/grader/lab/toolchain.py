@@ -29,6 +29,8 @@ _RUNTIME: Final = (
     ("runtime/select.go", "cheaprandn(", "randn("),
     ("runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"),
     ("runtime/time.go", "return time_now()", "return seededTime, 0, 0"),
+    # A real timer always fires late, and solutions rely on that when they check that a deadline has passed.
+    ("time/sleep.go", "runtimeNano() + int64(d)", "runtimeNano() + int64(d) + 1"),
     # Sysmon preempts goroutines.
     ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),
     # Let virtual time advance while a goroutine waits for a lock, and keep real time from affecting which goroutine
