@@ -194,6 +194,18 @@ def test_crash_report_shows_the_solutions_stack_frames(tmp_path, statement, mess
 
 
 @needs_go
+def test_deadlock_with_many_waiters_points_to_the_caller_of_a_lock_wrapper(tmp_path) -> None:
+    leak = "go func() {\nrf.lock() // never unlocked\nfor range 500 {\ngo rf.GetState()\n}\n}()\nrf.role = leader\n"
+    wrapper = "func (rf *Raft) lock() {\nrf.mu.Lock()\n}"
+    folder = solution(tmp_path, "rf.role = leader\n", leak, "// Elections", wrapper)
+    ending = Run(implementation(Programs(build(str(folder), tmp_path), LabServer).start, limit_s=0), 0).play()
+    assert "deadlock" in ending.violation.sentence
+    line = (folder / "raft.go").read_text().splitlines().index("rf.lock() // never unlocked") + 1
+    assert f"\nat raft.go:{line} in lead" in ending.tracebacks[-1]
+    assert "raftsim_main" not in ending.tracebacks[-1]
+
+
+@needs_go
 def test_compile_error_shows_its_line(tmp_path) -> None:
     with pytest.raises(BadImplementation, match=r"raft.go:\d+:\d+: undefined: nothing"):
         loaded(solution(tmp_path, "rf.currentTerm++", "nothing++"))

@@ -17,12 +17,25 @@ type goroutine struct{ state, place string }
 
 var (
 	goroutineHeader = regexp.MustCompile(`^goroutine (\d+) [^\[]*\[([^\],(]+)`)
+	sourceLine      = regexp.MustCompile(`(?m)^\t.*:\d+`)
 	stackFrame      = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(.*):(\d+)`)
 )
 
 func allStacks() string {
 	buffer := make([]byte, maxStackBytes)
 	return string(buffer[:runtime.Stack(buffer, true)])
+}
+
+// distinctStacks leaves out repeated stacks. After a deadlock, hundreds of RPC handlers may be waiting at the same line,
+// and raftsim only keeps the end of a long report.
+func distinctStacks() string {
+	distinct, isListed := []string{}, map[string]bool{}
+	for text := range strings.SplitSeq(allStacks(), "\n\n") {
+		if lines := strings.Join(sourceLine.FindAllString(text, -1), ""); !isListed[lines] {
+			distinct, isListed[lines] = append(distinct, text), true
+		}
+	}
+	return strings.Join(distinct, "\n\n")
 }
 
 // goroutines lists a server's goroutines that are in the solution's code, oldest first.

@@ -23,6 +23,7 @@ var (
 	described   = map[stack]string{}
 	kindsOf     = map[string][]string{}
 	labFiles    = regexp.MustCompile(`/(labrpc|labgob|tester1|raftsim_main)/|/(persister|raftsim_hooks)\.go$`)
+	lockWrapper = regexp.MustCompile(`(?i)\.(acquire|get|do|mu)?r?lock(mu|mutex)?$`) // its caller is the place that matters
 	replyName   = regexp.MustCompile(`^(rep|res|out)|reply`)
 	argsName    = regexp.MustCompile(`^(req|msg)|args?$`)
 	markedNames = []struct {
@@ -106,7 +107,7 @@ func describe(frames []runtime.Frame) string {
 	lines, last := []string{}, ""
 	for _, frame := range frames {
 		inLab := strings.HasPrefix(frame.File, filepath.Dir(solutionDir)+"/") && !strings.HasPrefix(frame.File, runtime.GOROOT()+"/")
-		if !inLab || labFiles.MatchString(frame.File) || len(lines) == maxFrames {
+		if !inLab || labFiles.MatchString(frame.File) || lockWrapper.MatchString(frame.Function) || len(lines) == maxFrames {
 			continue
 		}
 		file, _ := filepath.Rel(solutionDir, frame.File)

@@ -128,7 +128,7 @@ func getState() (term int) {
 		}
 	}
 	if time.Since(blockedSince) > deadlockAfter {
-		fail(deadlockPlace(goroutines(nil), serverMarks), "deadlock: GetState has been blocked for %v\n\n%s", deadlockAfter, allStacks())
+		fail(deadlockPlace(goroutines(nil), serverMarks), "deadlock: GetState has been blocked for %v\n\n%s", deadlockAfter, distinctStacks())
 	}
 	before, _ := reported["term"].(int)
 	now := before

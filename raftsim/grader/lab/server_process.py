@@ -78,7 +78,7 @@ def _stacks(report: str, directory: str) -> list[str]:
     """Extract the solution's stack frames from a Go crash report, with one line per goroutine."""
     stacks: dict[str, None] = {}
     for state, stack in re.findall(r"^goroutine \d+ [^\[]*\[([^\],(]+).*\n((?:.+\n)+)", report, re.MULTILINE):
-        frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(directory)}/(\S+)", stack)
+        frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(directory)}/(?!raftsim_)(\S+)", stack)
         lines = ", called from ".join(f"{location} in {function}" for function, location in frames[:MAX_FRAMES])
         if lines:
             stacks[f"goroutine [{state.strip()}]: {lines}"] = None
