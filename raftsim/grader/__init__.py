@@ -19,6 +19,7 @@ Simulating one seed:
 - `state_events.py`: turns the implementation's state changes into trace events
 - `rules.py`: the invariants that are checked, and the facts (such as the term or the log) that each one needs
 - `call_limit.py`: interrupts calls that don't return
+- `features/`: what an implementation can opt in to, such as membership changes, reads, and ordered connections
 
 Producing a result:
 

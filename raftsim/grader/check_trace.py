@@ -13,7 +13,7 @@ from raftsim.check.expected_state import Limits
 from raftsim.check.queues import BoundedQueues
 from raftsim.check.recorded_events import LOCAL_INVARIANTS, RecordedRun
 from raftsim.check.violation import violation_in
-from raftsim.grader.rules import RULES, invariants
+from raftsim.grader.rules import FEATURE_INVARIANTS, RULES, invariants, with_feature_invariants
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import Requests
@@ -35,6 +35,9 @@ def check_trace(trace: TraceReader) -> tuple[Clients | None, Rules]:
     merged = bool(header.version) and not header.file
     is_grader_trace = limits is None and (header.rules or (header.version and _GRADER_SOURCE.fullmatch(header.file)))
     known = [rule.invariant for rule in RULES] if is_grader_trace else []
+    if known:
+        features = [feature for feature, rule in FEATURE_INVARIANTS.items() if rule.name in header.rules]
+        known = with_feature_invariants(known, features)
     watched = [rule for rule in known if rule.name in header.rules] or known
     run = RecordedRun(trace.path, header.servers, limits, merged=merged, rules=watched)
     for record in trace:

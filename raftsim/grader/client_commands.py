@@ -29,6 +29,7 @@ def filler_write(number: int) -> Command:
 
 
 PROBE_WRITE: Final = Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0))  # no client reads this key
+PROBE_READ: Final = Query(("get", NAMESPACE, "filler"))
 
 
 class ClientCommands:

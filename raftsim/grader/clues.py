@@ -11,16 +11,27 @@ from typing import Final
 
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.violation import Violation
+from raftsim.grader import contract
 from raftsim.grader.call_journal import Call, CallJournal
 from raftsim.grader.contract import RECEIVE, REQUEST, SNAPSHOT, START, TIMEOUT
 from raftsim.grader.host import UserHost
 from raftsim.grader.liveness import current_leader
-from raftsim.grader.rules import CATCH_UP
+from raftsim.grader.rules import CATCH_UP, CHANGES_COMPLETE, TRANSFERS_COMPLETE
 from raftsim.grader.source_files import Excerpt
 from raftsim.grader.state_facts import COMMIT
 from raftsim.sim.simulation import Simulation
 
-_INPUTS: Final = {START: "its startup", TIMEOUT: "its timer", REQUEST: "a command", SNAPSHOT: "a snapshot"}
+_INPUTS: Final = {
+    START: "its startup",
+    TIMEOUT: "its timer",
+    REQUEST: "a command",
+    SNAPSHOT: "a snapshot",
+    contract.READ: "a read",
+    contract.CHANGE_MEMBERSHIP: "a membership change",
+    contract.TRANSFER_LEADERSHIP: "a leadership transfer",
+    contract.DISCONNECTED: "the end of a connection",
+}
+_OPERATIONS: Final = {CHANGES_COMPLETE: contract.CHANGE_MEMBERSHIP, TRANSFERS_COMPLETE: contract.TRANSFER_LEADERSHIP}
 _LAB_FUNCTIONS: Final = {START: "Make", REQUEST: "Start", SNAPSHOT: "Snapshot"}
 
 
@@ -54,6 +65,8 @@ class Clues:
         leader = current_leader(self._world)
         if violation.invariant in HISTORY_RULES:
             clues = [self._last_apply(name) for name in hosts if name in self._journal.applied][:1]
+        elif violation.invariant in _OPERATIONS:
+            clues = [self._handled(violation.node, _OPERATIONS[violation.invariant])]
         elif violation.invariant == CATCH_UP:
             clues = self._for_laggard(hosts[violation.node], leader)
         else:
@@ -76,7 +89,7 @@ class Clues:
         """Return the clues for a leader or candidate that made no progress."""
         if host.leader_term is not None and host.rejected_last_command:
             return [self._handled(host.name, REQUEST)]
-        peers = [name for name in self._world.names if (host.name, name) in self._journal.sent]
+        peers = [name for name in self._world.alive if (host.name, name) in self._journal.sent]
         if not peers:
             return [self._handled(host.name, TIMEOUT) or self._handled(host.name, START)]
         peer = min(peers, key=lambda name: self._world.hosts[name].applied)

@@ -65,6 +65,8 @@ class UserCluster:
     snapshot_entries: int = 0  # number of entries between snapshots, or 0 for no snapshots
     lazy_snapshots: tuple[str, ...] = ()  # servers that take snapshots less often
     snapshot_s: float = 0.0  # how long it takes to write a snapshot
+    spares: tuple[str, ...] = ()  # servers that aren't in `members`, which is the initial configuration
+    settings: Mapping[str, Any] = field(default_factory=dict)
     payloads: dict[int, tuple[Sent, bytes]] = field(default_factory=dict)
     tracebacks: list[str] = field(default_factory=list)
     calls: int = 0
@@ -90,7 +92,7 @@ class UserCluster:
         if period != self._period[0]:
             self._period = period, self.calls
         # Each command can start its own chain of requests and replies between the leader and every follower.
-        chains = len(self.commands) * len(self.members.voters)
+        chains = len(self.commands) * (len(self.members.voters) + len(self.spares))
         if self.calls - self._period[1] > MAX_CALLS + CALLS_PER_CHAIN * chains:
             raise Livelock
 

@@ -16,6 +16,7 @@ SAVE: Final = "save"
 APPLY: Final = "apply"
 SET_TIMER: Final = "set_timer"
 RESTORE: Final = "restore"
+ANSWER_READ: Final = "answer_read"
 
 # The calls into an implementation.
 START: Final = "start"
@@ -23,6 +24,11 @@ RECEIVE: Final = "receive"
 TIMEOUT: Final = "timeout"
 REQUEST: Final = "request"
 SNAPSHOT: Final = "snapshot"  # optional
+# Calls that depend on a declared feature.
+CHANGE_MEMBERSHIP: Final = "change_membership"
+TRANSFER_LEADERSHIP: Final = "transfer_leadership"
+READ: Final = "read"
+DISCONNECTED: Final = "disconnected"
 
 
 class Raft(Protocol):
@@ -34,6 +40,8 @@ class Raft(Protocol):
     If the class has a `snapshot(index, state)` method, raftsim calls it with the state machine's contents as of the
     applied entry at `index`. The implementation may then discard its log up to that index. It passes the state to
     `node.restore` on any server that needs it, including the same server after a restart.
+
+    A `raftsim_features` attribute opts in to more calls. See `docs/how-to/test-more-raft-features.md`.
     """
 
     def receive(self, sender: str, message: Any) -> object:
@@ -54,7 +62,7 @@ class Output(NamedTuple):
     """
 
     kind: str
-    target: Any  # a peer or a log index
+    target: Any  # a peer, a log index, or a read ID
     value: Any
     facts: Any = None
     place: str = ""
@@ -72,6 +80,9 @@ class Node:
         self.peers = [*peers]
         self.now = 0.0
         self.random = random
+        self.settings: dict[str, Any] = {}  # this run's value for each declared setting
+        self.voters: list[str] | None = None  # with membership changes: the initial voters, or [] on a new server
+        self.connection = 0  # with connections: the number of the one that the last message arrived on
         self.stall_s = 0.0  # only used by external programs; see `UserCluster.stall_s`
         self.place = ""  # the source location that an external program reported for the next call
         self._peers = frozenset(peers)
@@ -105,6 +116,12 @@ class Node:
             raise ValueError(f"node.restore: the index must be an integer of at least {lowest}, got {index!r}")
         value = packed(state, "node.restore: the state")
         self._outputs.append(Output(RESTORE, index + self._shift, value, None, self._place()))
+
+    def answer_read(self, id: int) -> None:
+        """Answer a read from the current contents of this server's state machine."""
+        if type(id) is not int:
+            raise TypeError(f"node.answer_read: the ID must be the integer that was passed to read, got {id!r}")
+        self._outputs.append(Output(ANSWER_READ, id, None, None, self._place()))
 
     def set_timer(self, seconds: float) -> None:
         """Schedule a call to `timeout()` in `seconds`. There's only one timer, so this cancels any pending timeout."""

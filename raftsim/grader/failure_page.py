@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, TextIO
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.grader.features.declaration import describe_settings
 from raftsim.grader.grading import GraderResult
 from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.rules import LAB_CHECKS
@@ -64,11 +65,13 @@ def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -
     violation = run.ending.violation
     assert violation is not None
     model, clients = read_trace(trace, violation, decode_command)
+    settings = [f"Settings: {describe_settings(result.settings)}"] if result.settings else []
+    steps = [f"{time:9.3f}s  {step}" for time, step in run.steps]
     facts = Facts(
         name=f"test of {subject.name}",
         file=subject.source,
         about=_ABOUT_CHECK if violation.invariant == LAB_CHECKS else _ABOUT_RUN,
-        scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
+        scenario="\n".join([*settings, *steps, "", *run.printed]).rstrip(),
         code=tuple(CodePlace(clue.action, clue.place, *clue.excerpt) for clue in run.clues),
         verdict="violated",
         word="FAIL",

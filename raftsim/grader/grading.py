@@ -56,8 +56,13 @@ class GraderResult:
         return [*dict.fromkeys(line for text in texts for line in text.splitlines())][:MAX_WARNINGS]
 
     @property
+    def settings(self) -> dict[str, Any]:
+        """The value of each declared setting in the run for `seed`."""
+        return self.subject.load().declaration.draw_settings(self.seed)
+
+    @property
     def unchecked(self) -> list[Unchecked]:
-        return unchecked(self.subject.load().facts, self.checked)
+        return unchecked(self.subject.options.tested(self.subject.load()).facts, self.checked)
 
     @property
     def out_of_scope(self) -> list[str]:
@@ -94,6 +99,7 @@ class GraderResult:
                 "says": SAYS[violation.invariant],
                 "text": violation.sentence,
                 "time_s": violation.time,
+                "settings": self.settings,
                 "faults": [{"time_s": time, "text": step} for time, step in run.steps],
                 "place": run.clues[0].place if run.clues else "",
                 "clues": [{"text": clue.action, "place": clue.place, "code": clue.excerpt.code} for clue in run.clues],

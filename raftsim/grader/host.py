@@ -104,7 +104,7 @@ class UserHost:
         self.applied = self.applied_term = self._snapshot = 0
         self._store = KeyValueStore()
         self._state.start()
-        peers = tuple(id for id in self._cluster.members.voters if id != self.id)
+        peers = tuple(id for id in (*self._cluster.members.voters, *self._cluster.spares) if id != self.id)
         self._api = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
         self._api.observe(self._note, self._cluster.places.current_location)
         saved = None if self.saved is None else contract.unpacked(self.saved)
@@ -271,7 +271,7 @@ class UserHost:
             return None
         outputs = api.take_outputs()
         cluster.places.end_call(outputs)
-        self._continue_call(self._process_outputs(outputs))
+        self._continue_call(self._process_outputs(outputs, cluster.user.reader.read(self.node)))
         return result
 
     def _continue_call(self, call: Iterator[None]) -> None:
@@ -312,14 +312,13 @@ class UserHost:
         if self.node is not None:
             self._state.has_snapshot(index, _digest(state))
 
-    def _process_outputs(self, outputs: list[Output]) -> Iterator[None]:
+    def _process_outputs(self, outputs: list[Output], facts: Facts) -> Iterator[None]:
         """Process a call's outputs in order. If the server crashes partway through, the rest are discarded.
 
-        On a slow disk, this yields before each save.
+        `facts` are those at the end of the call. On a slow disk, this yields before each save.
         """
         cluster = self._cluster
         state = self._state
-        facts = cluster.user.reader.read(self.node)
         if facts.role != LEADER:
             self._report_role(facts)
         saves = [output for output in outputs if output.kind == contract.SAVE]
@@ -394,7 +393,13 @@ class UserHost:
         self._cluster.payloads[id(message)] = message, output.value
         self.messages_sent += 1
         self.emit(events.SEND, message)
-        self._network.send(self, message)  # type: ignore[arg-type]
+        self._transmit(message)
+
+    def _transmit(self, message: Any) -> None:
+        self._network.send(self, message)
+
+    def _answer_read(self, output: Output) -> None:
+        """Do nothing, because only a `FeatureHost` has reads to answer."""
 
     def _restore(self, output: Output) -> None:
         index = output.target
@@ -447,6 +452,7 @@ _OUTPUT_HANDLERS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
     contract.SEND: UserHost._send,
     contract.APPLY: UserHost._apply,
     contract.RESTORE: UserHost._restore,
+    contract.ANSWER_READ: lambda host, output: host._answer_read(output),
 }
 
 

@@ -8,7 +8,7 @@ import sys
 import traceback
 from collections.abc import Callable, Mapping
 from contextlib import redirect_stdout
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from importlib.util import module_from_spec, spec_from_file_location
 from io import StringIO
 from pathlib import Path
@@ -19,6 +19,7 @@ from typing import Any, Final
 from raftsim.base import system
 from raftsim.grader.call_limit import CALL_S, PACKAGE, CallLimit, CallTooLong
 from raftsim.grader.contract import SNAPSHOT, Node, Raft
+from raftsim.grader.features.declaration import BadDeclaration, Declaration, declaration_of
 from raftsim.grader.program import Programs
 from raftsim.grader.program_process import ProgramFailed
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE, FactReader, Numbering, present
@@ -37,7 +38,7 @@ class Implementation:
     """A loaded implementation and what raftsim has learned about it.
 
     - `make(node, saved)` starts a server.
-    - `facts` are the facts that `reader` finds on the object after its first start.
+    - `facts` are the facts that `reader` finds on the object after its first start, and the declared features.
     - `dummy_entries` is 1 if the log starts with a placeholder at index 0, and 0 otherwise.
     - `first_index` is the log's first index before any snapshot is taken.
     - `hides_first_index` is true if the object has no attribute for the first index.
@@ -60,6 +61,7 @@ class Implementation:
     is_lab: bool = False
     command: tuple[str, ...] = ()
     missing_fields: tuple[str, ...] = ()
+    declaration: Declaration = field(default_factory=Declaration)
 
     @property
     def directories(self) -> list[str]:
@@ -113,11 +115,18 @@ def implementation(
     limit_s: int = CALL_S,
 ) -> Implementation:
     """Start one server to find out which facts it exposes. Raises BadImplementation if it fails to start."""
+    node = Node("n1", ("n2", "n3"), Random(0))
     try:
+        if isinstance(make, type):  # a program can only declare its features once it has started
+            node.settings = declaration_of(make).draw_settings(0)
+            node.voters = [node.id, *node.peers]
         with redirect_stdout(StringIO()), CallLimit(limit_s) as limit:
             limit.begin()
-            raft = make(Node("n1", ("n2", "n3"), Random(0)), None)
+            raft = make(node, None)
             limit.end()
+        declaration = declaration_of(raft)
+    except BadDeclaration as error:
+        raise BadImplementation(f"invalid features: {error}") from None
     except (Exception, CallTooLong) as error:  # noqa: BLE001 - the user's code may raise anything
         raise BadImplementation(user_traceback(error, file)) from None
     reader = FactReader(constants or {})
@@ -130,13 +139,14 @@ def implementation(
     return Implementation(
         make,
         reader,
-        frozenset(facts),
+        frozenset(facts | declaration.features),
         dummy_entries=dummy_entries,
         numbering=Numbering(1, 1) if initial.commit == -1 else Numbering(),
         first_index=1 - dummy_entries if initial.first_index is None else initial.first_index,
         hides_first_index=initial.first_index is None,
         file=file,
         limit_s=limit_s,
+        declaration=declaration,
     )
 
 

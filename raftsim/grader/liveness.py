@@ -70,7 +70,7 @@ class Recovery:
         deadline = self._deadline()
         while not self._all_apply(target, deadline):
             if self._world.now >= deadline:
-                laggard = min(self._world.hosts.values(), key=lambda host: host.applied)
+                laggard = min(self._members(), key=lambda host: host.applied)
                 progress = f"stopped at index {laggard.applied}" if laggard.applied else "applied nothing"
                 problem = f"{laggard.name} {progress} and didn't reach committed index {target}"
                 raise self._missed_deadline(CATCH_UP, laggard.name, problem)
@@ -97,6 +97,14 @@ class Recovery:
         failure = "didn't apply a new command" if was_accepted else "didn't accept a command"
         raise self._missed_deadline(SERVICE, leader.name, f"{leader.name} is the leader but {failure}")
 
+    def check_operations(self) -> frozenset[str]:
+        """Check that an operator's requests complete, if there are any. Return the invariants that this exercised."""
+        return frozenset()
+
+    def _members(self) -> list[UserHost]:
+        """Return the servers that have to catch up."""
+        return [*self._world.hosts.values()]
+
     def _on_deliver(self, _: Event) -> None:
         self._idle_messages += 1
         if self._idle_messages > MAX_IDLE_MESSAGES:
@@ -113,14 +121,13 @@ class Recovery:
     def _all_apply(self, index: int, deadline: float) -> bool:
         """Wait until every server has applied `index`. Return False at the deadline, or if the leader changes."""
         world = self._world
-        hosts = world.hosts.values()
         leader_changed = self._leader_change()
         wait_s = max(deadline - world.now, 0.0)
         if current_leader(world) is None:
             wait_s = min(wait_s, UNSEEN_ELECTION_TIME * self._unit_s)
 
         def caught_up() -> bool:
-            return all(host.applied >= index for host in hosts)
+            return all(host.applied >= index for host in self._members())
 
         world.run_until(lambda: caught_up() or leader_changed(), wait_s)
         return caught_up()

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from raftsim.grader.contract import SNAPSHOT
+from raftsim.grader.features.declaration import CONNECTIONS, FREEZES, JOINT, MEMBERSHIP, NONVOTERS, READS, TRANSFER
 from raftsim.grader.run import ELECTIONS, PERSISTENCE, REPLICATION
 from raftsim.grader.sweep_subject import UserRaft
 
@@ -14,7 +15,14 @@ _LATER_PARTS: Final = {
     REPLICATION: "crashes and snapshots (run without -only to test them)",
     PERSISTENCE: "snapshots (run without -only to test them)",
 }
-_NEVER_TESTED: Final = ("speed and message counts", "membership changes, and reads that bypass the log")
+_FEATURES: Final = {
+    MEMBERSHIP: "membership changes",
+    NONVOTERS: "non-voters",
+    JOINT: "changes of several servers at once",
+    TRANSFER: "leadership transfers",
+    READS: "reads that bypass the log",
+    FREEZES: "frozen machines",
+}
 _NEVER_TESTED_IN_LABS: Final = ("data races and real-time speed (run the lab's own tests with 'go test -race')",)
 
 
@@ -30,4 +38,21 @@ def out_of_scope(subject: UserRaft, seeds: Sequence[int]) -> list[str]:
     sizes = sorted({len(subject.options.names(seed)) for seed in seeds})
     advice = "some bugs only show up with -servers=4 or -servers=5" if sizes[-1] < 4 else "use -servers"
     omissions.append(f"cluster sizes other than {' or '.join(map(str, sizes))} ({advice})")
-    return [*omissions, *(_NEVER_TESTED_IN_LABS if subject.lab else _NEVER_TESTED)]
+    if subject.lab:
+        return [*omissions, *_NEVER_TESTED_IN_LABS]
+    return [*omissions, "speed and message counts", *_untested_features(subject)]
+
+
+def _untested_features(subject: UserRaft) -> list[str]:
+    declared = subject.load().declaration.features
+    skipped = declared - subject.options.tested(subject.load()).facts
+    undeclared = _FEATURES.keys() - declared - (set() if MEMBERSHIP in declared else {NONVOTERS, JOINT})
+    groups = ((skipped, "run without -only to test them"), (undeclared, "see 'raftsim guide test-more-raft-features'"))
+    omissions = [
+        f"{', '.join(text for feature, text in _FEATURES.items() if feature in features)} ({hint})"
+        for features, hint in groups
+        if features
+    ]
+    if CONNECTIONS in declared:
+        omissions.append("duplicated messages, and reordering within a connection")
+    return omissions

@@ -19,7 +19,7 @@ from typing import Any, Final
 from raftsim.grader.program_process import Process, ProgramFailed
 
 # The number of arguments that each action takes.
-ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1}
+ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1, "answer_read": 1}
 # Maps each key in a response's `state` to the attribute that exposes it.
 _STATE_ATTRIBUTES: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}
 _PARTS: Final = None  # the key for incrementally saved state, which can't collide with a key in a JSON object
@@ -111,18 +111,34 @@ class ProgramRaft:
             seed=str(node.random.getrandbits(32)),
             saved=self._saved,
             saved_log=self._saved_log.padded() if self._saved_log else [],
+            **({} if node.voters is None else {"voters": node.voters}),
+            **({"settings": node.settings} if node.settings else {}),
         )
+        self.raftsim_features = response.get("features") or {}
         if response.get("snapshots"):
             self.snapshot = lambda index, state: self._call("snapshot", index=index, state=state)
 
     def receive(self, sender: str, message: Any) -> None:
-        self._call("receive", sender=sender, message=message)
+        connection = {"connection": self._node.connection} if self._node.connection else {}
+        self._call("receive", sender=sender, message=message, **connection)
 
     def timeout(self) -> None:
         self._call("timeout")
 
     def request(self, command: Any) -> bool:
         return bool(self._call("request", command=command)["accepted"])
+
+    def read(self, id: int) -> bool:
+        return bool(self._call("read", id=id)["accepted"])
+
+    def change_membership(self, changes: Any) -> None:
+        self._call("change_membership", changes=changes)
+
+    def transfer_leadership(self, target: str) -> None:
+        self._call("transfer_leadership", target=target)
+
+    def disconnected(self, peer: str) -> None:
+        self._call("disconnected", peer=peer)
 
     def _call(self, name: str, **arguments: Any) -> Mapping[str, Any]:
         """Send a call to the program and process its response.
@@ -141,7 +157,7 @@ class ProgramRaft:
                 raise ProgramFailed('the response must include "do", a list of actions')
             for action in actions or []:
                 self._perform(action)
-            if name == "request" and type(response.get("accepted")) is not bool:
+            if name in ("request", "read") and type(response.get("accepted")) is not bool:
                 raise ProgramFailed('the response must include "accepted", either true or false')
         except (ProgramFailed, TypeError, ValueError) as error:
             raise ProgramFailed(f'during the "{name}" call: {error}', getattr(error, "printed", "")) from None

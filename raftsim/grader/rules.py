@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, ClassVar, Final, NamedTuple
 
 from raftsim.check import logs
@@ -14,12 +14,17 @@ from raftsim.check.messages import MessageSanity
 from raftsim.check.server_errors import NoException
 from raftsim.check.violation import HELD
 from raftsim.grader.contract import SNAPSHOT
+from raftsim.grader.features.declaration import MEMBERSHIP, READS, TRANSFER
+from raftsim.grader.features.invariants import ChangingCommitQuorum, FreshReads, SafeChanges
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
 
 SERVICE: Final = "service"
 CATCH_UP: Final = "catch-up"
 LAB_CHECKS: Final = "lab checks"
 LIVENESS: Final = (SERVICE, CATCH_UP)
+CHANGES_COMPLETE: Final = "changes complete"
+TRANSFERS_COMPLETE: Final = "transfers complete"
+OPERATION_LIVENESS: Final = {MEMBERSHIP: CHANGES_COMPLETE, TRANSFER: TRANSFERS_COMPLETE}  # keyed by feature
 
 MESSAGES: Final = "messages"
 
@@ -94,9 +99,13 @@ RULES: Final = (
     Rule(DurableBeforeSend, _ALL),
     Rule(MessageSanity, _ALL),
 )
+FEATURE_INVARIANTS: Final[Mapping[str, type[Any]]] = {MEMBERSHIP: SafeChanges, READS: FreshReads}  # keyed by feature
 SAYS: Final[Mapping[str, str]] = {
     **HISTORY_RULES,
     **{rule.invariant.name: rule.invariant.description for rule in RULES},
+    **{invariant.name: invariant.description for invariant in FEATURE_INVARIANTS.values()},
+    CHANGES_COMPLETE: "once all faults have ended, the leader commits a requested membership change",
+    TRANSFERS_COMPLETE: "once all faults have ended, the leader transfers leadership to the requested voter",
     NoException.name: "a server never raises an exception, crashes, or hangs",
     SERVICE: "once all faults have ended, the cluster elects a leader and serves requests",
     LAB_CHECKS: "a solution meets the requirements and limits of the MIT lab's own tests",
@@ -153,7 +162,14 @@ def invariants(facts: Collection[str]) -> list[type[Any]]:
 
     Snapshot invariants are included even without snapshot support, in which case they never trigger.
     """
-    return [rule.invariant for rule in RULES if rule.facts <= {*facts, SNAPSHOT}]
+    return with_feature_invariants([rule.invariant for rule in RULES if rule.facts <= {*facts, SNAPSHOT}], facts)
+
+
+def with_feature_invariants(basic: Sequence[type[Any]], features: Collection[str]) -> list[type[Any]]:
+    """Adapt a list of the invariants in RULES to an implementation's optional features."""
+    replacements: dict[Any, Any] = {CommitQuorum: ChangingCommitQuorum} if MEMBERSHIP in features else {}
+    added = [invariant for feature, invariant in FEATURE_INVARIANTS.items() if feature in features]
+    return [*(replacements.get(invariant, invariant) for invariant in basic), *added]
 
 
 def unchecked(facts: Collection[str], judged: Collection[str]) -> list[Unchecked]:
@@ -163,4 +179,8 @@ def unchecked(facts: Collection[str], judged: Collection[str]) -> list[Unchecked
         if invariant.name not in judged:
             lacks = tuple(fact for fact in ENABLED_BY if fact in needed - {*facts})
             groups.setdefault(lacks, []).append(invariant.name)
+    feature_rules = [(feature, rule.name) for feature, rule in FEATURE_INVARIANTS.items()]
+    for feature, name in (*feature_rules, *OPERATION_LIVENESS.items()):
+        if feature in facts and name not in judged:
+            groups.setdefault((), []).append(name)
     return [Unchecked((*rules,), lacks) for lacks, rules in groups.items()]

@@ -18,10 +18,17 @@ from raftsim.check.all_checkers import Checkers
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, violated_guarantees
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.grader import contract, rules
+from raftsim.grader.client_commands import ClientCommands
 from raftsim.grader.cluster import Livelock, SourceLocator, UserCluster
-from raftsim.grader.fault_injector import Burst, FaultInjector
+from raftsim.grader.fault_injector import Burst
 from raftsim.grader.fault_schedules import draw
 from raftsim.grader.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Plan
+from raftsim.grader.features.configurations import SPARE_SERVERS, MembershipCommands
+from raftsim.grader.features.connections import Connections
+from raftsim.grader.features.declaration import CONNECTIONS, MEMBERSHIP, NEEDED_FACTS, OPERATIONS, Declaration
+from raftsim.grader.features.feature_host import FeatureHost
+from raftsim.grader.features.feature_liveness import FeatureRecovery
+from raftsim.grader.features.operations import FeatureInjector, with_features
 from raftsim.grader.host import UserHost
 from raftsim.grader.implementation import Implementation
 from raftsim.grader.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
@@ -70,6 +77,16 @@ class Options:
         """Whether servers can crash, in which case the implementation must save its persistent state."""
         return self.only not in (ELECTIONS, REPLICATION)
 
+    def tested(self, user: Implementation) -> Implementation:
+        """Return the implementation without the declared features that these runs can't test."""
+        unusable = {feature for feature, facts in NEEDED_FACTS.items() if not user.facts.issuperset(facts)}
+        return replace(user, facts=user.facts - (OPERATIONS if self.only else unusable))
+
+    def spares(self, user: Implementation, seed: int) -> tuple[str, ...]:
+        """Return the names of the servers that start outside the configuration."""
+        count = SPARE_SERVERS if MEMBERSHIP in self.tested(user).facts else 0
+        return tuple(f"n{len(self.names(seed)) + number + 1}" for number in range(count))
+
 
 @dataclass(frozen=True, slots=True)
 class Ending:
@@ -107,14 +124,18 @@ class Run:
         observers: Iterable[Observer] = (),
         places: SourceLocator | None = None,
     ) -> None:
-        names = options.names(seed)
-        self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes, is_lab=user.is_lab)
+        user = options.tested(user)
+        spares = options.spares(user, seed)
+        names = (*options.names(seed), *spares)
+        self.plan = plan or with_features(
+            draw(Random(f"{seed}/faults"), names, crashes=options.crashes, is_lab=user.is_lab), seed, names, user.facts
+        )
         run_seed = seed + (self.plan.variant << 64)  # seeds everything except the faults
         self.judges = Checkers(invariants=invariants(user.facts))
         self.world: Simulation[UserHost] = Simulation(
             names, seed=run_seed, network=None, judges=self.judges, strict=True, observers=observers
         )
-        members = initial(Server(name, name) for name in names)
+        members = initial(Server(name, name) for name in options.names(seed))
         world = self.world
         self.cluster = UserCluster(
             user=user,
@@ -126,18 +147,29 @@ class Run:
             places=places or SourceLocator(),
             persists=options.crashes,
             lazy_snapshots=self.plan.lazy_snapshots,
+            spares=spares,
+            settings=user.declaration.draw_settings(seed),
+            commands=MembershipCommands(names) if MEMBERSHIP in user.facts else ClientCommands(),
         )
         if contract.SNAPSHOT in user.facts and options.only in ("", SNAPSHOTS):
             intervals = SNAPSHOT_ENTRIES if options.only == SNAPSHOTS else (0, *SNAPSHOT_ENTRIES)
             self.cluster.snapshot_entries = Random(f"{seed}/snapshots").choice(intervals)
+        hosts: Any = world.hosts
+        self._connections = Connections(self.cluster, hosts) if CONNECTIONS in user.facts else None
         for name in names:
-            world.place(UserHost(PeerInfo(name, name, name, 3), name, self.cluster))
+            world.place(self._new_host(name))
         self._seed = run_seed
         self._options = options
         self._final_checks: frozenset[str] = frozenset()  # the invariants that were checked at the end of the run
-        self._injector = FaultInjector(world, self.cluster, sends_commands=options.only != ELECTIONS)
+        self._injector = FeatureInjector(world, self.cluster, sends_commands=options.only != ELECTIONS)
         self._undecided = ""
         self.is_livelocked = False
+
+    def _new_host(self, name: str) -> UserHost:
+        info = PeerInfo(name, name, name, 3)
+        if self.cluster.user.declaration == Declaration():
+            return UserHost(info, name, self.cluster)
+        return FeatureHost(info, name, self.cluster, self._connections)
 
     def play(self, output: TextIO | None = None) -> Ending:
         """Run the simulation. Anything that the user's code prints goes to `output`, or is discarded if that's None."""
@@ -179,7 +211,7 @@ class Run:
         clients = Clients(gate, replace(_load(unit_s), clients=0 if only_elections else CLIENTS), self._seed)
         self._run_with_faults(unit_s)
         clients.stop()
-        recovery = Recovery(world, self.cluster)
+        recovery = self._start_recovery()
         if only_elections:
             recovery.await_stable_leader()
             self._final_checks = frozenset({rules.SERVICE})
@@ -188,9 +220,18 @@ class Run:
         recovery.await_catch_up()
         gate.is_open = True
         world.run_until(lambda: clients.idle, 2 * CLIENT_DEADLINE * unit_s)  # all writes must precede the final reads
+        operation_checks = recovery.check_operations()
         final = self._read_final_values(recovery, clients.load.mix)
         recovery.await_catch_up()
         self._check_history(clients, final)
+        self._final_checks |= operation_checks
+
+    def _start_recovery(self) -> Recovery:
+        if self._connections is not None:
+            self._connections.end_delays()
+        if self.cluster.user.facts & OPERATIONS:
+            return FeatureRecovery(self.world, self.cluster, self.judges.expected)
+        return Recovery(self.world, self.cluster)
 
     def _run_with_faults(self, unit_s: float) -> None:
         world = self.world

@@ -127,7 +127,8 @@ def record(
     Anything that the user's code prints goes to `output`, prefixed with the time and the server name. `source` is
     recorded in the trace header instead of a scenario file. Raises OSError if the trace can't be written.
     """
-    names = options.names(seed)
+    user = options.tested(user)
+    names = (*options.names(seed), *options.spares(user, seed))
     places = CallJournal(user)
     observer = _FailureObserver(places)
     ids = {name: name for name in names}

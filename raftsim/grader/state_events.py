@@ -18,8 +18,9 @@ from collections.abc import Callable
 from typing import Any
 
 from raftsim.grader.cluster import UserCluster
+from raftsim.grader.features.declaration import MEMBERSHIP
 from raftsim.grader.state_facts import COMMIT, LOG, TERM, VOTE, Facts, term_and_command
-from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
+from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Committed, ConfigChanged, RoleChanged, Write
 from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.trace import events
@@ -37,7 +38,8 @@ class StateEvents:
         self.role = FOLLOWER
         self.term = 0
         self._id = id
-        self._members = cluster.members  # membership never changes
+        self._members = cluster.members  # the initial configuration
+        self.configuration = ConfigChanged(0, cluster.members)  # the last configuration in the log
         self._user = cluster.user
         self._commands = cluster.commands
         self._emit = emit
@@ -51,7 +53,7 @@ class StateEvents:
         self._durable = self._hard, self._items, self._entries, self._base
 
     def start(self) -> None:
-        """Report that the server started from its saved state, with the cluster's fixed configuration."""
+        """Report that the server started from its saved state."""
         self._hard, self._items, self._entries, self._base = self._durable
         base = self._base
         self._seq = self.durable_seq = 0
@@ -61,7 +63,8 @@ class StateEvents:
         snapshot = self._snapshot(base) if base else None
         restored = Restored(self._hard, self._entries[base:], base, snapshot.term if snapshot else 0, snapshot)
         self._emit(events.START, restored)
-        self._emit(events.CONFIG, ConfigChanged(0, self._members))
+        self.configuration = self._configuration_at(self.last_index)
+        self._emit(events.CONFIG, self.configuration)
 
     def changed(self, facts: Facts) -> None:
         """Report any change in role or term after a call."""
@@ -84,10 +87,20 @@ class StateEvents:
         return VOTE if facts.vote != self._hard.vote else LOG
 
     def committed(self, facts: Facts, at_most: int | None = None) -> None:
-        """Report the commit index after a call, if it has advanced."""
+        """Report the commit index after a call, if it has advanced, and then any new configuration."""
         if facts.commit is not None:
             index = facts.commit + self._user.numbering.commit
             self._commit_up_to(index if at_most is None else min(index, at_most))
+        if MEMBERSHIP in self._user.facts and (latest := self._configuration_at(self.last_index)) != self.configuration:
+            self.configuration = latest
+            self._emit(events.CONFIG, latest)
+
+    def _configuration_at(self, index: int) -> ConfigChanged:
+        if MEMBERSHIP in self._user.facts:
+            for position in range(min(index, self.last_index), 0, -1):
+                if not isinstance(data := self._entries[position - 1].data, bytes):
+                    return ConfigChanged(position, data)
+        return ConfigChanged(0, self._members)
 
     def _commit_up_to(self, index: int) -> None:
         if index > self._commit and {COMMIT, LOG, TERM} <= self._user.facts:
@@ -120,7 +133,8 @@ class StateEvents:
         entry = self._commands.entry(0, command)
         if 0 < index <= len(self._entries):
             logged = self._entries[index - 1]
-            if logged.data == entry.data and logged.kind == entry.kind:
+            is_skipped_configuration = logged.kind == CONFIG and command is None
+            if is_skipped_configuration or (logged.data == entry.data and logged.kind == entry.kind):
                 return logged
         return entry
 
@@ -156,13 +170,22 @@ class StateEvents:
         if items[:common] != previous:
             pairs = enumerate(zip(items, previous, strict=False))
             common = next((position for position, (new, old) in pairs if new != old), len(items))
-        try:
-            entries = [self._commands.entry(*term_and_command(item)) for item in items[common:]]
-        except ValueError as error:
-            raise UnreadableLog(str(error)) from None
+        entries = self._read_entries(items[common:])
         self._items = items
         self._entries = [*self._entries[: base + common], *entries]
         return base + common + 1, entries
+
+    def appends_configuration(self, facts: Facts) -> bool:
+        """Return whether a leader's log has a configuration after the entries that have been reported."""
+        base = 0 if facts.first_index is None else facts.first_index - self._user.first_index
+        new_items = (facts.log or [])[self._user.dummy_entries + self.last_index - base :]
+        return any(entry.kind == CONFIG for entry in self._read_entries(new_items))
+
+    def _read_entries(self, items: list[Any]) -> list[Entry]:
+        try:
+            return [self._commands.entry(*term_and_command(item)) for item in items]
+        except ValueError as error:
+            raise UnreadableLog(str(error)) from None
 
     def _move_base(self, base: int) -> None:
         """Move the start of the log to just after `base`, which is the last index in a snapshot."""
@@ -179,4 +202,5 @@ class StateEvents:
 
     def _snapshot(self, index: int) -> SnapshotMeta:
         term = self._entries[index - 1].term if 0 < index <= len(self._entries) else 0
-        return SnapshotMeta(index, term, self._members, 0)
+        configuration = self._configuration_at(index)
+        return SnapshotMeta(index, term, configuration.config, configuration.index)

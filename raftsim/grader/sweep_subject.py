@@ -12,6 +12,7 @@ from typing import Any, ClassVar
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS, Result
 from raftsim.grader import next_steps
 from raftsim.grader.contract import SNAPSHOT
+from raftsim.grader.features.declaration import NEEDED_FACTS
 from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.lab import checks
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES
@@ -108,6 +109,10 @@ class UserRaft:
             raise BadImplementation(f"{self.source}: to test only elections, raftsim needs {needs}")
         if self.options.only == SNAPSHOTS and SNAPSHOT not in facts:
             raise BadImplementation(f"{self.source}: to test snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
+        for feature, needed in NEEDED_FACTS.items():
+            missing = [self.enabled_by[fact] for fact in needed if fact not in facts]
+            if feature in facts and missing and not self.options.only:
+                raise BadImplementation(f"{self.source}: to test {feature!r}, raftsim needs {' and '.join(missing)}")
 
     def replay(self, seed: int) -> str:
         """Return the command that reproduces this seed's run."""

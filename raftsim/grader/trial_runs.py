@@ -20,7 +20,7 @@ from raftsim.grader.implementation import BadImplementation, Implementation, imp
 from raftsim.grader.lab import LabServer
 from raftsim.grader.message_forms import HIDDEN
 from raftsim.grader.program import Programs
-from raftsim.grader.rules import LIVENESS, MESSAGES
+from raftsim.grader.rules import LIVENESS, MESSAGES, OPERATION_LIVENESS
 from raftsim.grader.run import REPLICATION, SNAPSHOTS, Options, Run
 from raftsim.grader.state_events import UnreadableLog
 from raftsim.grader.state_facts import LOG, VOTE, Numbering
@@ -124,7 +124,8 @@ class _Trial:
         self.missing_fields = (*sorted({envelope["Missing"] for envelope in envelopes} - {""}),)
         if any(user.reader.votes_by_number(host.node) for host in self.hosts):
             self.unreadable.add(VOTE)
-        self.violates_invariant = violation is not None and violation.invariant not in (*LIVENESS, NoException.name)
+        unrelated_to_indexes = (*LIVENESS, *OPERATION_LIVENESS.values(), NoException.name)
+        self.violates_invariant = violation is not None and violation.invariant not in unrelated_to_indexes
 
 
 class _RealClockUsed(BaseException):

@@ -80,6 +80,8 @@ class Faults:
                     self._degraded[src, dst] = now
             case "clog", src, dst, for_s:
                 self._links[src, "is stalled", now, now + float(for_s)].append(dst)
+            case "stall", src, dst, for_s, _:
+                self._links[src, "has a stalled connection", now, now + float(for_s)].append(dst)
             case "clock", server, rate, jump:
                 self._end(server, CLOCK, now)
                 if float(jump):

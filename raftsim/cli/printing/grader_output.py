@@ -14,6 +14,7 @@ from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.grader.clues import Clue
 from raftsim.grader.failure_page import ReportedRun
+from raftsim.grader.features.declaration import describe_settings
 from raftsim.grader.grading import GraderResult
 from raftsim.grader.next_steps import Missing, NextStep, next_step
 from raftsim.grader.rules import LAB_CHECKS, SAYS
@@ -108,6 +109,7 @@ def _failure_lines(result: GraderResult, reported: ReportedRun, violation: Viola
             _verdict("FAIL", Style.BAD, f"{subject.name}, seed {result.seed}: {violation.sentence}"),
             _prose(f"Invariant ({violation.invariant}): {SAYS[violation.invariant]}", indent="      "),
         ],
+        [_prose(f"Settings: {describe_settings(result.settings)}")] if result.settings else [],
         _fault_lines(run, violation),
         _clue_lines(run.clues),
         [*map(printable, traceback)],

@@ -105,6 +105,7 @@ export const WORDS = {
   "fault": {
     "add": "{1} is added as a new server",
     "ask": "Question: {1}",
+    "change": "{1} is asked to change the membership: {:members}",
     "clock": "{1}'s clock {3=0?runs at {2=1?normal|{2}x} speed|jumps {3} s ahead{2=1?| and runs at {2}x speed}}",
     "clog": "the link from {1} to {2} stalls for {3} s",
     "crash": "{1} is killed",
@@ -118,13 +119,16 @@ export const WORDS = {
     "note": "Note: {1}",
     "peer protocol": "{1} will use peer protocol {2}",
     "readdress": "{1} moves to address {2}",
+    "reads": "every server receives a read",
     "recover": "{1} is given a new member list: {:members}",
     "restart": "{1} is restarted",
     "say": "\u201c{1}\u201d",
     "slow apply": "{1} takes {2} s to apply each entry",
     "slow disk": "{1}'s disk {2=0?is back to normal speed|takes {2} s per save}",
     "stale data": "{1} is restarted with data from a previous cluster",
+    "stall": "the connection from {1} to {2} stalls for {3} s, and {1} opens a new one after {4} s",
     "stop": "{1} is stopped",
+    "transfer": "{1} is asked to transfer leadership to {2}",
     "wipe": "{1}'s disk is wiped"
   },
   "cuts": {
