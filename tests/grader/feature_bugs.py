@@ -60,10 +60,33 @@ BUGS = {
     "a transfer does nothing": ("transfers complete", "            self.hand_over(sender)\n", ""),
 }
 
+# Other correct designs, each as a list of (text, replacement).
+VARIANTS = {
+    "unchanged": [],
+    "datagrams": [('"connections": True', '"connections": False')],
+    "single changes of voters": [('"nonvoters": True', '"nonvoters": False'), ('"joint": True', '"joint": False')],
+    "no membership changes": [
+        ('"membership": True,\n        "nonvoters": True,\n        "joint": True,', ""),
+        ("node.voters", "[node.id, *node.peers]"),
+    ],
+    "a second request cancels a change": [
+        (
+            "        is_changing = ",
+            """        committed = {"nonvoters": [], **self.config_at(self.commit)[1]}
+        is_first_step = self.config_index > self.commit and self.config_at(self.config_index - 1)[0] <= self.commit
+        if self.accepts_entries() and self.has_committed_in_term() and is_first_step and "outgoing" not in committed:
+            self.append(committed)
+            return
+        is_changing = """,
+        )
+    ],
+}
+
 
 def planted(name: str) -> str:
-    """Return the source of full_raft.py with this bug."""
-    _, old, new = BUGS[name]
+    """Return the source of full_raft.py with this bug or variant."""
     source = FULL_RAFT.read_text()
-    assert source.count(old) == 1, name
-    return source.replace(old, new)
+    for old, new in VARIANTS[name] if name in VARIANTS else [BUGS[name][1:]]:
+        assert source.count(old) == 1, name
+        source = source.replace(old, new)
+    return source

@@ -58,7 +58,7 @@ class Connections:
 
     def send(self, message: Any) -> None:
         connection = self._open((message.src, message.dst))
-        model = self._network.model
+        model = self._network.models.get(connection.link, self._network.model)
         arrival = self._timeline.now + model.delay.draw(self._rng)
         connection.queue.append(_InFlight(message, arrival, is_lost=self._rng.random() < model.loss))
         if connection.number not in self._busy:
