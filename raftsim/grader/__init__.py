@@ -4,6 +4,7 @@ Loading an implementation:
 
 - `contract.py`: the `Raft` class, with its `receive`, `timeout`, and `request` methods, and the `Node` that it calls
 - `implementation.py`: loads the class from a file, after which `trial_runs.py` probes it with fault-free runs
+- `feature_declaration.py`: reads the optional features that it declares, and draws its settings
 - `state_facts.py` and `message_forms.py`: read its term, role, vote, commit index, log, and messages
 - `program.py` and `program_process.py`: wrap a program written in another language as a `Raft` class
 - `lab/` and `go/`: build such a program from an MIT lab solution
@@ -18,6 +19,7 @@ Simulating one seed:
 - `client_commands.py`: the client commands and the state machine
 - `state_events.py`: turns the implementation's state changes into trace events
 - `rules.py`: the invariants that are checked, and the facts (such as the term or the log) that each one needs
+- `feature_invariants.py`: the invariants for membership changes and reads
 - `call_limit.py`: interrupts calls that don't return
 - `features/`: what an implementation can opt in to, such as membership changes, reads, and ordered connections
 

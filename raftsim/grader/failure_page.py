@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, TextIO
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
-from raftsim.grader.features.declaration import describe_settings
+from raftsim.grader.feature_declaration import describe_settings
 from raftsim.grader.grading import GraderResult
 from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.rules import LAB_CHECKS

@@ -19,7 +19,7 @@ from typing import Any, Final
 from raftsim.base import system
 from raftsim.grader.call_limit import CALL_S, PACKAGE, CallLimit, CallTooLong
 from raftsim.grader.contract import SNAPSHOT, Node, Raft
-from raftsim.grader.features.declaration import BadDeclaration, Declaration, declaration_of
+from raftsim.grader.feature_declaration import BadDeclaration, Declaration, declaration_of
 from raftsim.grader.program import Programs
 from raftsim.grader.program_process import ProgramFailed
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE, FactReader, Numbering, present

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from raftsim.grader.contract import SNAPSHOT
-from raftsim.grader.features.declaration import CONNECTIONS, FREEZES, JOINT, MEMBERSHIP, NONVOTERS, READS, TRANSFER
+from raftsim.grader.feature_declaration import CONNECTIONS, FREEZES, JOINT, MEMBERSHIP, NONVOTERS, READS, TRANSFER
 from raftsim.grader.run import ELECTIONS, PERSISTENCE, REPLICATION
 from raftsim.grader.sweep_subject import UserRaft
 

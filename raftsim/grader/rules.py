@@ -14,8 +14,8 @@ from raftsim.check.messages import MessageSanity
 from raftsim.check.server_errors import NoException
 from raftsim.check.violation import HELD
 from raftsim.grader.contract import SNAPSHOT
-from raftsim.grader.features.declaration import MEMBERSHIP, READS, TRANSFER
-from raftsim.grader.features.invariants import ChangingCommitQuorum, FreshReads, SafeChanges
+from raftsim.grader.feature_declaration import MEMBERSHIP, READS, TRANSFER
+from raftsim.grader.feature_invariants import ChangingCommitQuorum, FreshReads, SafeChanges
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
 
 SERVICE: Final = "service"

@@ -23,9 +23,9 @@ from raftsim.grader.cluster import Livelock, SourceLocator, UserCluster
 from raftsim.grader.fault_injector import Burst
 from raftsim.grader.fault_schedules import draw
 from raftsim.grader.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Plan
+from raftsim.grader.feature_declaration import CONNECTIONS, MEMBERSHIP, NEEDED_FACTS, OPERATIONS, Declaration
 from raftsim.grader.features.configurations import SPARE_SERVERS, MembershipCommands
 from raftsim.grader.features.connections import Connections
-from raftsim.grader.features.declaration import CONNECTIONS, MEMBERSHIP, NEEDED_FACTS, OPERATIONS, Declaration
 from raftsim.grader.features.feature_host import FeatureHost
 from raftsim.grader.features.feature_liveness import FeatureRecovery
 from raftsim.grader.features.operations import FeatureInjector, with_features

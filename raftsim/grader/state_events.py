@@ -18,7 +18,7 @@ from collections.abc import Callable
 from typing import Any
 
 from raftsim.grader.cluster import UserCluster
-from raftsim.grader.features.declaration import MEMBERSHIP
+from raftsim.grader.feature_declaration import MEMBERSHIP
 from raftsim.grader.state_facts import COMMIT, LOG, TERM, VOTE, Facts, term_and_command
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Committed, ConfigChanged, RoleChanged, Write

@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS, Result
 from raftsim.grader import next_steps
 from raftsim.grader.contract import SNAPSHOT
-from raftsim.grader.features.declaration import NEEDED_FACTS
+from raftsim.grader.feature_declaration import NEEDED_FACTS
 from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.lab import checks
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES

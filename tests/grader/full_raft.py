@@ -1,6 +1,8 @@
 """A correct Raft with every optional feature of `raftsim test`. Section numbers refer to the Raft dissertation."""
 
 TRANSFER_TIME = 0.3  # seconds until the leader gives up on a transfer
+MIN_TIMEOUT = 0.15
+QUORUM_CHECK_INTERVAL = 1.0
 
 
 class Raft:
@@ -23,6 +25,7 @@ class Raft:
         self.log = [(term, command) for term, command in saved["log"]]
         self.commit = self.base["index"]
         self.role = "follower"
+        self.leader_heard_until = 0.0
         self.find_config()
         if self.commit:
             node.restore(self.commit, self.base["state"])
@@ -50,12 +53,17 @@ class Raft:
         self.node.send(peer, {"type": kind, "term": self.term, **fields})
 
     def receive(self, sender, message):
+        has_leader = self.role == "leader" or self.node.now < self.leader_heard_until
+        if message["type"] == "RequestVote" and has_leader and not message["transfer"]:
+            return  # a removed server must not depose the leader (4.2.3)
         if message["term"] > self.term:
             self.term, self.vote, self.role = message["term"], None, "follower"
             self.save()
         getattr(self, "on_" + message["type"])(sender, message)
 
     def timeout(self):
+        if self.role == "leader" and self.node.now >= self.next_quorum_check:
+            self.check_quorum()
         if self.role == "leader":
             self.replicate()
         else:
@@ -103,9 +111,14 @@ class Raft:
     # Elections
 
     def wait_for_leader(self):
-        self.node.set_timer(self.node.random.uniform(0.15, 0.3))
+        self.node.set_timer(self.node.random.uniform(MIN_TIMEOUT, 2 * MIN_TIMEOUT))
 
-    def campaign(self):
+    def check_quorum(self):
+        if not is_quorum(self.responsive, self.config):
+            self.role = "follower"
+        self.responsive, self.next_quorum_check = {self.node.id}, self.node.now + QUORUM_CHECK_INTERVAL
+
+    def campaign(self, *, transfer=False):
         self.wait_for_leader()
         # A server may be needed until its removal is committed (4.2.2).
         if self.node.id not in voters_of(self.config) + voters_of(self.config_at(self.commit)[1]):
@@ -113,8 +126,9 @@ class Raft:
         self.term += 1
         self.role, self.vote, self.votes = "candidate", self.node.id, {self.node.id}
         self.save()
+        last = {"lastLogIndex": self.last_index, "lastLogTerm": self.term_at(self.last_index)}
         for peer in self.peers():
-            self.send(peer, "RequestVote", lastLogIndex=self.last_index, lastLogTerm=self.term_at(self.last_index))
+            self.send(peer, "RequestVote", transfer=transfer, **last)
         self.count_votes()
 
     def on_RequestVote(self, sender, message):  # noqa: N802
@@ -139,6 +153,7 @@ class Raft:
             self.match_index = dict.fromkeys(self.node.peers, 0)
             self.round, self.confirmed_round, self.reads = 0, dict.fromkeys(self.node.peers, 0), []
             self.successor, self.transfer_end = None, 0.0
+            self.responsive, self.next_quorum_check = {self.node.id}, self.node.now + QUORUM_CHECK_INTERVAL
             self.append(None)
 
     # Leadership transfer (3.10)
@@ -158,7 +173,7 @@ class Raft:
 
     def on_TimeoutNow(self, _, message):  # noqa: N802
         if message["term"] == self.term:
-            self.campaign()
+            self.campaign(transfer=True)
 
     # Reads (6.4). A read waits until a quorum has replied to a round of messages that started after it arrived.
 
@@ -215,6 +230,7 @@ class Raft:
             self.send(sender, "AppendEntriesReply", success=False, nextIndex=0, round=0)
             return False
         self.role = "follower"
+        self.leader_heard_until = self.node.now + MIN_TIMEOUT
         self.wait_for_leader()
         return True
 
@@ -239,6 +255,7 @@ class Raft:
     def on_AppendEntriesReply(self, sender, message):  # noqa: N802
         if self.role != "leader" or message["term"] != self.term:
             return
+        self.responsive.add(sender)
         self.confirmed_round[sender] = max(self.confirmed_round[sender], message["round"])
         if message["success"]:
             self.match_index[sender] = max(self.match_index[sender], message["matchIndex"])

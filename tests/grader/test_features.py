@@ -13,7 +13,7 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.grader.faults import Fault, Plan
-from raftsim.grader.features.declaration import declaration_of
+from raftsim.grader.feature_declaration import declaration_of
 from raftsim.grader.implementation import BadImplementation, implementation
 from raftsim.grader.run import REPLICATION, Options, Run
 from raftsim.grader.trial_runs import load_and_probe

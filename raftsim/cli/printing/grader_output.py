@@ -14,7 +14,7 @@ from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.grader.clues import Clue
 from raftsim.grader.failure_page import ReportedRun
-from raftsim.grader.features.declaration import describe_settings
+from raftsim.grader.feature_declaration import describe_settings
 from raftsim.grader.grading import GraderResult
 from raftsim.grader.next_steps import Missing, NextStep, next_step
 from raftsim.grader.rules import LAB_CHECKS, SAYS

@@ -1,8 +1,6 @@
 """The optional features of the contract, which an implementation has to declare.
 
-- `declaration.py`: reads the declaration, and draws each run's settings
 - `configurations.py`: recognizes configuration entries, and chooses membership changes
-- `invariants.py`: the invariants for membership changes and reads
 - `connections.py`: ordered connections, which replace datagrams
 - `feature_host.py`: a host that makes the additional calls
 - `operations.py`: draws and injects the additional faults, and an operator's requests

@@ -7,7 +7,7 @@ from random import Random
 from typing import Any, Final
 
 from raftsim.grader.client_commands import ClientCommands
-from raftsim.grader.features.declaration import JOINT, NONVOTERS
+from raftsim.grader.feature_declaration import JOINT, NONVOTERS
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import CONFIG, Entry
 

@@ -2,7 +2,7 @@
 
 Each direction of a link has its own connection. A connection delivers a prefix of what was sent on it: a late message
 holds up the later ones, and a lost message breaks the connection. The sender then opens a new one. It may also give up
-on a stalled connection, whose messages still arrive, after those of its successor.
+on a stalled connection, whose messages still arrive, after the messages on its successor.
 """
 
 from __future__ import annotations

@@ -9,9 +9,9 @@ from typing import Any
 from raftsim.grader import contract
 from raftsim.grader.cluster import UserCluster
 from raftsim.grader.contract import Node, Output
+from raftsim.grader.feature_declaration import MEMBERSHIP, READS
 from raftsim.grader.features.configurations import Change
 from raftsim.grader.features.connections import Connection, Connections
-from raftsim.grader.features.declaration import MEMBERSHIP, READS
 from raftsim.grader.host import UserHost
 from raftsim.grader.state_facts import Facts
 from raftsim.raft.config import Config

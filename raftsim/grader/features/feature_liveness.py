@@ -7,15 +7,15 @@ campaign forever, so it's stopped, as an operator would do.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
 from raftsim.check.expected_state import ExpectedState
 from raftsim.grader.client_commands import PROBE_WRITE
 from raftsim.grader.cluster import UserCluster
+from raftsim.grader.feature_declaration import MEMBERSHIP, READS, TRANSFER
+from raftsim.grader.feature_invariants import configurations_from
 from raftsim.grader.features.configurations import ADD_VOTER, PROMOTE, REMOVE, Change, is_nonvoter
-from raftsim.grader.features.declaration import MEMBERSHIP, READS, TRANSFER
 from raftsim.grader.features.feature_host import FeatureHost
-from raftsim.grader.features.invariants import configurations_from
 from raftsim.grader.host import UserHost
 from raftsim.grader.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
 from raftsim.grader.rules import CHANGES_COMPLETE, TRANSFERS_COMPLETE
@@ -106,9 +106,9 @@ class FeatureRecovery(Recovery):
     def _fail_transfer(self) -> None:
         """Ask for a transfer to a stopped server. The leader must give up, and accept commands again."""
         self.serve(PROBE_WRITE)
-        leader: Any = current_leader(self._world)
+        leader = current_leader(self._world)
         config = self._committed()
-        if leader is None or config.joint or len(config.voters) < FAULT_TOLERANT_SIZE:
+        if not isinstance(leader, FeatureHost) or config.joint or len(config.voters) < FAULT_TOLERANT_SIZE:
             return
         self._failed = next(name for name in reversed(config.voters) if name != leader.name)
         self._run_only_members()
@@ -136,10 +136,11 @@ class FeatureRecovery(Recovery):
     def _retry(self, ask: Callable[[FeatureHost], None], is_done: Callable[[], bool], rule: str, goal: str) -> None:
         """Keep asking the leader until `is_done`. A leader can refuse until it has committed an entry in its term."""
         deadline = self._deadline()
-        leader: Any = None
+        leader: UserHost | None = None
         while self._world.now < deadline:
             self.serve(PROBE_WRITE)
-            if leader := current_leader(self._world):
+            leader = current_leader(self._world)
+            if isinstance(leader, FeatureHost):
                 ask(leader)
             self._world.run(0)  # raises any violation that the request caused
             if self._world.run_until(is_done, ATTEMPT_TIMEOUT * self._unit_s):

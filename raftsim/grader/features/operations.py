@@ -15,8 +15,8 @@ from raftsim.grader.client_commands import PROBE_READ
 from raftsim.grader.fault_injector import FaultInjector
 from raftsim.grader.fault_schedules import BRIEF, FIRST_FAULT_AT, ONE_ELECTION, SEVERAL_ELECTIONS
 from raftsim.grader.faults import FAULT_PHASE, Fault, Plan, Trigger
+from raftsim.grader.feature_declaration import CONNECTIONS, FREEZES, MEMBERSHIP, READS, TRANSFER
 from raftsim.grader.features.configurations import draw_changes
-from raftsim.grader.features.declaration import CONNECTIONS, FREEZES, MEMBERSHIP, READS, TRANSFER
 from raftsim.grader.features.feature_host import FeatureHost
 from raftsim.sim.simulation import notify
 from raftsim.trace import events
