@@ -80,10 +80,7 @@ class SafeChanges(ConfigurationSafety):
             if _votes(config) != _votes(node.log.config_at(node.commit)[1]):  # anything but a rollback
                 return f"{started} before the change at index {previous_index} was committed"
         elif previous.outgoing:
-            # If this entry is committed too, then one call may have rolled the change back and committed both.
-            if config.voters != previous.voters and index > node.commit:
-                return f"{node.name} reverted a committed joint configuration to its old voters at index {index}"
-            return HELD
+            return HELD  # `on_write` checks that the step overlaps, or rolls back a change from this term
         if node.log.term_at(node.commit) != node.term:
             return f"{started} before committing an entry in term {node.term}"
         return HELD

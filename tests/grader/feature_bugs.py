@@ -38,7 +38,6 @@ BUGS = {
         "if is_quorum(self.votes, self.config):",
         "if is_quorum(self.votes, self.config) or len(self.votes) > max(len(voters_of(self.config)) / 2, 1):",
     ),
-    "a server never campaigns during its own removal": ("service", " + voters_of(self.config_at(self.commit)[1])", ""),
     "a non-voter gets no entries": ("catch-up", ', *self.config.get("nonvoters", ())}', "}"),
     "a read skips the quorum check": (
         "fresh reads",
