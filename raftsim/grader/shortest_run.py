@@ -125,7 +125,7 @@ def record(
     """Simulate a run and write its trace.
 
     Anything that the user's code prints goes to `output`, prefixed with the time and the server name. `source` is
-    recorded in the trace header instead of a scenario file. Raises OSError if the trace can't be written.
+    recorded in the trace header instead of a scenario file. Raises OSError if the trace or `output` can't be written.
     """
     user = options.tested(user)
     names = (*options.names(seed), *options.spares(user, seed))
@@ -146,6 +146,8 @@ def record(
             verdict = "unknown" if ending.undecided else "pass"
             reason = ending.undecided
         writer.end(verdict, reason, run.judges.first_checked)
+    if printed.error:
+        raise printed.error
     steps = [(record.time, sentence(record, Names(ids))) for record in highlights(observer.faults)]
     steps += [(burst.time, _describe_burst(burst)) for burst in ending.bursts]
     steps.sort(key=lambda step: step[0])
@@ -225,6 +227,7 @@ class _PrefixedOutput(StringIO):
         self._run = run
         self.last: deque[str] = deque(maxlen=LAST_PRINTED)
         self.delays: deque[str] = deque(maxlen=LAST_DELAYS)
+        self.error: OSError | None = None  # why `output` stopped accepting text, such as a closed pipe
         self._unfinished: deque[str] | None = None  # the queue whose last line has no newline yet
 
     def write(self, text: str) -> int:
@@ -236,7 +239,14 @@ class _PrefixedOutput(StringIO):
                 lines = self.delays if line.startswith(OWN_NOTE) else self.last
                 lines.append(prefix)
             lines[-1] = (lines[-1] + line.rstrip("\r\n").expandtabs(4))[:MAX_PRINTED]
-            if self._output is not None:
-                self._output.write(prefix + line)
+            self._forward(prefix + line)
             self._unfinished = None if line.endswith("\n") else lines
         return len(text)
+
+    def _forward(self, text: str) -> None:
+        if self._output is None or self.error:
+            return
+        try:
+            self._output.write(text)
+        except OSError as error:  # raising it inside the user's `print` would count as a bug in their code
+            self.error = error

@@ -6,13 +6,17 @@ import json
 import shutil
 import sys
 from html import escape
+from io import StringIO
 from pathlib import Path
 
 import pytest
 
 from raftsim.cli.main import main
 from raftsim.grader import shortest_run
+from raftsim.grader.faults import Plan
+from raftsim.grader.run import Options
 from raftsim.grader.source_files import SourceFiles
+from raftsim.grader.sweep_subject import UserRaft
 from raftsim.trace.file import TraceReader
 from tests.grader.javascript import javascript_program
 from tests.grader.planted_bugs import MY_RAFT
@@ -144,3 +148,15 @@ def test_a_pass_states_what_it_did_not_check(capsys) -> None:
     not_checked = capsys.readouterr().out.partition("Not checked:")[2]
     assert "crashes and snapshots" in not_checked
     assert "cluster sizes other than 3 (some bugs only show up with -servers=4 or -servers=5)" in not_checked
+
+
+def test_a_closed_pipe_is_not_blamed_on_the_implementation(tmp_path):
+    class ClosedPipe(StringIO):
+        def write(self, _text):
+            raise BrokenPipeError
+
+    file = write_raft(tmp_path, "    def timeout(self):\n", "    def timeout(self):\n        print('timeout')\n")
+    user = UserRaft(file, Options()).load()
+    with pytest.raises(BrokenPipeError):
+        shortest_run.record(user, 0, Options(), Plan(()), trace="run.jsonl", output=ClosedPipe())
+    assert json.loads(Path("run.jsonl").read_text().splitlines()[-1])["verdict"] == "pass"
