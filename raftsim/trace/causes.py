@@ -41,6 +41,7 @@ class _Server:
     leader_trigger: int | None = None  # the latest trigger at which the server was the leader
     newest: int | None = None  # the cause of an outcome: the trigger, or a later APPLY or READ
     outcome: tuple[float, int | None] = (-1.0, None)  # time and event number of the latest outcome
+    relayed: object = None  # the request that the latest input carried, if that input was a relay
     commit: int | None = None
     writes: deque[tuple[int, int]] = field(default_factory=deque)  # (write number, event number)
     requests: dict[int, int] = field(default_factory=dict)  # request number -> event number
@@ -83,7 +84,7 @@ class Causes:
         if server is None:
             server = self._servers[event.node] = _Server()
         if server.time != event.time:
-            server.trigger = server.leader_trigger = server.newest = None
+            server.trigger = server.leader_trigger = server.newest = server.relayed = None
         handler = self._handlers.get(kind)
         cause = server.trigger if handler is None else handler(server, seq, event.subject)
         if kind in _FAULT_EFFECTS:
@@ -93,6 +94,8 @@ class Causes:
                 server.requests.clear()
         if kind == events.DELIVER and event.time == self._copied_at and cause is not None:
             self._put(event.subject, cause)  # the original is still held
+        if kind in INPUTS:
+            server.relayed = getattr(event.subject, "request", None)
         if kind == events.ROLE:
             server.is_leader = event.subject.role == "leader"
         if kind in _TRIGGERS:
@@ -145,13 +148,16 @@ class Causes:
         return sent[1]
 
     def _request(self, server: _Server, seq: int, subject: Any) -> int | None:
+        """Return the relay that carried this request, or None if it came from a client.
+
+        Having seen the request before doesn't make it a relay, because a client's retry is the same object.
+        """
         number, request = subject
-        relayed = self._find(request)
         server.requests[number] = seq
-        if relayed is None:
-            self._put(request, seq)
-            return None
-        return server.trigger
+        if request is server.relayed:
+            return server.trigger
+        self._put(request, seq)
+        return None
 
     def _outcome(self, server: _Server, seq: int, subject: Any) -> int | None:
         number, outcome = subject

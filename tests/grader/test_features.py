@@ -101,8 +101,11 @@ def test_failure_is_shrunk_reported_and_replayed(capsys) -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
-def test_trace_of_a_pass_is_judged_the_same() -> None:
-    assert main(["test", str(FULL_RAFT), "-seed=2", "-trace=run.jsonl"]) == 0
+@pytest.mark.parametrize(("source", "seed"), [(my_raft.__file__, 5), (str(FULL_RAFT), 2)], ids=["basic", "full"])
+def test_trace_of_a_pass_is_judged_the_same(source, seed) -> None:
+    assert main(["test", source, f"-seed={seed}", "-trace=run.jsonl"]) == 0
+    records = map(json.loads, Path("run.jsonl").read_text().splitlines())
+    assert {record["cause"] for record in records if record.get("kind") == "request"} == {None}  # nothing is relayed
     assert main(["judge", "run.jsonl"]) == 0
 
 

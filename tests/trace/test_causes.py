@@ -10,6 +10,7 @@ import pytest
 
 from raftsim.raft.messages import Append, AppendReply, Vote
 from raftsim.raft.output import RoleChanged, Write
+from raftsim.server.requests import Query, Relay
 from raftsim.trace import causes
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.events import (
@@ -142,6 +143,17 @@ def test_a_relayed_request_is_caused_by_the_client_request(calm: list[Record]) -
         word = "request" if cause.kind == REQUEST else "outcome"
         assert cause.kind == RELAYED[record.fields["type"]]
         assert cause.fields[1] == record.fields[word]
+
+
+def test_a_queued_retry_is_not_a_relay() -> None:
+    found = causes.Causes()
+    query = Query(("get", "default", "x"))
+    assert found(1, Event(0.0, "a", REQUEST, (1, query))) is None
+    assert found(2, Event(1.0, "b", DELIVER, Vote(1, "a", "b", 0, 0))) is None
+    assert found(3, Event(1.0, "b", REQUEST, (1, query))) is None
+    assert found(4, Event(2.0, "c", DELIVER, Relay("b", "c", 1, query))) == 3
+    assert found(5, Event(2.0, "c", REQUEST, (1, query))) == 4
+    assert found(6, Event(2.0, "c", REQUEST, (2, query))) is None
 
 
 def test_timer_events_have_no_cause() -> None:

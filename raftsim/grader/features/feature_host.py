@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from copy import copy
 from typing import Any
 
 from raftsim.grader import contract
@@ -77,7 +76,6 @@ class FeatureHost(UserHost):
     # Reads
 
     def _request(self, pending: PendingOutcome) -> None:
-        pending.request = copy(pending.request)  # a trace would mistake a retry of the same object for a relay
         if READS not in self._cluster.user.facts or not isinstance(pending.request, Query):
             super()._request(pending)
             return
