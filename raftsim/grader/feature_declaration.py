@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from math import isfinite
+from inspect import getattr_static
 from random import Random
 from typing import Any, Final
 
@@ -46,7 +47,7 @@ class Declaration:
 
 def declaration_of(raft: object) -> Declaration:
     """Return what a class or a running server declares. Raises BadDeclaration."""
-    declared = getattr(raft, ATTRIBUTE, {})
+    declared = getattr_static(raft, ATTRIBUTE, {})  # a catch-all `__getattr__` doesn't declare anything
     if not isinstance(declared, dict):
         raise BadDeclaration(f'expected features such as {{"{READS}": true}}, got {declared!r:.80}')
     switches = {name: value for name, value in declared.items() if name != SETTINGS}
@@ -93,7 +94,7 @@ def _is_range(values: Any) -> bool:
 
 
 def _is_number(value: Any) -> bool:
-    return type(value) is int or (type(value) is float and isfinite(value))
+    return type(value) in (int, float) and abs(value) <= sys.float_info.max
 
 
 def _draw(rng: Random, values: Any) -> Any:

@@ -13,6 +13,7 @@ from typing import Final
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.grader.client_commands import PROBE_WRITE
 from raftsim.grader.cluster import Livelock, UserCluster
+from raftsim.grader.feature_declaration import READS
 from raftsim.grader.host import UserHost
 from raftsim.grader.rules import CATCH_UP, SERVICE
 from raftsim.grader.state_facts import ROLE, TERM
@@ -94,7 +95,10 @@ class Recovery:
             shows_roles = {TERM, ROLE} <= self._cluster.user.facts
             failure = "didn't elect a stable leader" if shows_roles else "didn't serve a client request"
             raise self._missed_deadline(SERVICE, "", f"the cluster {failure}")
-        failure = "didn't apply a new command" if was_accepted else "didn't accept a command"
+        if isinstance(request, Query) and READS in self._cluster.user.facts:
+            failure = "didn't answer a read"
+        else:
+            failure = "didn't apply a new command" if was_accepted else "didn't accept a command"
         raise self._missed_deadline(SERVICE, leader.name, f"{leader.name} is the leader but {failure}")
 
     def check_operations(self) -> frozenset[str]:

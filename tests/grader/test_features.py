@@ -75,6 +75,19 @@ def test_transfer_bug_is_found_without_faults(bug) -> None:
 
 
 @pytest.mark.slow
+def test_unanswered_read_is_not_blamed_on_a_command() -> None:
+    class Raft(my_raft.Raft):
+        raftsim_features = {"reads": True}  # noqa: RUF012
+
+        def read(self, _):
+            pass
+
+    violation = Run(implementation(Raft), 0, Options(3), Plan(())).play().violation
+    assert violation is not None
+    assert "is the leader but didn't answer a read" in violation.sentence
+
+
+@pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
 def test_failure_is_shrunk_reported_and_replayed(capsys) -> None:
     Path("no_joint.py").write_text(planted("several voters change without joint consensus"))
@@ -146,6 +159,22 @@ def test_features_that_are_off_change_nothing() -> None:
     assert events_of(Raft) == events_of(my_raft.Raft)
 
 
+def test_catch_all_attribute_is_not_a_declaration() -> None:
+    class Raft(my_raft.Raft):
+        def __getattr__(self, _):
+            return None
+
+    assert not implementation(Raft).declaration.features
+
+
+def test_disconnected_is_only_called_if_it_is_a_method() -> None:
+    class Raft(my_raft.Raft):
+        raftsim_features = {"connections": True}  # noqa: RUF012
+        disconnected = False
+
+    assert Run(implementation(Raft), 1, Options(3), Plan((), loss=0.05)).play().violation is None
+
+
 def test_only_leaves_out_the_operations() -> None:
     events = events_of(full_raft.Raft, REPLICATION)
     assert {event.node for event in events} == {"", "n1", "n2", "n3"}
@@ -207,6 +236,7 @@ def test_settings_cover_their_ranges_and_repeat() -> None:
         ({"settings": [1]}, "must map names"),
         ({"settings": {"size": []}}, "the setting 'size' must be"),
         ({"settings": {"size": {"min": 2, "max": 1}}}, "the setting 'size' must be"),
+        ({"settings": {"size": {"min": 0.5, "max": 10**400}}}, "the setting 'size' must be"),
     ],
 )
 def test_invalid_declaration_is_explained(features, message) -> None:

@@ -123,7 +123,7 @@ class FeatureHost(UserHost):
 
     def _disconnect(self, connection: Connection) -> None:
         assert self._connections is not None
-        if self._connections.close(connection) and hasattr(self.node, contract.DISCONNECTED):
+        if self._connections.close(connection) and callable(getattr(self.node, contract.DISCONNECTED, None)):
             self._call_optional(contract.DISCONNECTED, connection.link[1])
 
     # Calls that commit a membership change
