@@ -132,6 +132,9 @@ class FaultInjector:
         if fault.comeback:
             rejoin_time = REJOIN_TIME * (1 + 2 * fault.fraction)
             self._later(fault.length + rejoin_time, partial(self._expire_timer, server))
+        if fault.slow_heal:
+            delay = replace(fault, kind="delay inbound", length=fault.slow_heal)
+            self._later(fault.length, partial(self._disturb_links, delay, self._links(delay.kind, server, other)))
         if fault.commands:
             # Delays reorder messages, which only matters if consecutive messages differ.
             gap = fault.length / fault.commands if fault.kind.startswith("delay") else COMMAND_GAP

@@ -7,7 +7,7 @@ can have any magnitude.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import permutations
 from math import exp, log
@@ -36,9 +36,12 @@ FIRST_FAULT_AT: Final = 1.0
 MEAN_GAPS: Final = (0.7, 1.5, 3.0)  # possible mean times between random faults
 ROUND_TRIP: Final = 2 * MEDIAN_DELAY
 MOMENT: Final = (0.05, 0.4)  # about one heartbeat
+SLOW_HEAL: Final = (2.0, 5.0)
 SNAPSHOT_TIMES: Final = (0.0, 1.0)
 COMMAND_RATE: Final = 8  # commands per election timeout, which is enough for every heartbeat to carry new entries
 STALL: Final = 3.0
+SLOW_HEAL_SHARE: Final = 0.1  # of all runs
+SLOW_HEAL_BURST: Final = (8, 60)  # the range of burst sizes in those runs
 BURST_SIZES: Final = (3, 10, 50, 150)  # possible numbers of commands in a run's largest burst
 LAB_BURST_SIZES: Final = (3, 10, 10, 50)  # calls into a lab solution are slower
 
@@ -48,8 +51,8 @@ def draw(rng: Random, names: Sequence[str], *, crashes: bool, is_lab: bool) -> P
     schedule = _Schedule(rng, names, crashes, rng.choice(LAB_BURST_SIZES if is_lab else BURST_SIZES))
     common_styles = [schedule.random_faults, schedule.short_terms, schedule.stranded_leaders, schedule.lagging_replies]
     style = rng.choice([*common_styles, *common_styles, schedule.contested_elections])
-    return Plan(
-        tuple(sorted(style(), key=lambda fault: fault.at)),
+    plan = Plan(
+        _in_order(style()),
         loss=rng.choice([0.0, 0.0, 0.05, 0.2]),
         duplicate=rng.choice([0.0, 0.1]),
         late=rng.choice([BASELINE_LATE, 1.0, 5.0]),
@@ -58,6 +61,11 @@ def draw(rng: Random, names: Sequence[str], *, crashes: bool, is_lab: bool) -> P
         lazy_snapshots=tuple(name for name in names if rng.random() < 0.4),
         snapshot_time=0.0 if is_lab else rng.choice(SNAPSHOT_TIMES),  # the lab's tester writes them at once
     )
+    return replace(plan, faults=_in_order(schedule.slow_heals())) if rng.random() < SLOW_HEAL_SHARE else plan
+
+
+def _in_order(faults: Iterable[Fault]) -> tuple[Fault, ...]:
+    return tuple(sorted(faults, key=lambda fault: fault.at))
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,6 +113,25 @@ class _Schedule:
                 yield self._deposal(at, length) if rng.random() < 0.6 else self._fault("burst", at, 0.0)
             at = end + rng.uniform(*ONE_ELECTION)
 
+    def slow_heals(self) -> Iterator[Fault]:
+        """Make a former leader replace its long uncommitted tail, a few terms later, over links that reorder."""
+        rng = self.rng
+        at = FIRST_FAULT_AT
+        while (at := at + rng.uniform(*ONE_ELECTION)) < FAULT_PHASE:
+            yield replace(self._fault("burst", at, 0.0), commands=self._log_uniform(*SLOW_HEAL_BURST))
+            start = at = at + rng.uniform(*MOMENT)
+            for _ in range(rng.randint(1, 3)):
+                at += rng.uniform(*ONE_ELECTION) / 2
+                yield from (self._fault_on(name, "timeout", at + rng.uniform(*MOMENT), 0.0) for name in self.names)
+            at += rng.uniform(*ONE_ELECTION) / 2
+            yield replace(
+                self._fault("split", start, at - start),
+                commands=self._log_uniform(*SLOW_HEAL_BURST),
+                slow_heal=(slow_heal := rng.uniform(*SLOW_HEAL)),
+                comeback=False,
+            )
+            at += slow_heal
+
     def contested_elections(self) -> Iterator[Fault]:
         """Time out two servers at once, while others restart between one message and the next."""
         rng = self.rng
@@ -136,6 +163,9 @@ class _Schedule:
                 yield replace(delay, trigger=rng.choice([None, Trigger.SNAPSHOTTED]), commands=rng.randint(1, 6))
             at += length + rng.uniform(*BRIEF)
 
+    def _log_uniform(self, low: float, high: float) -> int:
+        return round(exp(self.rng.uniform(log(low), log(high))))
+
     def _fault_on(self, server: str, kind: str, at: float, length: float) -> Fault:
         return replace(self._fault(kind, at, length), server=server, at_leader=False)
 
@@ -148,7 +178,7 @@ class _Schedule:
         server = rng.choice(self.names)
         other = rng.choice([name for name in self.names if name != server] or [server])
         smallest_burst = self.largest_burst / 4 if kind == "burst" else 0.5
-        commands = round(exp(rng.uniform(log(smallest_burst), log(self.largest_burst))))
+        commands = self._log_uniform(smallest_burst, self.largest_burst)
         has_commands = kind == "burst" or (kind in NETWORK_FAULTS and rng.random() < 0.8)
         return Fault(
             kind,

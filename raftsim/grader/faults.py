@@ -34,7 +34,8 @@ class Fault:
 
     `commands` is the size of a burst of commands that the target receives as the fault starts. A fault with a `trigger`
     waits for the next server that does that, and targets that server instead. If `comeback` is true, the target's timer
-    expires soon after the fault ends, so that a former leader is likely to be elected again.
+    expires soon after the fault ends, so that a former leader is likely to be elected again. For `slow_heal` after
+    the fault ends, messages to the target are delayed, so they arrive out of order while it catches up.
     """
 
     kind: str
@@ -47,6 +48,7 @@ class Fault:
     commands: int = 0
     trigger: Trigger | None = None
     comeback: bool = False
+    slow_heal: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)

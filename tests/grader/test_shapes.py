@@ -41,6 +41,11 @@ def test_unsaved_vote_is_found_without_reading_the_messages(tmp_path) -> None:
     assert first_failing_seed(held_out(tmp_path, "terse_raft.py", "doesn't save its vote")) is not None
 
 
+@pytest.mark.slow
+def test_a_bug_that_needs_reordering_during_catch_up_is_found(tmp_path) -> None:
+    assert first_failing_seed(held_out(tmp_path, "ticking_raft.py", "heartbeats skip the log check")) is not None
+
+
 @pytest.mark.soak
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize("servers", [3, 5])
