@@ -46,6 +46,7 @@ class Implementation:
     - `limit_s` is the time limit for each call in seconds, or 0 if the limit is enforced elsewhere.
     - `is_lab` is true for an MIT lab solution.
     - `missing_fields` describes the fields from Figure 2 that a lab solution's RPCs don't have.
+    - `saves_state` is true if any server saved its state during a fault-free run.
     - `command` is the command line of a program that was given to `-exec`.
     """
 
@@ -61,6 +62,7 @@ class Implementation:
     is_lab: bool = False
     command: tuple[str, ...] = ()
     missing_fields: tuple[str, ...] = ()
+    saves_state: bool = False
     declaration: Declaration = field(default_factory=Declaration)
 
     @property

@@ -54,7 +54,8 @@ def missing_part(run: Run, options: Options, violation: Violation) -> Missing | 
         has_elected = ElectionSafety.name in run.judges.first_checked
         if options.only != ELECTIONS and has_elected and not run.cluster.applied:
             return Missing.COMMANDS
-    if options.crashes and not run.cluster.tracebacks and all(host.saved is None for host in hosts):
+    saves_state = run.cluster.user.saves_state or any(host.saved is not None for host in hosts)
+    if options.crashes and not run.cluster.tracebacks and not saves_state:
         return Missing.SAVES
     return None
 

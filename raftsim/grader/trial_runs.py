@@ -68,7 +68,9 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
                 trial = renumbered
                 first = other
                 break
-    return replace(trial, facts=_confirmed_facts(trial, first), missing_fields=first.missing_fields)
+    facts = _confirmed_facts(trial, first)
+    saves_state = any(host.saved is not None for host in first.hosts)
+    return replace(trial, facts=facts, missing_fields=first.missing_fields, saves_state=saves_state)
 
 
 def _load_lab(source: str, command: tuple[str, ...]) -> Implementation:

@@ -118,6 +118,25 @@ def test_entry_from_a_deposed_leader_is_blamed_on_start(tmp_path) -> None:
 
 
 @needs_go
+@pytest.mark.parametrize(
+    "condition", ["term != rf.currentTerm", "term > rf.currentTerm || term < rf.currentTerm && rf.role == follower"]
+)
+def test_term_that_decreases_is_blamed_on_the_assignment(tmp_path, condition) -> None:
+    assignment = "rf.currentTerm, rf.votedFor = term, -1"
+    folder = solution(tmp_path, "if term > rf.currentTerm {", f"if {condition} {{")
+    result = run_grader(folder, "-only=3A", "-seed=1")
+    assert "went back from term" in result.stdout
+    assert f"\n    {assignment}\n" in result.stdout
+
+
+@needs_go
+def test_one_missing_persist_is_not_mistaken_for_no_persistence(tmp_path) -> None:
+    result = run_grader(solution(tmp_path, "candidate, rf.me\n\trf.persist()", "candidate, rf.me"), "-seed=1")
+    assert "before its own vote was durable" in result.stdout
+    assert "haven't written persistence" not in result.stdout
+
+
+@needs_go
 @pytest.mark.parametrize("form", UNSAVED)
 def test_a_part_passes_before_anything_is_persisted(tmp_path, form) -> None:
     part, *edits = UNSAVED[form]

@@ -68,11 +68,28 @@ def test_panic_at_startup_names_the_solution(tmp_path) -> None:
 
 
 @needs_go
-def test_missing_rpc_field_is_named(tmp_path) -> None:
-    folder = solution(tmp_path, "LastLogIndex", "Tail")
+@pytest.mark.parametrize(
+    ("edits", "requirement"),
+    [
+        (("LastLogIndex", "Tail"), "an integer LastLogIndex field in RequestVoteArgs"),
+        (
+            (
+                "Granted bool",
+                "Granted int",
+                "Granted = true",
+                "Granted = 1",
+                "!reply.VoteGranted",
+                "reply.VoteGranted < 1",
+            ),
+            "a bool VoteGranted field in RequestVoteReply",
+        ),
+    ],
+)
+def test_missing_rpc_field_is_named(tmp_path, edits, requirement) -> None:
+    folder = solution(tmp_path, *edits)
     subject = UserRaft(str(folder), Options(MIXED), is_program=True, lab=build(str(folder), tmp_path))
-    assert subject.enabled_by["messages"] == "a LastLogIndex field in RequestVoteArgs"
-    assert "vote" not in subject.load().facts
+    assert subject.enabled_by["messages"] == requirement
+    assert ("vote" in subject.load().facts) == ("Reply" in requirement)  # votes are inferred from requests
 
 
 @pytest.mark.parametrize(

@@ -60,7 +60,7 @@ func requestForm(method string, args any) (request form, missing string) {
 	for _, wanted := range figure2[kind] {
 		field := findFirst(args, named, wanted.names)
 		if !field.IsValid() {
-			return customForm(method, args), missingField(args, wanted.key)
+			return customForm(method, args), missingField(args, "an integer", wanted.key)
 		}
 		request[wanted.key] = number(field)
 	}
@@ -96,9 +96,9 @@ func replyForm(method string, request form, reply any) (converted form, missing 
 	case !isKnown || hasSeveralOutcomes(reply):
 		return customForm(method+"Reply", reply), ""
 	case !term.IsValid():
-		return customForm(method+"Reply", reply), missingField(reply, "term")
+		return customForm(method+"Reply", reply), missingField(reply, "an integer", "term")
 	case !grant.IsValid():
-		return customForm(method+"Reply", reply), missingField(reply, outcome)
+		return customForm(method+"Reply", reply), missingField(reply, "a bool", outcome)
 	}
 	converted = form{"type": kind + "Reply", "term": number(term), outcome: grant.Bool()}
 	if grant.Bool() {
@@ -123,8 +123,8 @@ func hasSeveralOutcomes(reply any) bool {
 	return count > 1
 }
 
-func missingField(message any, key string) string {
-	return fmt.Sprintf("a %s field in %s", strings.ToUpper(key[:1])+key[1:], pointee(reflect.TypeOf(message)).Name())
+func missingField(message any, kind, key string) string {
+	return fmt.Sprintf("%s %s field in %s", kind, strings.ToUpper(key[:1])+key[1:], pointee(reflect.TypeOf(message)).Name())
 }
 
 func customForm(name string, value any) form {

@@ -103,6 +103,9 @@ func changedState() map[string]any {
 	checkAppender(term)
 	logChanged := logField != nil && (hasOwnEntries || first != reportedFirst || !slices.Equal(entries, reportedLog))
 	releaseStalled(logChanged || !maps.Equal(state, reported))
+	if before, _ := reported["term"].(int); term < before { // the assignment is the bug, even if the role also changed
+		serverMarks["role"] = serverMarks["term"]
+	}
 	reported, reportedFirst, reportedLog = maps.Clone(state), first, entries
 	for _, fact := range []string{"term", "role", "vote", "commit", "log"} {
 		state[fact+"_at"] = serverMarks[fact].String()
@@ -323,6 +326,9 @@ func (p *disk) report(place string) {
 	saved := map[string]any{}
 	if termField != nil {
 		term := number(termField.in(rf))
+		if term < p.Seen.Term { // the assignment is the bug
+			place = cmp.Or(serverMarks["term"].String(), place)
+		}
 		if saved["term"] = term; voteField != nil {
 			saved["vote"] = readVote(term)
 			if p.Seen.Term == term && p.Seen.Vote != "" && p.Seen.Vote != seen.Vote { // the assignment is the bug

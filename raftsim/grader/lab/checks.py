@@ -1,6 +1,6 @@
 """Run the lab checks, which hold a solution to the conditions and limits of the lab's own tests, in virtual time.
 
-Each check runs a whole cluster in one Go process. It's named after the lab test that it predicts.
+Each check runs a whole cluster in one Go process. It's named after the lab test that it mirrors.
 """
 
 from __future__ import annotations
