@@ -78,7 +78,7 @@ def test_the_player_is_self_contained() -> None:
     document = page([played("leader-isolated", 7)])
     scripts = [attributes for name, *attributes in Structure(document).elements if name == "script"]
     assert scripts == [["type"], ["type", "id", "data-seen"], ["type"]]
-    assert re.findall(r'(?<!data-)(?:src|href|action)="(?!#|\?|data:)', document) == []
+    assert re.findall(r'(?<!popovertarget)(?:src|href|action)="(?!#|\?|data:)', document) == []
     assert re.findall(r'<p class="play" hidden="">', document)
     assert len(document) < 1_000_000
 
