@@ -37,7 +37,7 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, str]:
     subprocess.run([*create, "python=3.13", "uv"], check=True)
     path = f"{folder / 'bin'}{os.pathsep}{os.environ['PATH']}"
     own = {"PATH": path, "UV_CACHE_DIR": str(folder / "cache"), "UV_PYTHON_DOWNLOADS": "never"}
-    return {**os.environ, **own, "RAFTSIM_HOME": str(folder / "state")}
+    return {**os.environ, **own, "RAFTSIM_HOME": str(folder / "state"), "NO_COLOR": "1"}
 
 
 @pytest.fixture
