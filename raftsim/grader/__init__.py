@@ -18,6 +18,7 @@ Simulating one seed:
 - `host.py`: a simulated machine that runs the implementation, with shared state in `cluster.py`
 - `client_commands.py`: the client commands and the state machine
 - `state_events.py`: turns the implementation's state changes into trace events
+- `own_votes.py`: when a candidate's vote for itself becomes binding
 - `rules.py`: the invariants that are checked, and the facts (such as the term or the log) that each one needs
 - `feature_invariants.py`: the invariants for membership changes and reads
 - `call_limit.py`: interrupts calls that don't return

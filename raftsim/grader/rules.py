@@ -7,8 +7,8 @@ from typing import Any, ClassVar, Final, NamedTuple
 
 from raftsim.check import logs
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
-from raftsim.check.commitment import CommitQuorum, CommittedImmutable, CommittedIsDurable, Durability, DurableBeforeSend
-from raftsim.check.elections import ElectionSafety, LeaderCompleteness, OneVotePerTerm, UpToDateVotes, VotersOnly
+from raftsim.check.commitment import CommitQuorum, CommittedImmutable, CommittedIsDurable, Durability
+from raftsim.check.elections import ElectionSafety, LeaderCompleteness, UpToDateVotes, VotersOnly
 from raftsim.check.expected_state import ExpectedServer, ExpectedState
 from raftsim.check.messages import MessageSanity
 from raftsim.check.server_errors import NoException
@@ -16,6 +16,7 @@ from raftsim.check.violation import HELD
 from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.feature_declaration import MEMBERSHIP, READS, TRANSFER
 from raftsim.grader.feature_invariants import ChangingCommitQuorum, FreshReads, SafeChanges
+from raftsim.grader.own_votes import DurableBeforePromise, OneBindingVotePerTerm
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
 
 SERVICE: Final = "service"
@@ -84,7 +85,7 @@ RULES: Final = (
     Rule(NoException, frozenset()),
     Rule(ElectionSafety, frozenset({TERM, ROLE})),
     Rule(TermsRise, frozenset({TERM, ROLE})),
-    Rule(OneVotePerTerm, frozenset({TERM, VOTE})),
+    Rule(OneBindingVotePerTerm, frozenset({TERM, VOTE})),
     Rule(logs.LeaderAppendOnly, _LOG),
     Rule(logs.LogMatching, _LOG),
     Rule(LeaderCompleteness, _LOG),
@@ -96,7 +97,7 @@ RULES: Final = (
     Rule(logs.EqualSnapshots, frozenset({SNAPSHOT})),
     Rule(VotersOnly, frozenset({TERM, ROLE, VOTE, MESSAGES})),
     Rule(UpToDateVotes, _ALL),
-    Rule(DurableBeforeSend, _ALL),
+    Rule(DurableBeforePromise, _ALL),
     Rule(MessageSanity, _ALL),
 )
 FEATURE_INVARIANTS: Final[Mapping[str, type[Any]]] = {MEMBERSHIP: SafeChanges, READS: FreshReads}  # keyed by feature

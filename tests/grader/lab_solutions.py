@@ -59,6 +59,19 @@ FORMS = {
         "if rf.role == candidate {\nrf.votedFor = -1\nrf.persist()\n}\nrf.role = follower\nrf.wait",
         *("300+rand.Intn(300)", "300+rand.Intn(20)"),  # so that most elections have several candidates
     ),
+    "a candidate saves its own vote only when it wins": (
+        *("candidate, rf.me\n\trf.persist()", "candidate, rf.me"),
+        *("\t\trf.lead()\n", "rf.persist()\nrf.lead()\n"),
+    ),
+    "a candidate withdraws and votes for a rival": (
+        "reply.Term = rf.currentTerm\n\tlastTerm",
+        (
+            "if rf.role == candidate && args.Term == rf.currentTerm && args.CandidateId < rf.me {\nWITHDRAW\n}\n"
+            "reply.Term = rf.currentTerm\nlastTerm"
+        ),
+        *("WITHDRAW", "rf.role, rf.votedFor = follower, -1\nrf.persist()"),
+        *("300+rand.Intn(300)", "300+rand.Intn(20)"),
+    ),
     "the leader replaces the vote in votedFor": (
         *("Term, PrevLogIndex,", "LeaderId, Term, PrevLogIndex,"),
         *("AppendEntriesArgs{rf.currentTerm", "AppendEntriesArgs{rf.me, rf.currentTerm"),

@@ -55,6 +55,7 @@ BUGS = CLASSIC_BUGS | {
         "servers > (len(self.node.peers) + 1) // 2",
         "servers > len(self.node.peers) // 2",
     ),
+    "a candidate votes for a rival and keeps running": ("in (None, sender)", "in (None, sender, self.node.id)"),
     "a vote outlives its term": (
         'self.currentTerm, self.votedFor, self.role = message["term"], None, "follower"',
         'self.currentTerm, self.role = message["term"], "follower"',
@@ -124,11 +125,30 @@ BUGS = CLASSIC_BUGS | {
     "a snapshot is never sent": ('self.send(peer, "InstallSnapshot", leaderId', "dict(leaderId"),
 }
 
+_REQUEST_VOTES = """\
+        self.wait_for_leader()
+        last = {"lastLogIndex": self.last_index, "lastLogTerm": self.term_at(self.last_index)}
+        for peer in self.node.peers:
+            self.send(peer, "RequestVote", candidateId=self.node.id, **last)
+"""
+
 # changes that keep all rules
 OPTIMISATIONS = {
     "a leader sends entries while it saves them": (
         "self.save()\n        self.replicate()",
         "self.replicate()\n        self.save()",
+    ),
+    "a candidate requests votes while it saves its own": (
+        "        self.save()\n" + _REQUEST_VOTES,
+        _REQUEST_VOTES + "        self.save()\n",
+    ),
+    "a candidate withdraws and votes for a rival": (
+        '        granted = message["term"]',
+        (
+            '        if self.role == "candidate" and message["term"] == self.currentTerm and sender < self.node.id:\n'
+            '            self.role, self.votedFor = "follower", None\n'
+            '        granted = message["term"]'
+        ),
     ),
 }
 

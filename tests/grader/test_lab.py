@@ -132,7 +132,8 @@ def test_term_that_decreases_is_blamed_on_the_assignment(tmp_path, condition) ->
 @needs_go
 def test_one_missing_persist_is_not_mistaken_for_no_persistence(tmp_path) -> None:
     result = run_grader(solution(tmp_path, "candidate, rf.me\n\trf.persist()", "candidate, rf.me"), "-seed=1")
-    assert "before its own vote was durable" in result.stdout
+    assert "its own vote was never saved" in result.stdout
+    assert "\n    rf.role = leader\n" in result.stdout
     assert "haven't written persistence" not in result.stdout
 
 

@@ -150,7 +150,9 @@ func noteRequest(sender string, request form) {
 		}
 	} else if request["type"] == "RequestVote" && sender == names[me] {
 		campaignTerm = max(campaignTerm, term)
-		noteVote(term, sender, place())
+		if seen.Term != term || seen.Vote == "" { // a late request doesn't undo a vote for another server
+			noteVote(term, sender, place())
+		}
 	}
 }
 
