@@ -16,7 +16,7 @@ from raftsim.check.violation import HELD
 
 
 class OneBindingVotePerTerm(OneVotePerTerm):
-    """A server may take back its own vote in a term that it never leads. A leader's own vote must be durable.
+    """A server may take back its own vote in a term that it never leads. A leader that needed it must have saved it.
 
     If an implementation doesn't expose its role, any candidate may have won, so every vote is binding.
     """
@@ -31,12 +31,23 @@ class OneBindingVotePerTerm(OneVotePerTerm):
         self._knows_roles = True
         if role.role != LEADER:
             return None
+        has_own_vote = node.durable_hard == (role.term, role.leader)
+        if not has_own_vote and self._is_elected_by_others(node, role):
+            return HELD
         self._terms_led.add((node.name, role.term))
         if rival := self._given_away.get((node.name, role.term)):
             return f"{node.name} became the leader in term {role.term} after voting for {self._expected.name(rival)}"
-        if node.durable_hard != (role.term, role.leader):
+        if not has_own_vote:
             return f"{node.name} became the leader in term {role.term}, but its own vote was never saved or was cleared"
         return self._voted(node, role.term, role.leader)
+
+    def _is_elected_by_others(self, node: ExpectedServer, role: Any) -> bool:
+        """Return whether a majority voted for a new leader even without its own vote, so that no rival can win."""
+        for voters in node.halves:
+            votes = [self._given_away.get((self._expected.name(voter), role.term)) for voter in voters]
+            if votes.count(role.leader) * 2 <= len(voters):
+                return False
+        return bool(node.halves)
 
     def on_write(self, node: ExpectedServer, write: Any) -> str | None:
         term, vote = self._expected.change.hard or node.hard

@@ -63,6 +63,10 @@ FORMS = {
         *("candidate, rf.me\n\trf.persist()", "candidate, rf.me"),
         *("\t\trf.lead()\n", "rf.persist()\nrf.lead()\n"),
     ),
+    "a candidate needs a majority of the others, and never saves its own vote": (
+        *("candidate, rf.me\n\trf.persist()", "candidate, rf.me"),
+        *("rf.termAt(rf.lastIndex())}, 1", "rf.termAt(rf.lastIndex())}, 0"),
+    ),
     "a candidate withdraws and votes for a rival": (
         "reply.Term = rf.currentTerm\n\tlastTerm",
         (
