@@ -31,7 +31,7 @@ from raftsim.check.client_history import client_guarantees
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.expected_state import Limits
 from raftsim.cli.main import main
-from raftsim.grader.rules import CATCH_UP, LAB_CHECKS, RULES, SAYS, SERVICE
+from raftsim.grader.rules import CATCH_UP, CHANGES_COMPLETE, LAB_CHECKS, RULES, SAYS, SERVICE, TRANSFERS_COMPLETE
 from raftsim.grader.run import Options
 from raftsim.grader.sweep_subject import UserRaft
 from raftsim.server.requests import REFUSED, Outcome
@@ -377,7 +377,8 @@ def test_a_swarm_that_does_not_recover_fails(rule, monkeypatch, capsys):
 def test_every_rule_of_clients_is_listed():
     names = re.findall(r'^\w+: Final = "(.+)"', getsource(client_guarantees), re.MULTILINE)
     assert {*names} == HISTORY_RULES.keys()
-    assert SAYS.keys() == {*OF_USERS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS}
+    optional = {"configuration safety", CHANGES_COMPLETE, TRANSFERS_COMPLETE}  # tests/grader/test_features.py has these
+    assert SAYS.keys() == {*OF_USERS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS, *optional}
 
 
 def test_every_rule_of_explore_has_a_row():

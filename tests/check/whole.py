@@ -95,6 +95,8 @@ def _committed_immutable(whole: Whole) -> Iterator[bool]:
                 continue  # entries that were not durable yet may be lost
             held = 0
             while held < min(new.committed, len(old.log)) and old.log[held] == whole.committed[held]:
+                if held >= new.known_committed and new.term < whole.committed_in[held]:
+                    break  # the server may still follow a leader that's older than the commit
                 held += 1
             yield new.log[:held] == old.log[:held]
 
@@ -163,6 +165,8 @@ class Moment:
     leads: int  # the term in which it leads, 0 if it does not
     log: Log
     committed: int
+    term: int
+    known_committed: int  # the server's own commit index
 
 
 @dataclass(slots=True)
@@ -373,7 +377,9 @@ class Whole:
 
     def _remember(self, server: ServerHistory) -> None:
         leads = max(server.terms[server.life]) if server.role == LEADER else 0
-        server.moments.append(Moment(server.life, leads, [*server.log], len(self.committed)))
+        term = max([server.hard[0], *server.terms[server.life]])
+        commit = max(server.commits[server.life], default=index_of(server.snapshot))
+        server.moments.append(Moment(server.life, leads, [*server.log], len(self.committed), term, commit))
 
     def _may_stand(self, name: str, server: ServerHistory) -> bool:
         """Whether it has a vote in the last committed configuration of its log, or in a later one."""
