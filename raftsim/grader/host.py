@@ -24,6 +24,7 @@ from raftsim.grader.contract import Node, Output, Raft
 from raftsim.grader.message_forms import MessageForms, Sent
 from raftsim.grader.state_events import StateEvents
 from raftsim.grader.state_facts import COMMIT, ROLE, Facts
+from raftsim.raft.messages import Append
 from raftsim.raft.roles import LEADER
 from raftsim.server.faults.link_model import CUT, DOWN
 from raftsim.server.peer_messages import PeerInfo
@@ -356,23 +357,30 @@ class UserHost:
         """Report the state that a message, applied entry, or restored snapshot depends on.
 
         `facts` were read at the end of the call, and several threads may have run since `output`. While saves or
-        restores are still `pending`, a follower's commit index is only reported as far as `output` reveals it.
+        restores are still `pending`, a follower's commit index is only reported as far as `output` reveals it. The same
+        goes for a leader that has sent entries without saving them.
         """
         state = self._state
         if output.kind == contract.RESTORE:
             state.received(output.target)
         next_save = next((later for later in pending if later.kind == contract.SAVE), None)
-        if facts.role == LEADER or not pending:
+        is_leader = facts.role == LEADER
+        if not pending or (is_leader and not state.has_unsaved_writes):
             self._report_progress(facts)
             writes_ahead = True
         else:
+            if is_leader:
+                self._report_role(facts)
             revealed = output.target if output.kind == contract.APPLY else getattr(output.facts, "commit", 0)
             self.place = self._cluster.places.last_change(self.node, COMMIT)
             state.committed(facts, at_most=revealed)
-            writes_ahead = revealed > state.last_index
+            writes_ahead = is_leader or revealed > state.last_index
         if writes_ahead and next_save is not None and self._cluster.persists:
             self.place = next_save.place
             state.written(next_save.facts or facts)
+        elif is_leader and isinstance(message := output.facts, Append):
+            self.place = output.place
+            state.sent_up_to(message.prev_index + len(message.entries), facts)
 
     def _report_fault(self, *fields: str) -> None:
         for listener in self._listeners[events.FAULT]:

@@ -7,7 +7,7 @@ from typing import Any, ClassVar, Final, NamedTuple
 
 from raftsim.check import logs
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
-from raftsim.check.commitment import CommitQuorum, CommittedImmutable, CommittedIsDurable, Durability
+from raftsim.check.commitment import CommitQuorum, CommittedImmutable, Durability
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness, UpToDateVotes, VotersOnly
 from raftsim.check.expected_state import ExpectedServer, ExpectedState
 from raftsim.check.messages import MessageSanity
@@ -89,8 +89,7 @@ RULES: Final = (
     Rule(logs.LeaderAppendOnly, _LOG),
     Rule(logs.LogMatching, _LOG),
     Rule(LeaderCompleteness, _LOG),
-    Rule(CommitQuorum, _LOG),
-    Rule(CommittedIsDurable, _LOG),
+    Rule(CommitQuorum, _LOG),  # the durable majority needn't include the leader (dissertation 10.2.1)
     Rule(CommittedImmutable, _LOG),
     Rule(logs.Ordering, _LOG),
     Rule(logs.SnapshotsCommitted, _LOG | {SNAPSHOT}),

@@ -1,7 +1,8 @@
 """Translate an implementation's state into trace events, which the checkers use to reconstruct that state.
 
 Within a call, state changes are reported before outputs. Saving a state produces a WRITE that's immediately durable.
-Only a leader may send entries while it's still writing them, in which case the WRITE precedes the message.
+Only a leader may send entries while it's still writing them, in which case the WRITE precedes the message. That
+WRITE becomes durable with the leader's next save, which may be in a later call.
 
 A leader's ROLE event and any COMMIT event can depend on a saved state. These events are emitted just before the first
 message or applied entry, since either can depend on them. As a result, a server that crashes earlier in the call isn't
@@ -80,6 +81,10 @@ class StateEvents:
     def last_index(self) -> int:
         return len(self._entries)
 
+    @property
+    def has_unsaved_writes(self) -> bool:
+        return self.durable_seq < self._seq
+
     def unsaved(self, facts: Facts) -> str:
         """Return the fact that's most relevant to a write of `facts`."""
         if facts.term is not None and facts.term < self._hard.term:
@@ -122,8 +127,20 @@ class StateEvents:
         self._emit(events.WRITE, Write(self._seq, None if hard == self._hard else hard, first, entries))
         self._hard = hard
 
+    def sent_up_to(self, index: int, facts: Facts) -> None:
+        """Report the entries up to `index` that a leader is sending from memory, without having saved them."""
+        if index <= self.last_index or LOG not in self._user.facts:
+            return
+        first = self.last_index + 1
+        items = self._unreported_items(facts)[: index - self.last_index]
+        if entries := self._read_entries(items):
+            self._items = [*self._items, *items]
+            self._entries = [*self._entries, *entries]
+            self._seq += 1
+            self._emit(events.WRITE, Write(self._seq, None, first, entries))
+
     def _sync(self) -> None:
-        if self.durable_seq < self._seq:
+        if self.has_unsaved_writes:
             self.durable_seq = self._seq
             self._emit(events.SYNCED, self._seq)
         self._durable = self._hard, self._items, self._entries, self._base
@@ -172,14 +189,22 @@ class StateEvents:
             common = next((position for position, (new, old) in pairs if new != old), len(items))
         entries = self._read_entries(items[common:])
         self._items = items
+        reported = self._entries[base + common :]
+        if self.has_unsaved_writes and entries[: len(reported)] == reported:  # saved in another form than in memory
+            common += len(reported)
+            entries = entries[len(reported) :]
+            if not entries:
+                return 0, []
         self._entries = [*self._entries[: base + common], *entries]
         return base + common + 1, entries
 
     def appends_configuration(self, facts: Facts) -> bool:
         """Return whether a leader's log has a configuration after the entries that have been reported."""
+        return any(entry.kind == CONFIG for entry in self._read_entries(self._unreported_items(facts)))
+
+    def _unreported_items(self, facts: Facts) -> list[Any]:
         base = 0 if facts.first_index is None else facts.first_index - self._user.first_index
-        new_items = (facts.log or [])[self._user.dummy_entries + self.last_index - base :]
-        return any(entry.kind == CONFIG for entry in self._read_entries(new_items))
+        return (facts.log or [])[self._user.dummy_entries + self.last_index - base :]
 
     def _read_entries(self, items: list[Any]) -> list[Entry]:
         try:

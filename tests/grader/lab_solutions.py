@@ -22,6 +22,8 @@ FROM_0 = (
     *("rf.nextIndex[peer] = rf.lastIndex() + 1", "rf.nextIndex[peer], rf.matchIndex[peer] = rf.lastIndex()+1, -1"),
 )
 
+SENDS_BEFORE_SAVING = ("command})\n\trf.persist()", "command})")
+
 # Right solutions, as other people write them
 FORMS = {
     "the leader in votedFor, and an old vote": (
@@ -82,6 +84,14 @@ FORMS = {
         *("\tindex := args.PrevLogIndex", "rf.votedFor = args.LeaderId\nrf.persist()\nindex := args.PrevLogIndex"),
         *("300+rand.Intn(300)", "300+rand.Intn(20)"),
     ),
+    "a leader saves its entries when a follower has them": (
+        *SENDS_BEFORE_SAVING,
+        *("\t\trf.advanceCommit()", "rf.persist()\nrf.advanceCommit()"),
+    ),
+    "a leader doesn't count itself, and commits entries that it hasn't saved": (
+        *SENDS_BEFORE_SAVING,
+        *("holders := 1", "holders := 0"),
+    ),
     "a logger with its own lock runs after a vote": (
         *("reply *RequestVoteReply) {", "reply *RequestVoteReply) {\ndefer debug()"),
         "// Elections",
@@ -117,6 +127,30 @@ FORMS = {
         "func (rf *Raft) set() (s map[int]int) {\ns = map[int]int{}\nfor i := range rf.peers {\ns[i]++\n}\nreturn\n}",
     ),
 }
+
+# A right solution that truncates by lowering a field, and leaves the old entries in the slice
+DEAD_TAIL = (
+    *(
+        "\tsnapshot              []byte",
+        "snapshot []byte\nlastLogIndex int",
+        "&rf.base}",
+        "&rf.base, &rf.lastLogIndex}",
+    ),
+    *("return rf.base + len(rf.log) - 1", "return rf.lastLogIndex"),
+    *(
+        "rf.log = append(rf.log, Entry{rf.currentTerm, command})",
+        "rf.put(rf.lastIndex()+1, Entry{rf.currentTerm, command})",
+    ),
+    *("rf.log = append(rf.log[:index-rf.base], entry)", "rf.put(index, entry)"),
+    *("+1-rf.base:]", "+1-rf.base:rf.lastIndex()+1-rf.base]"),
+    *("= kept, index, snapshot", "= kept, index, snapshot\nrf.lastLogIndex = index + len(kept) - 1"),
+    "// Elections",
+    (
+        "func (rf *Raft) put(index int, entry Entry) {\n"
+        "if index-rf.base == len(rf.log) {\nrf.log = append(rf.log, entry)\n}\n"
+        "rf.log[index-rf.base], rf.lastLogIndex = entry, index\n}"
+    ),
+)
 
 # Right solutions of an early part
 UNSAVED = {

@@ -17,7 +17,7 @@ from raftsim.grader.program import Programs
 from raftsim.grader.run import MIXED, Options, Run
 from raftsim.grader.sweep_subject import UserRaft
 from tests.docs.pages import DOCS, blocks
-from tests.grader.lab_solutions import FORMS, FROM_0, MISTAKES, UNSAVED, solution
+from tests.grader.lab_solutions import DEAD_TAIL, FORMS, FROM_0, MISTAKES, SENDS_BEFORE_SAVING, UNSAVED, solution
 
 COMMAND = [sys.executable, "-m", "raftsim", "test"]
 ALL_FACTS = {"term", "role", "vote", "commit", "log", "messages", "snapshot"}
@@ -65,6 +65,21 @@ def test_correct_solution_passes_in_every_style(tmp_path, form) -> None:
     user = loaded(solution(tmp_path, *FORMS[form]))
     assert user.facts == ALL_FACTS
     assert first_violation(user, 4) is None
+
+
+@needs_go
+def test_entries_past_a_lowered_last_index_are_not_in_the_log(tmp_path) -> None:
+    user = loaded(solution(tmp_path, *DEAD_TAIL))
+    assert user.facts == ALL_FACTS
+    assert first_violation(user, 8) is None
+
+
+@needs_go
+def test_leader_that_counts_its_unsaved_entries_is_blamed_for_the_commit(tmp_path) -> None:
+    result = run_grader(solution(tmp_path, *SENDS_BEFORE_SAVING), "-seed=0")
+    assert "without a durable majority" in result.stdout
+    assert "Invariant (commit quorum)" in result.stdout
+    assert "\n    rf.commitIndex = index\n" in result.stdout
 
 
 LOGGER = """package logger

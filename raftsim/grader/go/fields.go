@@ -31,6 +31,7 @@ var (
 	bareVoteName  = regexp.MustCompile(`^voted?$`)
 	commitName    = regexp.MustCompile(`^(last|highest|max|my|log|cur(r|rent)?)?comm?it(t?ed)?(log)?(index|idx|id)?$`)
 	baseName      = regexp.MustCompile(`^lastincluded?(index|idx)$`)
+	lastName      = regexp.MustCompile(`^(log)?last(log)?(entry)?(index|idx)$`)
 	logName       = regexp.MustCompile(`^(raft)?(logs?|(log)?(entries|entrys?|list))$`)
 	entryTermName = regexp.MustCompile(`^term|term$`)
 	otherTermName = regexp.MustCompile(`snap|included|prev`)

@@ -35,6 +35,7 @@ type history struct {
 	Winner          string // the leader of LostTerm
 	Base            int    // the index of the last saved snapshot
 	HasBareVote     bool   // whether a field named "vote" holds the vote, rather than a count
+	HasDeadTail     bool   // whether the log's slice continues past its last-index field
 }
 
 // unplaced is the placeholder index for a command that Start is still appending to the log.
@@ -54,7 +55,7 @@ var (
 	appendedTerm int // the term of the last entry that Start created
 	appendedAt   stack
 
-	termField, voteField, commitField, baseField, logField path
+	termField, voteField, commitField, baseField, lastField, logField path
 
 	leads         bool
 	blockedSince  time.Time // zero unless GetState is blocked
@@ -78,6 +79,7 @@ func findFields() {
 	}
 	commitField = pathTo(kind, named(commitName))
 	baseField = pathTo(kind, named(baseName))
+	lastField = pathTo(kind, named(lastName))
 	if logField = pathTo(kind, isNamedLog); logField == nil {
 		logField = pathTo(kind, isLog)
 	}
@@ -219,7 +221,31 @@ func readLog() (first int, entries []entry) {
 			first = indexes[id]
 		}
 	}
+	if entries = withoutDeadTail(first, entries); len(entries) == 0 {
+		first = base + 1
+	}
 	return first, entries
+}
+
+// agreed holds the log's bounds at the previous reading, if the last-index field matched the end of the slice.
+var agreed struct{ first, last int }
+
+// withoutDeadTail drops the entries that a solution truncated by lowering a last-index field. Such a field could also be
+// a stale copy, a length, or an offset from the snapshot, so it only counts once it has moved back from the slice's end.
+func withoutDeadTail(first int, entries []entry) []entry {
+	if lastField == nil {
+		return entries
+	}
+	last, end := number(lastField.in(rf)), first+len(entries)-1
+	wasLowered := first == agreed.first && last < agreed.last
+	seen.HasDeadTail = last < end && (seen.HasDeadTail || wasLowered)
+	if agreed.first, agreed.last = 0, 0; last == end {
+		agreed.first, agreed.last = first, last
+	}
+	if seen.HasDeadTail {
+		return entries[:max(0, last+1-first)]
+	}
+	return entries
 }
 
 // checkAppender fails if Start has created an entry for a term that this server doesn't lead. The invariants would only
