@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import shlex
 import signal
+import sys
 
 import pytest
 
 from tests.cli.pseudo_terminal import CTRL_C, PseudoTerminal
 
+RAW_MODE = shlex.join([sys.executable, "-c", "import tty; tty.setcbreak(0)"])
+PRINT_SIZE = shlex.join([sys.executable, "-c", "import termios; print(*termios.tcgetwinsize(0))"])
 
-@pytest.mark.parametrize("damage", ["stty -echo", r"printf '\033[?1049h'", r"printf '\033[?25l'"])
+
+@pytest.mark.parametrize("damage", [RAW_MODE, r"printf '\033[?1049h'", r"printf '\033[?25l'"])
 def test_a_changed_terminal_is_not_restored(damage: str) -> None:
     with PseudoTerminal(["sh", "-c", f"read line; {damage}; echo changed; read line"]) as terminal:
         assert terminal.is_restored
@@ -19,13 +24,13 @@ def test_a_changed_terminal_is_not_restored(damage: str) -> None:
 
 
 def test_leaving_the_alternate_screen_shows_the_earlier_output() -> None:
-    with PseudoTerminal(["printf", r"before\n\033[?1049hhidden\033[?1049lafter\n"]) as terminal:
+    with PseudoTerminal(["sh", "-c", r"printf 'before\n\033[?1049hhidden\033[?1049lafter\n'"]) as terminal:
         assert terminal.wait() == 0
         assert terminal.transcript == "before\nafter"
 
 
 def test_the_program_sees_a_resize_and_ctrl_c() -> None:
-    with PseudoTerminal(["sh", "-c", "read line; stty size; exec cat"]) as terminal:
+    with PseudoTerminal(["sh", "-c", f"read line; {PRINT_SIZE}; exec cat"]) as terminal:
         terminal.resize(100, 30)
         terminal.type("\n")
         terminal.wait_for("^30 100$")

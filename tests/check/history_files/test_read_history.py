@@ -121,7 +121,7 @@ def test_an_option_settles_what_the_file_leaves_open(text: str, reading: dict[st
         ("[" * 99, "1: nested more than 32 levels deep"),
         ("#_" * 9999, "1: nested more than 32 levels deep"),
         ("#a " * 9999, "1: nested more than 32 levels deep"),
-        ('{"f":' * 9999, "1: nested more than 32 levels deep"),
+        ('{"f":' * 9999 + "1" + "}" * 9999, "1: nested more than 32 levels deep"),
         ("{:a 1}", "1: expected an operation with :type, :process, and :f, got {:a 1}"),
         ("[\n{:type :ok :f :read :process 1}\n]", "2: process 1 completes an operation that it never invoked"),
         (op("write", "1", kind="invoke"), "2: process 0 invokes an operation before its previous one has completed"),

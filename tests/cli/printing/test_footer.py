@@ -50,7 +50,7 @@ def test_a_background_job_draws_nothing(tmp_path: Path) -> None:
         terminal.type(f"{command(tmp_path)}\n")
         terminal.wait_for("^tick")
         terminal.type(CTRL_Z)
-        terminal.wait_for(r"Stopped.*\n>$")
+        terminal.wait_for(r"(?s)Stopped.*\n>$")
         assert terminal.is_restored
         written = len(terminal.output)
         terminal.type("bg\n")
