@@ -13,7 +13,7 @@ import pytest
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.raft.roles import FOLLOWER, LEADER
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.trace.events import CRASH, DELIVER, ROLE, START
 
 
@@ -40,7 +40,9 @@ def test_a_killed_leader_crashes_before_the_others_elect_a_new_one(tmp_path: Pat
                 term = next(term for server, role, term in seen if (server, role) == (leader.name, LEADER))
                 cluster.kill(leader.name)
                 before = takewhile((leader.name, CRASH, 0).__ne__, seen)
-                assert not [event for event in before if event[1] != FOLLOWER and event[2] >= term]
+                campaigns = {event[1:] for event in before if event[1] != FOLLOWER and event[2] >= term}
+                # A candidate in the leader's own term is a rival from the earlier election.
+                assert campaigns <= {(CANDIDATE, term)}
                 cluster.restart(leader.name)
     finally:
         cluster.destroy()
