@@ -53,6 +53,8 @@ def _untested_features(subject: UserRaft) -> list[str]:
         for features, hint in groups
         if features
     ]
+    if MEMBERSHIP in declared - skipped:
+        omissions.append("whether requests to remove or demote a server take effect")
     if CONNECTIONS in declared:
         omissions.append("duplicated messages, and reordering within a connection")
     return omissions
