@@ -26,10 +26,9 @@ from raftsim.products.programs import adapter_of
 from tests import forked
 from tests.docs.compare import agrees, counts_agree, normal, pattern
 from tests.docs.pages import INTERRUPT, REPOSITORY, Block, Command, blocks
-from tests.docs.shell import Shell, Terminal
+from tests.docs.shell import COMMAND_TIMEOUT_S, Shell, Terminal
 
 SHOWN_HOME = "/home/you"
-TERMINAL_TIMEOUT_S = 20.0
 _FIRST = 4646
 _OFFSETS = sorted(step + kind for step in range(0, 50, 10) for kind in (0, 1))  # five servers of two ports each
 _SHOWN_PORT = re.compile(
@@ -123,7 +122,7 @@ class Player:
             self._terminals[name] = Terminal(self._outward(command.text), self._work, self._environment)
         screen = self._terminals[name].screen
         wanted = pattern(command.output, varies=block.varies)
-        deadline = time.monotonic() + TERMINAL_TIMEOUT_S
+        deadline = time.monotonic() + COMMAND_TIMEOUT_S
         while True:
             printed = self._inward(screen.text[: screen.text.rfind("\n") + 1])
             found = wanted.match(normal(printed))
@@ -131,7 +130,7 @@ class Player:
                 break
             if not screen.read_more(deadline - time.monotonic()):
                 return self._inward(screen.text)
-        if command.text == INTERRUPT and not self._terminals[name].has_ended(TERMINAL_TIMEOUT_S):
+        if command.text == INTERRUPT and not self._terminals[name].has_ended(COMMAND_TIMEOUT_S):
             return "it does not end"
         lines = screen.text.splitlines(keepends=True)
         screen.text = "".join(lines[found[0].count("\n") :])

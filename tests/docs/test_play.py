@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.ops.drill.session import WARMUP_S
 from tests.docs.play import Difference, differences
+from tests.docs.shell import COMMAND_TIMEOUT_S
 
 
 def play(tmp_path: Path, text: str) -> list[Difference]:
@@ -86,3 +88,7 @@ IN_THE_BACKGROUND = "sleep 60 & until grep -q sleep /proc/$!/comm; do :; done"
 def test_what_a_page_leaves_running_is_an_error(tmp_path: Path, block: str) -> None:
     with pytest.raises(AssertionError, match="the page does not stop"):
         play(tmp_path, block)
+
+
+def test_the_player_waits_much_longer_than_the_random_delay_of_a_drill() -> None:
+    assert 2 * max(WARMUP_S) <= COMMAND_TIMEOUT_S
