@@ -10,6 +10,7 @@ from raftsim.check.client_history.appends import check_appends
 from raftsim.check.client_history.linearizable import linearizable
 from raftsim.check.client_history.models import Map
 from raftsim.check.client_history.verdict import OK, VIOLATED
+from raftsim.check.history_files.custom_fields import HasCustomFields
 from raftsim.check.history_files.history import SETUP, AmbiguousHistory, BadHistory, History, Reading, TooManyOperations
 from raftsim.check.history_files.read_history import read_history
 from raftsim.report.client_results import summarize_result, summarize_violation
@@ -17,23 +18,39 @@ from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import MAX_CHECKED_OPERATIONS
 
-Warn = Callable[[AmbiguousHistory], None]
+Doubt = AmbiguousHistory | HasCustomFields
+Warn = Callable[[Doubt], None]
 
 
 def check_history(text: str, reading: Reading, warn: Warn = lambda _: None) -> Clients | None:
     """Return the result, or None if the history is empty. Raises BadHistory.
 
-    `warn` is called if the result depends on a default that the file gives reason to doubt.
+    `warn` is called if the result depends on a default that the file gives reason to doubt, or ignores custom fields.
     """
     try:
         history = read_history(text, reading, MAX_CHECKED_OPERATIONS)
     except TooManyOperations:
         return Clients("", f"not checked: more than {MAX_CHECKED_OPERATIONS:,} operations", (), (), ())
-    except AmbiguousHistory as error:
-        ambiguity = error.with_traceback(None)  # the traceback would keep the parsed history in memory
+    except (AmbiguousHistory, HasCustomFields) as error:
+        doubt = error.with_traceback(None)  # the traceback would keep the parsed history in memory
     else:
         return None if history is None else _check(history)
-    return _check_every_meaning(text, reading, ambiguity, warn)
+    if isinstance(doubt, HasCustomFields):
+        return _check_with_custom_fields(text, reading, doubt, warn)
+    return _check_every_meaning(text, reading, doubt, warn)
+
+
+def _check_with_custom_fields(text: str, reading: Reading, fields: HasCustomFields, warn: Warn) -> Clients | None:
+    """Return the result without the fields, unless reading one of them as a key changes it."""
+    without_fields = replace(reading, ignored=reading.ignored.union(fields.names))
+    result = check_history(text, without_fields, warn)
+    if name := fields.possible_key:
+        result_by_key = check_history(text, replace(without_fields, scope=name))
+        if (result and result.verdict) != (result_by_key and result_by_key.verdict):
+            problem = f"unknown field '{name:.40}' could be a key, and the result depends on it"
+            raise BadHistory(fields.line, f"{problem}. If it is, rename it to :key. If not, pass -ignore={name:.40}")
+    warn(fields)
+    return result
 
 
 def _check_every_meaning(text: str, reading: Reading, ambiguity: AmbiguousHistory, warn: Warn) -> Clients | None:

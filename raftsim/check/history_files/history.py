@@ -60,6 +60,7 @@ class Reading:
     - `order` is "file" or "time", or "" to use the file's order and compare the result with that of the times.
     - `ignored` has the names of harmless fields.
     - `skips_nil_reads` lets a read of nil match any value, as in Knossos.
+    - `scope` is the name of a field that's read as part of the key, to see whether the result depends on it.
     """
 
     initial: Form = NIL
@@ -67,6 +68,7 @@ class Reading:
     order: str = ""
     ignored: frozenset[str] = frozenset()
     skips_nil_reads: bool = False
+    scope: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from raftsim.check.history_files.forms import Form, Records, Tagged, name_of, number_of, shown
-from raftsim.check.history_files.history import FUNCTIONS, BadHistory, Reading, TooManyOperations, unknown_field
+from raftsim.check.history_files.custom_fields import CustomFields
+from raftsim.check.history_files.forms import NIL, Form, Records, Tagged, name_of, number_of, shown
+from raftsim.check.history_files.history import FUNCTIONS, BadHistory, Reading, TooManyOperations
 
 INVOKE: Final = "invoke"
 OK: Final = "ok"
@@ -33,6 +35,8 @@ class Event:
     value: Form | None
     time_ns: float | None
     index: float | None
+    scope: Form
+    custom: Mapping[str, Form]
 
 
 class Exchange(NamedTuple):
@@ -47,13 +51,16 @@ def exchanges(records: Records, reading: Reading, max_operations: int) -> list[E
     found: dict[int, Exchange] = {}
     waiting: dict[str, Event] = {}
     last_index: float | None = None
+    custom_fields = CustomFields()
     for position, (line, form) in enumerate(records):
         event = _event(line, position, form, reading)
         if event is None:
             continue
         if not reading.order:
             last_index = _checked_index(event, last_index)
+        custom_fields.add(line, event.custom)
         if event.kind == INVOKE:
+            custom_fields.check_invocation(line, event.custom)
             if waiting.setdefault(event.process, event) is not event:
                 problem = "invokes an operation before its previous one has completed"
                 raise BadHistory(line, f"process {event.process:.40} {problem}")
@@ -61,11 +68,13 @@ def exchanges(records: Records, reading: Reading, max_operations: int) -> list[E
         else:
             invocation = _invocation_of(event, waiting.pop(event.process, None))
             if event.kind == OK:
+                custom_fields.check_success(line, event.custom)
                 found[invocation.position] = Exchange(invocation, event)
             elif event.kind == FAIL:
                 del found[invocation.position]
         if len(found) > 2 * max_operations:  # leave room for operations that are about to fail
             raise TooManyOperations
+    custom_fields.finish()
     return list(found.values())
 
 
@@ -110,11 +119,12 @@ def _event(line: int, position: int, form: Form, reading: Reading) -> Event | No
     if not is_supported:
         supported = ":read, :write, :cas, :get, :put, :append, :delete, or :txn"
         raise BadHistory(line, f":f must be {supported}, got {shown(fields['f']):.60}")
+    scope = fields.get(reading.scope, NIL)
     fields = {name: value for name, value in fields.items() if name not in reading.ignored}
-    if unknown := fields.keys() - _HONORED_FIELDS - HARMLESS_FIELDS:
-        raise unknown_field(line, min(unknown))
+    custom = {name: fields[name] for name in sorted(fields.keys() - _HONORED_FIELDS - HARMLESS_FIELDS)}
     time_ns, index = number_of(fields.get("time")), number_of(fields.get("index"))
-    return Event(line, position, process, kind, function, fields.get("key"), fields.get("value"), time_ns, index)
+    key, value = fields.get("key"), fields.get("value")
+    return Event(line, position, process, kind, function, key, value, time_ns, index, scope, custom)
 
 
 def _fields(line: int, form: Form) -> dict[str, Form]:

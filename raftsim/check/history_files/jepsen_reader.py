@@ -7,6 +7,7 @@ single operation. A history without keys has one register.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -44,6 +45,9 @@ def read_jepsen(records: Records, reading: Reading, max_operations: int) -> Hist
     has_pairs = reading.pairs == "keys" if reading.pairs else _has_key_pairs(history)
     clock = _clock(history, events, reading.order)
     calls = [_call(exchange, clock, has_pairs=has_pairs) for exchange in history]
+    if reading.scope:
+        scopes = (shown(invocation.scope) for invocation, _ in history)
+        calls = [replace(call, key=f"{call.key} in {scope}") for call, scope in zip(calls, scopes, strict=True)]
     times = {
         clock[event.position]: event.position if event.time_ns is None else event.time_ns / 1e9 for event in events
     }

@@ -9,6 +9,7 @@ from contextlib import suppress
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.check.history_files.custom_fields import HasCustomFields
 from raftsim.check.history_files.edn_parser import edn_values
 from raftsim.check.history_files.forms import NIL, Form, quoted
 from raftsim.check.history_files.history import AmbiguousHistory, BadHistory, Reading
@@ -17,6 +18,7 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import verdict_line
 from raftsim.cli.printing.terminal import Style, show, styled
 from raftsim.grader.check_file import check_file
+from raftsim.grader.check_history import Doubt
 from raftsim.grader.check_trace import LACKS_LIMITS, Rules
 from raftsim.report.client_results import NO_VALUE
 from raftsim.report.linearizability_section import plain_verdict
@@ -79,7 +81,8 @@ def judge(
     for any earlier write, and only invariants that don't depend on earlier events are checked.
 
     FILE can also be a register or key-value history from Jepsen, Knossos, Maelstrom, or Porcupine, in EDN, JSON, or
-    Jepsen's text format. Unknown fields and operations are rejected. Use - to read from stdin.
+    Jepsen's text format. Unknown operations, and unknown fields that could be keys, are rejected. Use - to read from
+    stdin.
 
     The exit code is 0 if the history is linearizable and all invariants hold, 1 if either check fails, 2 if the file is
     incomplete or corrupt, and 3 if the history is too complex to decide or an invariant couldn't be fully checked.
@@ -118,11 +121,21 @@ def _initial_value(text: str) -> Form:
     raise Failure(f"-initial must be one EDN value, such as 0 or [1 2], got {text!r:.40}", code=BAD_INPUT)
 
 
-def _warn(ambiguity: AmbiguousHistory) -> None:
+def _warn(doubt: Doubt) -> None:
+    message = _describe_custom_fields(doubt) if isinstance(doubt, HasCustomFields) else _describe_ambiguity(doubt)
+    show(f"Warning: {message}", stream=sys.stderr)
+
+
+def _describe_custom_fields(fields: HasCustomFields) -> str:
+    names = printable(",".join(name[:40] for name in fields.names))
+    return f"the result assumes that unknown fields don't change what happened. To confirm that, pass -ignore={names}"
+
+
+def _describe_ambiguity(ambiguity: AmbiguousHistory) -> str:
     flag = f"-{ambiguity.option}"
     others = " or ".join(f"{flag}={choice}" for choice in ambiguity.choices if choice != ambiguity.default)
     assumption = f"The result assumes {flag}={ambiguity.default}, and is different with {others}."
-    show(f"Warning: on line {ambiguity.line}, {ambiguity}. {assumption}", stream=sys.stderr)
+    return f"on line {ambiguity.line}, {ambiguity}. {assumption}"
 
 
 def _hint(clients: Clients, reading: Reading) -> str:

@@ -93,7 +93,11 @@ def test_verdicts(text: str, expected: str) -> None:
         (op("read", "nil", "0"), {"initial": "0"}, VIOLATED),
         (op("append", '"b"') + op("get", "nil", '"ab"'), {"initial": '"a"'}, VIOLATED),
         (op("write", "1") + op("read", "nil"), {"skips_nil_reads": True}, VIOLATED),
-        (op("write", "1", more=":table 3"), {"ignored": {"table"}}, "1: unknown field 'table'"),
+        (
+            op("write", "1", more=":table 3") + op("read", "nil", "1"),
+            {"ignored": {"table"}},
+            "1: unknown field 'table'",
+        ),
         (porcupine({**PUT, "Version": 1}, {}), {"ignored": {"Version"}}, "1: unknown field 'Version'"),
         (TWO_VECTORS + op("cas", "[[3 4] [5 6]]"), {"pairs": "values"}, "1: a pair could be either"),
         (OVERLAP_IN_TIME % "nil", {"order": "time"}, VIOLATED),

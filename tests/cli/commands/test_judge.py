@@ -75,7 +75,7 @@ READ_OF_ZERO = "{:process 0 :type :invoke :f :read :shard 1}\r\n{:process 0 :typ
 def test_encodings_and_options(encoding, pack, tmp_path, capsys):
     file = tmp_path / "history"
     file.write_bytes(pack(READ_OF_ZERO.encode(encoding)))
-    assert main(["judge", str(file)]) == 2
+    assert main(["judge", str(file)]) == 1
     assert "-ignore=shard" in capsys.readouterr().err
     assert main(["judge", "-ignore=other,:shard", str(file)]) == 1
     assert "-initial=VALUE" in capsys.readouterr().err
