@@ -17,6 +17,7 @@ APPLY: Final = "apply"
 SET_TIMER: Final = "set_timer"
 RESTORE: Final = "restore"
 ANSWER_READ: Final = "answer_read"
+CHECKPOINT: Final = "checkpoint"
 
 # The calls into an implementation.
 START: Final = "start"
@@ -29,6 +30,7 @@ CHANGE_MEMBERSHIP: Final = "change_membership"
 TRANSFER_LEADERSHIP: Final = "transfer_leadership"
 READ: Final = "read"
 DISCONNECTED: Final = "disconnected"
+STACKS: Final = "stacks"
 
 
 class Raft(Protocol):
@@ -83,7 +85,8 @@ class Node:
         self.settings: dict[str, Any] = {}  # this run's value for each declared setting
         self.voters: list[str] | None = None  # with membership changes: the initial voters, or [] on a new server
         self.connection = 0  # with connections: the number of the one that the last message arrived on
-        self.stall_s = 0.0  # only used by external programs; see `UserCluster.stall_s`
+        self.stall_s = 0.0  # during thread stalls: the longest that one thread may be held up
+        self.write_s = 0.0  # during slow writes: how long a write blocks the thread that makes it
         self.place = ""  # the source location that an external program reported for the next call
         self._peers = frozenset(peers)
         self._shift = shift  # 1 if the implementation's first applied index is 0
@@ -128,6 +131,10 @@ class Node:
         if not isinstance(seconds, int | float) or not 0 <= seconds < inf:
             raise ValueError(f"node.set_timer: seconds must be a finite, non-negative number, got {seconds!r}")
         self._outputs.append(Output(SET_TIMER, None, float(seconds), None, self._place()))
+
+    def checkpoint(self) -> None:
+        """Check the outputs so far against the current state, as if the call ended here and another one started."""
+        self._outputs.append(Output(CHECKPOINT, None, None, self._note(CHECKPOINT, None, None), self._place()))
 
     def take_outputs(self) -> list[Output]:
         """Return and clear the recorded calls. For raftsim's internal use."""

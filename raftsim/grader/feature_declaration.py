@@ -21,12 +21,20 @@ TRANSFER: Final = "transfer"
 READS: Final = "reads"
 CONNECTIONS: Final = "connections"
 FREEZES: Final = "freezes"
+THREAD_STALLS: Final = "thread_stalls"
+SLOW_WRITES: Final = "slow_writes"
+STACKS: Final = "stacks"
 SETTINGS: Final = "settings"
 
 OPERATIONS: Final = frozenset({MEMBERSHIP, NONVOTERS, JOINT, TRANSFER, READS})  # `-only` leaves these out
-FEATURES: Final = OPERATIONS | {CONNECTIONS, FREEZES}
+FEATURES: Final = OPERATIONS | {CONNECTIONS, FREEZES, THREAD_STALLS, SLOW_WRITES, STACKS}
 NEEDED_FACTS: Final = {MEMBERSHIP: (TERM, ROLE, LOG, COMMIT), TRANSFER: (TERM, ROLE)}
-NEEDED_METHODS: Final = {MEMBERSHIP: "change_membership", TRANSFER: "transfer_leadership", READS: "read"}
+NEEDED_METHODS: Final = {
+    MEMBERSHIP: "change_membership",
+    TRANSFER: "transfer_leadership",
+    READS: "read",
+    STACKS: "stacks",
+}
 
 
 class BadDeclaration(ValueError):

@@ -89,6 +89,8 @@ class UserHost:
         # The fraction of outputs that take effect before a crash during the next call that saves state.
         self._crash_after: float | None = None
         self._save_s = 0.0  # how long the disk takes to save a state
+        self._stall_s = 0.0  # the longest that one thread may be held up
+        self._write_s = 0.0  # how long a write blocks the thread that makes it
         self._saving: Iterator[None] | None = None  # the remainder of a call that's waiting for the disk
         self._received: Sent | None = None  # the message being handled
         self.place = ""  # the location in the user's code that caused the event being emitted
@@ -145,6 +147,32 @@ class UserHost:
         if save_s != self._save_s:
             self._save_s = save_s
             self._report_fault("slow disk", self.name, repr(save_s))
+
+    def stall_threads(self, stall_s: float) -> None:
+        """Let the server hold up any of its threads for at most `stall_s` seconds from now on, even after a restart."""
+        if stall_s != self._stall_s:
+            self._stall_s = stall_s
+            self._report_fault("thread stalls", self.name, repr(stall_s))
+
+    def slow_writes(self, write_s: float) -> None:
+        """Make every write block its own thread for `write_s` seconds from now on, even after a restart."""
+        if write_s != self._write_s:
+            self._write_s = write_s
+            self._report_fault("slow writes", self.name, repr(write_s))
+
+    def stacks(self) -> str:
+        """Return the stacks of the server's stuck threads, or "" if it has none or can't report them."""
+        if self.node is None or contract.STACKS not in self._cluster.user.facts:
+            return ""
+        limit = self._cluster.limit
+        try:
+            with limit:
+                limit.begin()
+                return str(getattr(self.node, contract.STACKS)() or "")
+        except (Exception, SystemExit, CallTooLong):  # noqa: BLE001 - it must not hide the failure that ended the run
+            return ""
+        finally:
+            limit.end()
 
     def reseed(self, seed: str) -> None:
         self._rng.seed(f"{seed}/node/{self.name}")
@@ -253,7 +281,8 @@ class UserHost:
         api = self._api
         cluster.count_call()
         api.now = self.clock.now()
-        api.stall_s = cluster.stall_s
+        api.stall_s = self._stall_s or cluster.stall_s
+        api.write_s = self._write_s
         cluster.running_server = self.name
         cluster.places.begin_call(self.name, name, args)
         try:
@@ -272,8 +301,19 @@ class UserHost:
             return None
         outputs = api.take_outputs()
         cluster.places.end_call(outputs)
-        self._continue_call(self._process_outputs(outputs, cluster.user.reader.read(self.node)))
+        self._continue_call(self._process_steps(outputs, cluster.user.reader.read(self.node)))
         return result
+
+    def _process_steps(self, outputs: list[Output], final_facts: Facts) -> Iterator[None]:
+        """Process the outputs before each checkpoint with the facts at that checkpoint, and then the rest."""
+        start = 0
+        for end, output in enumerate(outputs):
+            if output.kind == contract.CHECKPOINT and output.facts is not None:
+                yield from self._process_outputs(outputs[start:end], output.facts)
+                if self.node is None:
+                    return
+                start = end + 1
+        yield from self._process_outputs(outputs[start:], final_facts)
 
     def _continue_call(self, call: Iterator[None]) -> None:
         """Process a call's remaining outputs, stopping if one has to wait for the disk."""
@@ -438,7 +478,9 @@ class UserHost:
         pending.answer(outcome)
 
     def _note(self, kind: str, peer: Any, value: Any) -> Facts | Sent | None:
-        """Convert a saved state or a message to the form used in events."""
+        """Convert a saved state, the state at a checkpoint, or a message to the form used in events."""
+        if kind == contract.CHECKPOINT:  # a server that's still starting has no readable state
+            return None if self.node is None else self._cluster.user.reader.read(self.node)
         if kind == contract.SAVE:
             return self._saved_facts(value)
         return self._forms.form(self.id, peer, value, self._received)
@@ -460,6 +502,7 @@ _OUTPUT_HANDLERS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
     contract.SEND: UserHost._send,
     contract.APPLY: UserHost._apply,
     contract.RESTORE: UserHost._restore,
+    contract.CHECKPOINT: lambda _host, _output: None,
     contract.ANSWER_READ: lambda host, output: host._answer_read(output),
 }
 

@@ -19,7 +19,17 @@ from typing import Any, Final
 from raftsim.grader.program_process import Process, ProgramFailed
 
 # The number of arguments that each action takes.
-ACTIONS: Final = {"send": 2, "save": 1, "save_log": 2, "apply": 2, "restore": 2, "set_timer": 1, "answer_read": 1}
+ACTIONS: Final = {
+    "send": 2,
+    "save": 1,
+    "save_log": 2,
+    "save_with_log": 3,
+    "apply": 2,
+    "restore": 2,
+    "set_timer": 1,
+    "answer_read": 1,
+    "state": 1,
+}
 # Maps each key in a response's `state` to the attribute that exposes it.
 _STATE_ATTRIBUTES: Final = {"term": "currentTerm", "role": "role", "vote": "votedFor", "commit": "commitIndex"}
 _PARTS: Final = None  # the key for incrementally saved state, which can't collide with a key in a JSON object
@@ -140,6 +150,9 @@ class ProgramRaft:
     def disconnected(self, peer: str) -> None:
         self._call("disconnected", peer=peer)
 
+    def stacks(self) -> str:
+        return str(self._call("stacks").get("stacks") or "")
+
     def _call(self, name: str, **arguments: Any) -> Mapping[str, Any]:
         """Send a call to the program and process its response.
 
@@ -147,6 +160,8 @@ class ProgramRaft:
         """
         if self._node.stall_s:
             arguments["stall"] = self._node.stall_s
+        if self._node.write_s:
+            arguments["slow_write"] = self._node.write_s
         try:
             response, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
             if printed:
@@ -175,15 +190,25 @@ class ProgramRaft:
             self._saved = arguments[0]
             self._save()
         elif name == "save_log":
-            self._saved_log = self._saved_log or Log()
-            self._saved_log.replace(*arguments)
-            self._save()
+            self._save_log(*arguments)
+        elif name == "save_with_log":
+            self._saved, start, entries = arguments
+            self._save_log(start, entries)
+        elif name == "state":
+            self._node.checkpoint()  # the earlier actions belong to the previous state
+            self._update_state(arguments[0])
+            self._node.checkpoint()
         else:
             getattr(self._node, name)(*arguments)
             if name == "restore":
                 self._log.begin_after(arguments[0])
                 if self._saved_log is not None:
                     self._saved_log.begin_after(arguments[0])
+
+    def _save_log(self, start: Any, entries: Any) -> None:
+        self._saved_log = self._saved_log or Log()
+        self._saved_log.replace(start, entries)
+        self._save()
 
     def _save(self) -> None:
         log = self._saved_log

@@ -6,9 +6,9 @@ recover, as `liveness.py` describes. Finally, the client history must be lineari
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import redirect_stdout
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from io import StringIO
 from random import Random
 from typing import Any, Final, TextIO
@@ -94,7 +94,8 @@ class Ending:
 
     `violation` is None if every invariant held. `judged` names the invariants that the run exercised. `plan` includes
     only the faults that started before the violation. `undecided` explains why the linearizability check was
-    inconclusive, or is "" if it wasn't.
+    inconclusive, or is "" if it wasn't. After a liveness failure, `stacks` maps each server that reported stuck threads
+    to their stacks.
     """
 
     violation: Violation | None
@@ -106,6 +107,7 @@ class Ending:
     virtual_s: float
     undecided: str
     bursts: Sequence[Burst] = ()
+    stacks: Mapping[str, str] = field(default_factory=dict)
 
 
 class Run:
@@ -195,7 +197,14 @@ class Run:
             events=self.world.events,
             virtual_s=self.world.now,
             undecided=self._undecided,
+            stacks=self._stuck_threads(violation),
         )
+
+    def _stuck_threads(self, violation: Violation | None) -> dict[str, str]:
+        if violation is None or violation.invariant not in (*rules.LIVENESS, *rules.OPERATION_LIVENESS.values()):
+            return {}
+        with redirect_stdout(_NullOutput()):
+            return {name: stacks for name, host in self.world.hosts.items() if (stacks := host.stacks())}
 
     def _play(self) -> None:
         world = self.world

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import Final
 
@@ -15,7 +16,15 @@ from raftsim.grader.client_commands import PROBE_READ
 from raftsim.grader.fault_injector import FaultInjector
 from raftsim.grader.fault_schedules import BRIEF, FIRST_FAULT_AT, ONE_ELECTION, SEVERAL_ELECTIONS
 from raftsim.grader.faults import FAULT_PHASE, Fault, Plan, Trigger
-from raftsim.grader.feature_declaration import CONNECTIONS, FREEZES, MEMBERSHIP, READS, TRANSFER
+from raftsim.grader.feature_declaration import (
+    CONNECTIONS,
+    FREEZES,
+    MEMBERSHIP,
+    READS,
+    SLOW_WRITES,
+    THREAD_STALLS,
+    TRANSFER,
+)
 from raftsim.grader.features.configurations import draw_changes
 from raftsim.grader.features.feature_host import FeatureHost
 from raftsim.sim.simulation import notify
@@ -28,10 +37,15 @@ COUNTS: Final = {
     READS: (0, 10, 30),
     CONNECTIONS: (0, 3, 10),
     FREEZES: (0, 0, 2, 5),
+    THREAD_STALLS: (0, 4, 12),
+    SLOW_WRITES: (0, 0, 3, 8),
 }
 TRIGGERS: Final = (None, None, None, Trigger.ELECTED, Trigger.APPLIED)
 REPEAT_CHANCE: Final = 0.25  # how often the next fault of a kind closely follows the previous one
-REPEAT_GAP: Final = 0.1  # in election timeouts
+# The following durations are in election timeouts.
+REPEAT_GAP: Final = 0.1
+LONGEST_STALL: Final = 4.0
+SLOWEST_WRITE: Final = 2.0
 
 
 def with_features(plan: Plan, seed: int, names: Sequence[str], features: Collection[str]) -> Plan:
@@ -62,6 +76,12 @@ def _draw(rng: Random, kind: str, names: Sequence[str]) -> Iterator[Fault]:
 class FeatureInjector(FaultInjector):
     """Also injects the faults that `with_features` adds."""
 
+    def end(self) -> None:
+        for host in self._world.hosts.values():
+            host.stall_threads(0.0)
+            host.slow_writes(0.0)
+        super().end()
+
     def _inject(self, fault: Fault, server: str) -> None:
         host = self._world.hosts[server]
         if fault.kind not in COUNTS:
@@ -69,6 +89,12 @@ class FeatureInjector(FaultInjector):
         elif fault.kind == FREEZES:
             super()._inject(replace(fault, kind="isolate"), server)
             super()._inject(replace(fault, kind="pause"), server)
+        elif fault.kind == THREAD_STALLS:
+            host.stall_threads(self._seconds(fault.fraction * LONGEST_STALL))
+            self._later(fault.length, partial(host.stall_threads, 0.0))
+        elif fault.kind == SLOW_WRITES:
+            host.slow_writes(self._seconds(fault.fraction**2 * SLOWEST_WRITE))
+            self._later(fault.length, partial(host.slow_writes, 0.0))
         elif fault.kind == READS:
             self._read_everywhere()
         else:

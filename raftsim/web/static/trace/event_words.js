@@ -125,9 +125,11 @@ export const WORDS = {
     "say": "\u201c{1}\u201d",
     "slow apply": "{1} takes {2} s to apply each entry",
     "slow disk": "{1}'s disk {2=0?is back to normal speed|takes {2} s per save}",
+    "slow writes": "{1}'s writes {2=0?are back to normal speed|each block their own thread for {2} s}",
     "stale data": "{1} is restarted with data from a previous cluster",
     "stall": "the connection from {1} to {2} stalls for {3} s, and {1} opens a new one after {4} s",
     "stop": "{1} is stopped",
+    "thread stalls": "{1}'s threads {2=0?no longer stall|may each stall for up to {2} s}",
     "transfer": "{1} is asked to transfer leadership to {2}",
     "wipe": "{1}'s disk is wiped"
   },
