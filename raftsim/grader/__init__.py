@@ -31,6 +31,7 @@ Producing a result:
 - `clues.py`: picks the lines that explain a failure, from the calls in `call_journal.py` and from `source_files.py`
 - `next_steps.py`: recognizes an unfinished implementation, and `out_of_scope.py` lists what a pass doesn't cover
 - `failure_page.py`: writes the HTML report for the failure
+- `findings/`: runs every seed instead, and reports each distinct failure
 - `browser_editor.py`: does all of this for the web UI's editor
 
 `check_file.py` implements `raftsim judge`, using `check_trace.py` for a trace and `check_history.py` for a history.

@@ -21,6 +21,7 @@ from raftsim.report.report_model import CodePlace, Facts, Run
 
 MAX_FILES: Final = 60  # number of files to keep from recent runs (each run has three)
 _ABOUT_RUN: Final = "The shortest run found that violates the invariant."
+_ABOUT_WHOLE_RUN: Final = "A run that violates the invariant, with all of its faults."
 _ABOUT_CHECK: Final = "A run of the lab check that failed. It shows roles and RPCs, but not logs or replies."
 
 
@@ -41,8 +42,7 @@ def record(result: GraderResult, trace: str, output: TextIO | None) -> ReportedR
         run = result.record(path, output)
     if result.failure is None:
         return ReportedRun(run, "")
-    _write_report(file, result, run, path)
-    return ReportedRun(run, f"{file.as_uri()}#play=1&event={run.event}")
+    return ReportedRun(run, write_report(file, result, run, path))
 
 
 def _reports_directory() -> Path:
@@ -60,7 +60,9 @@ def _reports_directory() -> Path:
     return directory
 
 
-def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -> None:
+def write_report(file: Path, result: GraderResult, run: Recorded, trace: str, *, is_shrunk: bool = True) -> str:
+    """Write the report for a failed run, and return the URL that shows the violation."""
+    about_run = _ABOUT_RUN if is_shrunk else _ABOUT_WHOLE_RUN
     subject = result.subject
     violation = run.ending.violation
     assert violation is not None
@@ -70,7 +72,7 @@ def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -
     facts = Facts(
         name=f"test of {subject.name}",
         file=subject.source,
-        about=_ABOUT_CHECK if violation.invariant == LAB_CHECKS else _ABOUT_RUN,
+        about=_ABOUT_CHECK if violation.invariant == LAB_CHECKS else about_run,
         scenario="\n".join([*settings, *steps, "", *run.printed]).rstrip(),
         code=tuple(CodePlace(clue.action, clue.place, *clue.excerpt) for clue in run.clues),
         verdict="violated",
@@ -83,3 +85,4 @@ def _write_report(file: Path, result: GraderResult, run: Recorded, trace: str) -
         summary=f"{run.ending.events:,} events, {run.ending.virtual_s:.1f} s of virtual time",
     )
     report_files.write_report(str(file), [Run(facts, clients, model, recording(trace))])
+    return f"{file.as_uri()}#play=1&event={run.event}"

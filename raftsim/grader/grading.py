@@ -16,7 +16,7 @@ from raftsim.grader.next_steps import next_step
 from raftsim.grader.out_of_scope import out_of_scope
 from raftsim.grader.rules import LAB_CHECKS, SAYS, Unchecked, unchecked
 from raftsim.grader.run import Run
-from raftsim.grader.shortest_run import Recorded, Search, record
+from raftsim.grader.shortest_run import Recorded, record, shortest_violation
 from raftsim.grader.sweep_subject import UserRaft
 from raftsim.grader.trial_runs import NONDETERMINISTIC
 
@@ -163,8 +163,9 @@ def grade(
     plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None and failure.judge != LAB_CHECKS:
         status = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
-        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{status} (attempt {runs})"))
-        plan = search.shortest(plan, failure.judge)
+        plan = shortest_violation(
+            subject.load(), seed, subject.options, failure.judge, lambda runs: progress(f"{status} (attempt {runs})")
+        )
     return GraderResult(subject, results, failure, seed, plan)
 
 

@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from io import StringIO
+from itertools import count
 from typing import Final, TextIO
 
 from raftsim import __version__
@@ -61,56 +62,67 @@ class Recorded:
 
 
 class Search:
-    """A search for the shortest failing run of `seed`. `progress` is called with the number of runs so far."""
+    """A search for the shortest failing run.
 
-    def __init__(self, user: Implementation, seed: int, options: Options, progress: Callable[[int], None]) -> None:
-        self._user = user
-        self._seed = seed
-        self._options = options
-        self._progress = progress
-        self.runs = 0
-        self._calls = 0
+    `attempt` runs a plan, and returns its ending and whether it shows the failure. The search stops once its runs have
+    made `max_calls` calls into the user's code.
+    """
+
+    def __init__(self, attempt: Callable[[Plan], tuple[Ending, bool]], max_calls: int) -> None:
+        self._attempt = attempt
+        self._calls_left = max_calls
         self._best: Plan
 
-    def shortest(self, plan: Plan, rule: str) -> Plan:
-        """Return the smallest subset of `plan` found that still violates `rule`."""
+    def shortest(self, plan: Plan) -> Plan:
+        """Return the smallest subset of `plan` found that still fails."""
         self._best = plan
-        self._fails(plan, rule)  # drops the faults that come after the failure
-        if not self._fails(Plan(self._best.faults), rule):
+        self._fails(plan)  # drops the faults that come after the failure
+        if not self._fails(Plan(self._best.faults)):
             for setting in ("loss", "duplicate", "late", "echo", "stall", "lazy_snapshots", "snapshot_time"):
                 simpler = replace(self._best, **{setting: getattr(Plan(()), setting)})
                 if simpler != self._best:
-                    self._fails(simpler, rule)
-        ddmin(self._best.faults, lambda faults: self._fails(replace(self._best, faults=tuple(faults)), rule))
-        self._simplify_faults(rule, lambda fault: replace(fault, commands=0))
-        self._simplify_faults(rule, lambda fault: replace(fault, comeback=False))
+                    self._fails(simpler)
+        ddmin(self._best.faults, lambda faults: self._fails(replace(self._best, faults=tuple(faults))))
+        self._simplify_faults(lambda fault: replace(fault, commands=0))
+        self._simplify_faults(lambda fault: replace(fault, comeback=False))
         return self._best
 
-    def _simplify_faults(self, rule: str, simplified: Callable[[Fault], Fault]) -> None:
-        """Replace each fault with a simpler version, as long as the run still violates `rule`."""
+    def _simplify_faults(self, simplified: Callable[[Fault], Fault]) -> None:
+        """Replace each fault with a simpler version, as long as the run still fails."""
         for fault in self._best.faults:
             faults = tuple(simplified(other) if other is fault else other for other in self._best.faults)
             if faults != self._best.faults:
-                self._fails(replace(self._best, faults=faults), rule)
+                self._fails(replace(self._best, faults=faults))
 
-    def _fails(self, plan: Plan, rule: str) -> bool:
-        """Return whether `plan` violates `rule`, and if so, keep it as the best plan so far.
+    def _fails(self, plan: Plan) -> bool:
+        """Return whether `plan` fails, and if so, keep it as the best plan so far.
 
         Removing a fault shifts all later random draws, so it may take a different variant to reproduce the same
         failure.
         """
         for variant in range(plan.variant, plan.variant + TRIES):
-            if self._calls >= (MAX_LAB_CALLS if self._user.is_lab else MAX_CALLS):
+            if self._calls_left <= 0:
                 return False
-            self.runs += 1
-            self._progress(self.runs)
-            candidate = replace(plan, variant=variant)
-            ending = Run(self._user, self._seed, self._options, candidate).play()
-            self._calls += ending.calls
-            if ending.violation is not None and ending.violation.invariant == rule:
+            ending, fails = self._attempt(replace(plan, variant=variant))
+            self._calls_left -= ending.calls
+            if fails:
                 self._best = ending.plan
                 return True
         return False
+
+
+def shortest_violation(
+    user: Implementation, seed: int, options: Options, invariant: str, progress: Callable[[int], None]
+) -> Plan:
+    """Return the seed's smallest plan found that violates `invariant`. `progress` gets the number of runs so far."""
+    runs = count(1)
+
+    def attempt(plan: Plan) -> tuple[Ending, bool]:
+        progress(next(runs))
+        ending = Run(user, seed, options, plan).play()
+        return ending, ending.violation is not None and ending.violation.invariant == invariant
+
+    return Search(attempt, MAX_LAB_CALLS if user.is_lab else MAX_CALLS).shortest(Run(user, seed, options).plan)
 
 
 def record(

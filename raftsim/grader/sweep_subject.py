@@ -16,7 +16,7 @@ from raftsim.grader.feature_declaration import NEEDED_FACTS
 from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.lab import checks
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES
-from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Options, Run
+from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Ending, Options, Run
 from raftsim.grader.state_facts import ROLE, TERM, VOTE
 from raftsim.grader.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_quote
@@ -35,6 +35,7 @@ class UserRaft:
     options: Options
     is_program: bool = False
     lab: tuple[str, ...] = ()
+    flags: tuple[str, ...] = ()  # the other flags that a replay needs
     facts: ClassVar[Sequence[str]] = ()
 
     @property
@@ -84,7 +85,10 @@ class UserRaft:
         return checks.run_round(self.lab, self.lab_checks(seed), seed)
 
     def run(self, seed: int) -> Result:
-        ending = Run(self.load(), seed, self.options).play()
+        return self.result(seed, Run(self.load(), seed, self.options).play())
+
+    def result(self, seed: int, ending: Ending) -> Result:
+        """Return the result for a seed whose simulation has ended. This runs the seed's lab checks, if it has any."""
         rules = dict.fromkeys(sorted(ending.judged), 1)
         if ending.violation:
             verdict = FAILED
@@ -116,7 +120,7 @@ class UserRaft:
 
     def replay(self, seed: int) -> str:
         """Return the command that reproduces this seed's run."""
-        return f"{self.command(self.options.only)} -seed={seed}"
+        return " ".join([self.command(self.options.only), *self.flags, f"-seed={seed}"])
 
     def command(self, only: str) -> str:
         """Return the command that tests one part of this implementation, or all parts if `only` is ""."""

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from raftsim.base import system
 from raftsim.bughunt.sweep.seed_result import Result
-from raftsim.bughunt.sweep.subjects import Subject, run_seeds
+from raftsim.bughunt.sweep.subjects import Runnable, run_seeds
 
 BATCH: Final = 4  # seeds per job
 AHEAD: Final = 4  # batches queued per worker: enough to keep it busy, but few enough to stop quickly
@@ -35,7 +35,12 @@ class Inline(Executor):
 
 
 def spread(
-    subject: Subject, seeds: Iterable[int], executor: Executor, workers: int, on_result: Callable[[Result], None]
+    subject: Runnable,
+    seeds: Iterable[int],
+    executor: Executor,
+    workers: int,
+    on_result: Callable[[Result], None],
+    batch_size: int = BATCH,
 ) -> None:
     """Run all seeds, and call `on_result` with each result as it arrives.
 
@@ -47,7 +52,7 @@ def spread(
     pending: set[Future[list[Result]]] = set()
     try:
         while True:
-            while len(pending) < max_pending and (batch := list(islice(remaining, BATCH))):
+            while len(pending) < max_pending and (batch := list(islice(remaining, batch_size))):
                 pending.add(executor.submit(run_seeds, subject, batch))
             if not pending:
                 return

@@ -56,12 +56,14 @@ class Result:
 
 
 def signature(judge: str, text: str) -> str:
-    """Return `judge: text` on one line, with every number, name, ID, and quoted value replaced by `#`.
+    """Return `judge: text`, masked and shortened.
 
-    A list of these values also becomes a single `#`, even if it's empty. Pass a `text` without the cluster state, which
-    varies between runs with the same bug.
+    Pass a `text` without the cluster state, which varies between runs with the same bug.
     """
-    text = " ".join(text.split())
-    text = _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", text))).replace("()", "(#)").replace("(none)", "(#)")
-    line = f"{judge}: {text}"
+    line = f"{judge}: {masked(text)}".replace("()", "(#)").replace("(none)", "(#)")
     return line if len(line) <= _SIGNATURE_LENGTH else f"{line[: _SIGNATURE_LENGTH - 1]}…"
+
+
+def masked(text: str) -> str:
+    """Return `text` on one line, with a `#` for every number, name, ID, quoted value, or list of these."""
+    return _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", " ".join(text.split()))))

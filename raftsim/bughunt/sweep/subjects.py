@@ -26,7 +26,14 @@ EXCEPTION: Final = "exception"
 _VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # any other verdict is treated as vacuous
 
 
-class Subject(Protocol):
+class Runnable(Protocol):
+    """The part of a subject that a worker needs."""
+
+    def run(self, seed: int) -> Result:
+        """Run one seed."""
+
+
+class Subject(Runnable, Protocol):
     """Something that a sweep can run. `name` is for display, and `facts` lists the rare events that can occur."""
 
     @property
@@ -37,9 +44,6 @@ class Subject(Protocol):
 
     def identity(self) -> dict[str, Any]:
         """Return the values that must match for two sweeps to have the same subject."""
-
-    def run(self, seed: int) -> Result:
-        """Run one seed."""
 
     def replay(self, seed: int) -> str:
         """Return the command that repeats the run."""
@@ -147,12 +151,12 @@ class ScenarioSubject:
         return f"raftsim shrink {shell_quote(self.file)} -seed={seed}{flag(self.mutant)}"
 
 
-def run_seeds(subject: Subject, seeds: Sequence[int]) -> list[Result]:
+def run_seeds(subject: Runnable, seeds: Sequence[int]) -> list[Result]:
     """Run seeds in the current process. An exception in a run is reported like any other failure."""
     return [_run(subject, seed) for seed in seeds]
 
 
-def _run(subject: Subject, seed: int) -> Result:
+def _run(subject: Runnable, seed: int) -> Result:
     start = perf_counter()
     try:
         result = subject.run(seed)

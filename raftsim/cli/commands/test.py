@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Final
+from typing import Any, Final
 
 import click
 
@@ -15,6 +16,7 @@ from raftsim.base import system
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.file_arguments import check_writable, reject_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.arguments.sweep_arguments import parse_seeds
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
@@ -33,6 +35,16 @@ PARTS: Final = ("elections", "replication", "persistence", "snapshots")
 LAB_PARTS: Final = {lab + letter: part for lab in "23" for letter, part in zip("ABCD", PARTS, strict=True)}
 
 
+class _Seeds(click.IntRange):
+    """The value of -seeds, which is either a number of seeds or a range. It's converted to a range."""
+
+    def __init__(self) -> None:
+        super().__init__(1, MAX_SEEDS)
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        return parse_seeds(value) if ".." in str(value) else range(super().convert(value, param, ctx))
+
+
 @command(
     "test",
     ("Test the Raft class in a file", "raftsim test my_raft.py"),
@@ -42,6 +54,7 @@ LAB_PARTS: Final = {lab + letter: part for lab in "23" for letter, part in zip("
     ("Test part 3A of your MIT lab solution", "raftsim test -lab=src/raft1 -only=3A"),
     ("Start a new Raft implementation from a template", "raftsim test -new my_raft.py"),
     ("Reproduce a run and see what your code prints", "raftsim test my_raft.py -seed=17"),
+    ("List every distinct failure in 1,000 seeds", "raftsim test my_raft.py -keep-going -seeds=1000"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file", metavar="[FILE[:CLASS]]", required=False)
@@ -51,8 +64,11 @@ LAB_PARTS: Final = {lab + letter: part for lab in "23" for letter, part in zip("
 @option(
     "seeds",
     value="N",
-    type=click.IntRange(1, MAX_SEEDS),
-    help=f"Run seeds 0 to N-1, stopping at the first failure. Default: {SEEDS}, or until Ctrl-C with -lab.",
+    type=_Seeds(),
+    help=(
+        "Run seeds 0 to N-1, or the inclusive range A..B, stopping at the first failure. "
+        f"Default: {SEEDS}, or until Ctrl-C with -lab."
+    ),
 )
 @option(
     "seed",
@@ -75,22 +91,44 @@ LAB_PARTS: Final = {lab + letter: part for lab in "23" for letter, part in zip("
         "crashes), or 'snapshots' (adds log compaction). You can also use the MIT lab's names, 3A to 3D or 2A to 2D."
     ),
 )
+@option("keep-going", help="Run every seed, group the failures by symptom, and write a Markdown report for each group.")
+@option("no-shrink", help="With -keep-going, skip the search for the shortest failing runs.")
+@option(
+    "dir",
+    dest="directory",
+    value="DIR",
+    default="",
+    help="With -keep-going, the directory for the reports. Default: a directory in $RAFTSIM_HOME.",
+)
+@option(
+    "executor",
+    value="NAME",
+    default="",
+    help=(
+        "With -keep-going, run the seeds on an external executor: dask://HOST:PORT, or module:factory for a custom "
+        "concurrent.futures.Executor. Set -j to its number of workers."
+    ),
+)
 @option(
     "trace", value="FILE", default="", help="Write a trace of the shortest failing run, or of the -seed run, to FILE."
 )
 @option("json", dest="as_json", help="Output the result as JSON.")
 @option("junit", value="FILE", default="", help="Write the results to FILE in JUnit format.")
-@option("j", value="N", type=click.IntRange(1, 256), help="Number of worker processes. Default: one per core.")
+@option("j", value="N", type=click.IntRange(1, 1024), help="Number of worker processes. Default: one per core.")
 def test(
     *,
     file: str | None,
     program: str | None,
     lab: str | None,
     new: bool,
-    seeds: int | None,
+    seeds: range | None,
     seed: int | None,
     servers: int | None,
     only: str | None,
+    keep_going: bool,
+    no_shrink: bool,
+    directory: str,
+    executor: str,
     trace: str,
     as_json: bool,
     junit: str,
@@ -106,8 +144,10 @@ def test(
     that run, the line of your code that's responsible, and the address of a page where you can view the run.
 
     The exit code is 0 if every seed passes, 1 if an invariant is violated, 2 if the file can't be used, and 3 if a
-    check is inconclusive.
+    check is inconclusive. With -keep-going, it's 4 if the workers fail, and 130 after Ctrl-C, which prints the failures
+    found so far.
     """
+    from raftsim.cli.findings_sweep import FindingsSweep
     from raftsim.cli.printing import grader_output
     from raftsim.grader import failure_page
     from raftsim.grader.grading import grade
@@ -122,6 +162,9 @@ def test(
     source = file or program or lab or ""
     if new:
         return _write_template(source)
+    for flag, value in (("no-shrink", no_shrink), ("dir", directory), ("executor", executor)):
+        if value and not keep_going:
+            context.fail(f"-{flag} requires -keep-going")
     reject_input_as_output([source], {"trace": trace, "junit": junit})
     for name, output_path in (("trace", trace), ("junit", junit)):
         if output_path:
@@ -130,9 +173,10 @@ def test(
     default_servers = MIXED if lab else Options().servers
     part = only or ""
     options = Options(servers or default_servers, LAB_PARTS.get(part, part))
-    is_endless = lab is not None and seeds is None and seed is None
+    is_endless = lab is not None and seeds is None and seed is None and not keep_going
     default_seeds = MAX_SEEDS if is_endless else SEEDS
-    seed_range = range(seeds or default_seeds) if seed is None else range(seed, seed + 1)
+    seed_range = (seeds or range(default_seeds)) if seed is None else range(seed, seed + 1)
+    streams_output = seed is not None and not as_json
     with failing(BadImplementation, code=BAD_INPUT), Progress() as progress:
         lab_command: tuple[str, ...] = ()
         if lab is not None:
@@ -140,12 +184,16 @@ def test(
             progress.show("building (the first build is slower because Go also compiles its standard library)")
             lab_command = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
         subject = UserRaft(source, options, is_program=file is None, lab=lab_command)
+        workers = j or os.cpu_count() or 1
+        if keep_going:
+            sweep = FindingsSweep(replace(subject, flags=("-keep-going",)), seed_range, progress, streams_output)
+            sweep.run(workers, executor, directory, shrinks=not no_shrink)
+            return sweep.report(trace=trace, junit=junit, as_json=as_json)
         on_passed = partial(_show_passed, progress) if is_endless else None
-        result = grade(subject, seed_range, progress.show, j or os.cpu_count() or 1, on_passed)
+        result = grade(subject, seed_range, progress.show, workers, on_passed)
     recorded = None
     if result.failure is not None or trace or seed is not None:
-        output = sys.stdout if seed is not None and not as_json else None
-        recorded = failure_page.record(result, trace, output)
+        recorded = failure_page.record(result, trace, sys.stdout if streams_output else None)
     if junit:
         Path(junit).write_text(grader_output.junit(result), encoding="utf-8")
     grader_output.show(result, recorded, as_json=as_json)

@@ -49,8 +49,8 @@ def junit(result: GraderResult) -> str:
 def _lines(result: GraderResult, reported: ReportedRun | None) -> list[str]:
     violation = reported and reported.run.ending.violation
     if reported is None or violation is None:
-        omissions = [_prose(omission, indent="    ") for omission in result.out_of_scope]
-        warnings = [_prose(f"Warning: {warning}") for warning in result.warnings]
+        omissions = [prose(omission, indent="    ") for omission in result.out_of_scope]
+        warnings = [prose(f"Warning: {warning}") for warning in result.warnings]
         return [
             _pass_line(result),
             *_lab_check_lines(result),
@@ -71,8 +71,10 @@ def _pass_line(result: GraderResult) -> str:
     count = counted(len(result.results), "seed")
     if undecided := result.undecided:
         details = f"{len(undecided):,} of {count} couldn't be decided (seed {undecided[0].seed}: {undecided[0].text})"
-        return _verdict("UNKNOWN", Style.WARNING, f"{name}: no violations found, but {details}")
-    return _verdict("PASS", Style.GOOD, f"{name}: {count}, {counted(len(result.checked), 'invariant')} checked")
+        return verdict_paragraph("UNKNOWN", Style.WARNING, f"{name}: no violations found, but {details}")
+    return verdict_paragraph(
+        "PASS", Style.GOOD, f"{name}: {count}, {counted(len(result.checked), 'invariant')} checked"
+    )
 
 
 def _lab_check_lines(result: GraderResult) -> list[str]:
@@ -82,18 +84,21 @@ def _lab_check_lines(result: GraderResult) -> list[str]:
     parts = sorted({check.part for check in rounds[0]})
     scope = f"part {parts[0]}" if len(parts) == 1 else f"parts {parts[0]} to {parts[-1]}"
     summary = f"Passed the {len(rounds[0])} checks that mirror the lab's tests for {scope}"
-    return [_prose(f"{summary} ({counted(len(rounds), 'round')}).", indent="      ")]
+    return [prose(f"{summary} ({counted(len(rounds), 'round')}).", indent="      ")]
 
 
 def _next_step_lines(result: GraderResult, run: Recorded, step: NextStep) -> list[str]:
     subject = result.subject
     action = "sets a timer on startup" if run.missing is Missing.TIMER else "sends a message"
-    lines = [_verdict("TODO", Style.WARNING, f"{subject.name}: no server {action} yet, so there's no election"), ""]
-    lines.append(_prose(f"Next: {step.text}{':' if step.example else '.'}"))
+    lines = [
+        verdict_paragraph("TODO", Style.WARNING, f"{subject.name}: no server {action} yet, so there's no election"),
+        "",
+    ]
+    lines.append(prose(f"Next: {step.text}{':' if step.example else '.'}"))
     if step.example:
         lines.append(f"    {step.example}")
     if run.clues and run.clues[0].place:
-        lines.append(_prose(f"Start at {run.clues[0].place.partition(', ')[0]}."))
+        lines.append(prose(f"Start at {run.clues[0].place.partition(', ')[0]}."))
     if run.printed:
         lines += ["", "Last lines printed by your code:", *map(printable, run.printed)]
     part = "3A" if subject.lab else ELECTIONS
@@ -106,10 +111,10 @@ def _failure_lines(result: GraderResult, reported: ReportedRun, violation: Viola
     traceback = run.ending.tracebacks[-1].expandtabs(4).splitlines() if run.ending.tracebacks else []
     paragraphs = [
         [
-            _verdict("FAIL", Style.BAD, f"{subject.name}, seed {result.seed}: {violation.sentence}"),
-            _prose(f"Invariant ({violation.invariant}): {SAYS[violation.invariant]}", indent="      "),
+            verdict_paragraph("FAIL", Style.BAD, f"{subject.name}, seed {result.seed}: {violation.sentence}"),
+            prose(f"Invariant ({violation.invariant}): {SAYS[violation.invariant]}", indent="      "),
         ],
-        [_prose(f"Settings: {describe_settings(result.settings)}")] if result.settings else [],
+        [prose(f"Settings: {describe_settings(result.settings)}")] if result.settings else [],
         _fault_lines(run, violation),
         _clue_lines(run.clues),
         [*map(printable, traceback)],
@@ -149,18 +154,18 @@ def _earlier_part_lines(result: GraderResult, run: Recorded) -> list[str]:
         return []
     condition, part, lab_part = _EARLIER_PARTS[run.missing]
     command = result.subject.command(lab_part if result.subject.lab else part)
-    return [_prose(f"{condition}, run:"), f"    {_command(command)}"]
+    return [prose(f"{condition}, run:"), f"    {_command(command)}"]
 
 
 def _titled(title: str, lines: Sequence[str]) -> list[str]:
     return [title, *map(printable, lines)] if lines else []
 
 
-def _verdict(word: str, style: Style, text: str) -> str:
+def verdict_paragraph(word: str, style: Style, text: str) -> str:
     return wrapped(f"{styled(word, style)}  {printable(text)}", hanging=" " * (len(word) + 2))
 
 
-def _prose(text: str, indent: str = "") -> str:
+def prose(text: str, indent: str = "") -> str:
     return wrapped(printable(text), indent=indent)
 
 
@@ -185,6 +190,6 @@ def _unchecked(result: GraderResult, *, failed: bool) -> list[str]:
         ]
         if invariants:
             reason = f"requires {' and '.join(requirements)}" if last_fact else "not exercised by these runs"
-            lines += [_prose(", ".join(invariants), indent="    "), _prose(reason, indent="        ")]
+            lines += [prose(", ".join(invariants), indent="    "), prose(reason, indent="        ")]
             requirements = []
     return lines

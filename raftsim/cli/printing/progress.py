@@ -12,6 +12,7 @@ from raftsim.cli.printing.terminal import DEFAULT_WIDTH, is_terminal, terminal_w
 
 _ERASE: Final = "\r\x1b[K"
 _INTERVAL_S: Final = 0.1
+_BAR_WIDTH: Final = 20
 
 
 class Progress(AbstractContextManager["Progress"]):
@@ -22,6 +23,9 @@ class Progress(AbstractContextManager["Progress"]):
         self._next = 0.0
 
     def __exit__(self, *_: object) -> None:
+        self.erase()
+
+    def erase(self) -> None:
         if self._enabled:
             print(_ERASE, end="", file=sys.stderr, flush=True)
 
@@ -36,6 +40,11 @@ class Progress(AbstractContextManager["Progress"]):
         if self._enabled:
             print(_ERASE, end="", file=sys.stderr)
         print(wrapped(text, stream=sys.stderr), file=sys.stderr)
+
+    def show_bar(self, done: int, total: int, text: str, *, always: bool = False) -> None:
+        """Replace the line with a bar, followed by `text`."""
+        filled = _BAR_WIDTH * done // total
+        self.show(f"[{'#' * filled:<{_BAR_WIDTH}}] {text}", always=always)
 
     def show(self, text: str, *, always: bool = False) -> None:
         """Replace the line. Frequent updates are skipped, unless `always` is set."""

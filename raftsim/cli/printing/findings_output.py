@@ -1,0 +1,90 @@
+"""The output of `raftsim test -keep-going`: a short paragraph for each finding, and a summary."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.cli.printing import grader_output
+from raftsim.cli.printing.counts import counted
+from raftsim.cli.printing.grader_output import prose, verdict_paragraph
+from raftsim.cli.printing.results import suggestion
+from raftsim.cli.printing.terminal import Style, styled, wrapped
+from raftsim.grader.findings.investigation import MAX_FINDINGS, Details, Finding
+from raftsim.grader.findings.issue_text import describe_symptom, listed_seeds
+from raftsim.grader.findings.sweep_report import SweepReport
+from raftsim.grader.findings.symptoms import Kind
+from raftsim.grader.rules import SAYS
+from raftsim.trace.sentences import printable
+
+LISTED_SEEDS: Final = 8
+LISTED_STEPS: Final = 6
+_INDENT: Final = "    "
+
+
+def show(report: SweepReport) -> None:
+    """Print the findings, followed by the verdict."""
+    if not report.findings and report.is_complete:
+        grader_output.show(report.result, None, as_json=False)
+        return
+    for number, finding in enumerate(report.findings[:MAX_FINDINGS], start=1):
+        print("\n".join(_finding_lines(report, number, finding)), end="\n\n")
+    print("\n".join(_summary_lines(report)))
+
+
+def _finding_lines(report: SweepReport, number: int, finding: Finding) -> list[str]:
+    group = finding.group
+    invariant = group.symptom.invariant
+    headline = describe_symptom(group.symptom) or finding.description
+    paragraphs = [f"Invariant: {SAYS[invariant]}"]
+    if group.symptom.kind in (Kind.STUCK, Kind.LOOP):
+        paragraphs.append(f"In seed {group.example.seed}, {finding.description}")
+    paragraphs.append(f"{counted(len(group.seeds), 'seed')}: {listed_seeds(group.seeds, LISTED_SEEDS)}")
+    lines = [
+        wrapped(f"{styled(f'{number}. {invariant}:', Style.BOLD)} {printable(headline)}", hanging=_INDENT),
+        *(prose(paragraph, _INDENT) for paragraph in [*paragraphs, *finding.problem.splitlines()[-1:]]),
+    ]
+    replay = suggestion("Replay", printable(report.subject.replay(group.example.seed)), indent=_INDENT)
+    details = finding.details
+    if details is None:
+        return [*lines, replay]
+    files = [f"{_INDENT}Report: {printable(str(details.markdown))}", f"{_INDENT}View:   {details.reported.page}"]
+    return [*lines, *_place_lines(details), *_fault_lines(details), replay, *files]
+
+
+def _place_lines(details: Details) -> list[str]:
+    places = [clue.place for clue in details.reported.run.clues if clue.place]
+    return [prose(f"In the code: {place}", _INDENT) for place in places[:1]]
+
+
+def _fault_lines(details: Details) -> list[str]:
+    steps = details.reported.run.steps
+    if not steps:
+        return [f"{_INDENT}This happens even without any faults."]
+    if not details.is_shrunk:
+        return []
+    listed = steps if len(steps) <= LISTED_STEPS + 1 else steps[:LISTED_STEPS]
+    lines = [wrapped(printable(f"{_INDENT}{time:9.3f}s  {step}"), hanging=" " * 16) for time, step in listed]
+    rest = [f"{' ' * 16}({len(steps) - len(listed):,} more steps in the report)"] if listed != steps else []
+    return [f"{_INDENT}Shortest failing run found:", *lines, *rest]
+
+
+def _summary_lines(report: SweepReport) -> list[str]:
+    sweep = report.sweep
+    name = report.subject.name
+    seeds = counted(len(sweep.results), "seed")
+    if report.findings:
+        findings = counted(len(report.findings), "finding")
+        lines = [verdict_paragraph("FAIL", Style.BAD, f"{name}: {findings}, {sweep.failure_count:,} of {seeds} failed")]
+    else:
+        lines = [verdict_paragraph("UNKNOWN", Style.WARNING, f"{name}: no violations found in {seeds}")]
+    notes = []
+    if not report.is_complete:
+        notes.append(f"The sweep stopped before it had run all {len(sweep.seeds):,} seeds.")
+    if undecided := report.result.undecided:
+        first = undecided[0]
+        notes.append(f"{counted(len(undecided), 'seed')} couldn't be decided (seed {first.seed}: {first.text}).")
+    if len(report.findings) > MAX_FINDINGS:
+        notes.append(f"Only the {MAX_FINDINGS} most frequent findings are shown. Use -json to list them all.")
+    if any(not finding.details and not finding.problem for finding in report.findings[:MAX_FINDINGS]):
+        notes.append("To get a missing report, run the finding's replay command.")
+    return [*lines, *(prose(note, " " * 6) for note in notes)]

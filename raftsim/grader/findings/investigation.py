@@ -1,0 +1,137 @@
+"""Turn a group of failing seeds into a finding: shrink one of its runs, record that run, and write its report."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Sequence
+from concurrent.futures import as_completed
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.check.violation import Violation
+from raftsim.grader import failure_page
+from raftsim.grader.failure_page import ReportedRun
+from raftsim.grader.faults import Plan
+from raftsim.grader.findings.sweep import Group
+from raftsim.grader.findings.symptoms import Observation, observe
+from raftsim.grader.grading import GraderResult
+from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.rules import LAB_CHECKS
+from raftsim.grader.run import Ending, Run
+from raftsim.grader.shortest_run import Search
+from raftsim.grader.sweep_subject import UserRaft
+
+MAX_FINDINGS: Final = 30  # number of groups that get a report
+MAX_SHRUNK: Final = 12  # number of groups whose run is shrunk
+# Calls into the implementation for shrinking one run. A time limit would make the result depend on the machine.
+MAX_SHRINK_CALLS: Final = 150_000
+_PAGE: Final = ".html"
+_TRACE: Final = ".jsonl.gz"
+
+
+@dataclass(frozen=True, slots=True)
+class Details:
+    """The run that demonstrates a finding. `drawn_faults` is the number of faults that it had before shrinking.
+
+    The finding's files have the path `base`, plus a suffix.
+    """
+
+    result: GraderResult
+    reported: ReportedRun
+    observation: Observation
+    drawn_faults: int
+    is_shrunk: bool
+    base: Path
+
+    @property
+    def violation(self) -> Violation:
+        violation = self.reported.run.ending.violation
+        assert violation is not None
+        return violation
+
+    @property
+    def markdown(self) -> Path:
+        return self.base.with_suffix(".md")
+
+    @property
+    def log(self) -> Path:
+        return self.base.with_suffix(".log")
+
+    @property
+    def page(self) -> Path:
+        return self.base.with_suffix(_PAGE)
+
+    @property
+    def trace(self) -> Path:
+        return self.base.with_suffix(_TRACE)
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """A group of failing seeds. If it has no `details`, then `problem` says why, unless they were simply skipped."""
+
+    group: Group
+    details: Details | None = None
+    problem: str = ""
+
+    @property
+    def description(self) -> str:
+        """The checker's description of the violation in the example run."""
+        return self.details.violation.sentence if self.details else self.group.example.text
+
+
+@dataclass(frozen=True, slots=True)
+class Investigation:
+    """How to investigate the failures of `subject`. Reports and traces are written to `directory`.
+
+    If `streams_output` is true, the recorded run prints the implementation's output.
+    """
+
+    subject: UserRaft
+    directory: Path
+    shrinks: bool = True
+    streams_output: bool = False
+
+    def run(self, groups: Sequence[Group], workers: int, on_finding: Callable[[Finding], None]) -> None:
+        """Investigate the first groups in `workers` processes, and call `on_finding` as each one is done."""
+        jobs = [(group, self.shrinks and rank < MAX_SHRUNK) for rank, group in enumerate(groups[:MAX_FINDINGS])]
+        workers = min(workers, len(jobs))
+        if workers <= 1:
+            for job in jobs:
+                on_finding(self._investigate(*job))
+            return
+        with processes(workers) as pool:
+            for future in as_completed([pool.submit(self._investigate, *job) for job in jobs]):
+                on_finding(future.result())
+
+    def _investigate(self, group: Group, shrinks: bool) -> Finding:
+        try:
+            return Finding(group, self._details(group, shrinks=shrinks))
+        except BadImplementation as error:  # one failure that doesn't recur mustn't hide the others
+            return Finding(group, problem=str(error))
+
+    def _details(self, group: Group, *, shrinks: bool) -> Details:
+        example = group.example
+        drawn = self._run(group, None).plan
+        is_simulated = example.judge != LAB_CHECKS
+        is_shrunk = shrinks and is_simulated
+        plan = self._shortest(group, drawn) if is_shrunk else drawn
+        result = GraderResult(self.subject, [example], example, example.seed, plan)
+        base = self.directory / f"seed-{example.seed}"
+        trace = str(base.with_suffix(_TRACE))
+        recorded = result.record(trace, sys.stdout if self.streams_output else None)
+        page = failure_page.write_report(base.with_suffix(_PAGE), result, recorded, trace, is_shrunk=shrinks)
+        observation = observe(self._run(group, plan)) if is_simulated else Observation(recorded.ending)
+        return Details(result, ReportedRun(recorded, page), observation, len(drawn.faults), is_shrunk, base)
+
+    def _shortest(self, group: Group, plan: Plan) -> Plan:
+        def attempt(candidate: Plan) -> tuple[Ending, bool]:
+            observation = observe(self._run(group, candidate))
+            return observation.ending, observation.symptom == group.symptom
+
+        return Search(attempt, MAX_SHRINK_CALLS).shortest(plan)
+
+    def _run(self, group: Group, plan: Plan | None) -> Run:
+        return Run(self.subject.load(), group.example.seed, self.subject.options, plan)

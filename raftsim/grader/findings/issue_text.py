@@ -1,0 +1,164 @@
+"""Write a finding as Markdown that can be pasted into a GitHub issue.
+
+Text from the implementation only appears in code spans and code blocks, so it can't add links, images, or mentions.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from raftsim import __version__
+from raftsim.grader.feature_declaration import describe_settings
+from raftsim.grader.findings.investigation import Details, Finding
+from raftsim.grader.findings.server_logs import REPEATS, without_loops
+from raftsim.grader.findings.stack_traces import from_crash_on
+from raftsim.grader.findings.symptoms import Kind, Symptom
+from raftsim.grader.rules import SAYS
+from raftsim.trace.sentences import printable
+
+# The characters in each code block. Together they stay below GitHub's limit of 65,536 characters for an issue.
+MAX_BLOCK_LENGTH: Final = 5_000
+MAX_LOG_LENGTH: Final = 28_000
+MAX_SPAN_LENGTH: Final = 500
+LISTED_SEEDS: Final = 20
+_BACKTICKS: Final = re.compile(r"`+")
+
+
+def issue_text(finding: Finding, details: Details, seed_count: int) -> str:
+    """Return the text for a finding from a sweep of `seed_count` seeds."""
+    paragraphs = [
+        *_summary(finding, details, seed_count),
+        *_reproduction(details),
+        *_faults(details),
+        *_crash(details),
+        *_stuck_threads(details.observation.ending.stacks),
+        *_logs(details),
+    ]
+    return "\n\n".join(paragraphs) + "\n"
+
+
+def describe_symptom(symptom: Symptom) -> str:
+    """Describe a symptom's evidence in one line, or return "" if the violation is all there is."""
+    match symptom.kind:
+        case Kind.CRASH:
+            return f"{symptom.message} in {symptom.function}" if symptom.function else symptom.message
+        case Kind.STUCK:
+            return f"a goroutine is stuck in {symptom.function} ({symptom.message})"
+        case Kind.LOOP:
+            return f"a server keeps logging: {symptom.message}"
+    return ""
+
+
+def listed_seeds(seeds: Sequence[int], limit: int) -> str:
+    listed = ", ".join(map(str, seeds[:limit]))
+    return listed if len(seeds) <= limit else f"{listed}, and {len(seeds) - limit:,} more"
+
+
+def _summary(finding: Finding, details: Details, seed_count: int) -> list[str]:
+    symptom = finding.group.symptom
+    seeds = finding.group.seeds
+    evidence = describe_symptom(symptom)
+    facts = [
+        f"**Tested:** {_span(details.result.subject.name)}, in a deterministic simulation with raftsim {__version__}",
+        f"**Invariant ({symptom.invariant}):** {SAYS[symptom.invariant]}",
+        f"**What happened:** {_span(finding.description)}",
+        f"**Failing seeds:** {len(seeds):,} of {seed_count:,} ({listed_seeds(seeds, LISTED_SEEDS)})",
+    ]
+    title = f'# Invariant "{symptom.invariant}" violated: {_span(evidence or finding.description)}'
+    return [title, "\n".join(f"- {fact}" for fact in facts)]
+
+
+def _reproduction(details: Details) -> list[str]:
+    result = details.result
+    settings = [f"This seed uses the settings {_span(describe_settings(result.settings))}."] if result.settings else []
+    return [
+        "## Reproduce it",
+        _block([result.subject.replay(result.seed)], "sh"),
+        f"The command repeats the same run every time. It also writes the web report, {_span(details.page.name)}.",
+        *settings,
+    ]
+
+
+def _faults(details: Details) -> list[str]:
+    run = details.reported.run
+    if not run.steps:
+        return ["## Faults", "This happens even without any faults."]
+    steps = [*run.steps, (details.violation.time, "invariant violated")]
+    introduction = "All faults of this run are listed, so some may be irrelevant."
+    if details.is_shrunk:
+        kept = len(details.result.plan.faults)
+        introduction = f"This is the shortest run found. It has {kept} of the seed's {details.drawn_faults} faults."
+    schedule = _block_of_last([f"{time:9.3f}s  {step}" for time, step in steps], 2 * MAX_BLOCK_LENGTH)
+    return ["## Faults", f"{introduction} Times are in seconds of virtual time.", schedule]
+
+
+def _crash(details: Details) -> list[str]:
+    run = details.reported.run
+    if run.ending.tracebacks:
+        return ["## Crash", _block_of_first(from_crash_on(run.ending.tracebacks[-1]), MAX_BLOCK_LENGTH)]
+    places = [f"- {_span(clue.place)}, where {_span(clue.action)}" for clue in run.clues if clue.place]
+    return ["## Related code", "\n".join(places)] if places else []
+
+
+def _stuck_threads(stacks: Mapping[str, str]) -> list[str]:
+    lines = [line for server, text in stacks.items() for line in (f"On {server}:", *text.splitlines(), "")]
+    return ["## Stuck threads", _block_of_first(lines[:-1], 2 * MAX_BLOCK_LENGTH)] if lines else []
+
+
+def _logs(details: Details) -> list[str]:
+    observation = details.observation
+    if not observation.logs:
+        return []
+    paragraphs = ["## Logs"]
+    lines = [*observation.logs]
+    note = f"The command above writes the full log to {_span(details.log.name)}."
+    if observation.repeating:
+        repeating = [f"{line.server}  {line.text}" for line in observation.repeating]
+        paragraphs += ["These messages kept repeating until the end:", _block_of_first(repeating, MAX_BLOCK_LENGTH)]
+        lines = without_loops(lines, observation.repeating)
+        note = f"Each of them appears only {REPEATS} times in a row below. {note}"
+    block = _block_of_last([*map(str, lines)], MAX_LOG_LENGTH)
+    return [*paragraphs, note, *_collapsed("Logs of all servers, in order", block)]
+
+
+def _collapsed(summary: str, block: str) -> list[str]:
+    return [f"<details><summary>{summary}</summary>", block, "</details>"]
+
+
+def _span(text: str) -> str:
+    text = printable(text[:MAX_SPAN_LENGTH])
+    fence = _fence(text, 1)
+    padding = " " if "`" in text else ""
+    return f"{fence}{padding}{text}{padding}{fence}"
+
+
+def _block(lines: Iterable[str], language: str = "text") -> str:
+    text = "\n".join(printable(line.expandtabs(4)) for line in lines)
+    fence = _fence(text, 3)
+    return f"{fence}{language}\n{text}\n{fence}"
+
+
+def _block_of_first(lines: Sequence[str], length: int) -> str:
+    count = _fitting_count(lines, length)
+    return _block(lines if count == len(lines) else [*lines[:count], f"({len(lines) - count:,} more lines)"])
+
+
+def _block_of_last(lines: Sequence[str], length: int) -> str:
+    omitted = len(lines) - _fitting_count(lines[::-1], length)
+    return _block([f"({omitted:,} earlier lines)", *lines[omitted:]] if omitted else lines)
+
+
+def _fitting_count(lines: Sequence[str], length: int) -> int:
+    """Return how many of the first lines fit into `length` characters."""
+    for count, line in enumerate(lines):
+        length -= len(line.expandtabs(4)) + 1
+        if length < 0:
+            return count
+    return len(lines)
+
+
+def _fence(text: str, min_length: int) -> str:
+    """Return a run of backticks that `text` can't close."""
+    return "`" * max([min_length, *(len(run) + 1 for run in _BACKTICKS.findall(text))])

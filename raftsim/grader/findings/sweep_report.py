@@ -1,0 +1,81 @@
+"""The result of a sweep with all of its findings, as files and as JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any
+
+from raftsim.grader.findings.investigation import Details, Finding
+from raftsim.grader.findings.issue_text import issue_text
+from raftsim.grader.findings.sweep import Sweep
+from raftsim.grader.grading import GraderResult
+from raftsim.grader.rules import SAYS
+from raftsim.grader.run import Run
+
+
+class SweepReport:
+    """A sweep that has at least one result, and a finding for each of its symptoms."""
+
+    def __init__(self, sweep: Sweep, findings: Sequence[Finding]) -> None:
+        self.sweep = sweep
+        self.subject = sweep.subject
+        self.findings = findings
+        first_seed = sweep.results[0].seed
+        plan = Run(self.subject.load(), first_seed, self.subject.options).plan
+        self.result = GraderResult(self.subject, sweep.results, None, first_seed, plan)
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether every seed ran."""
+        return len(self.sweep.results) == len(self.sweep.seeds)
+
+    def write_files(self) -> None:
+        """Write the Markdown text and the full log of each finding that has details. Raises OSError."""
+        for finding in self.findings:
+            if details := finding.details:
+                text = issue_text(finding, details, len(self.sweep.results))
+                log = "".join(f"{line}\n" for line in details.observation.logs)
+                details.markdown.write_text(text, encoding="utf-8", errors="backslashreplace")
+                details.log.write_text(log, encoding="utf-8", errors="backslashreplace")
+
+    def document(self) -> dict[str, Any]:
+        """Return the same JSON-compatible data as for a single failure, plus the findings."""
+        document = self.result.document(None)
+        findings = [self._finding_document(finding) for finding in self.findings]
+        if findings:
+            document |= {"verdict": "fail", "failure": findings[0]["failure"]}
+        elif not self.is_complete:
+            document["verdict"] = "unknown"
+        return {**document, "complete": self.is_complete, "findings": findings}
+
+    def _finding_document(self, finding: Finding) -> dict[str, Any]:
+        group = finding.group
+        return {
+            "symptom": asdict(group.symptom),
+            "says": SAYS[group.symptom.invariant],
+            "seeds": group.seeds,
+            "seed": group.example.seed,
+            "text": finding.description,
+            "replay": self.subject.replay(group.example.seed),
+            "problem": finding.problem,
+            **(_details_document(finding.details) if finding.details else {"failure": None}),
+        }
+
+
+def _details_document(details: Details) -> dict[str, Any]:
+    observation = details.observation
+    stuck = [
+        {"server": stack.server, "state": stack.state, "frames": [frame._asdict() for frame in stack.frames]}
+        for stack in observation.stacks
+        if stack.is_stuck
+    ]
+    return {
+        "failure": details.result.document(*details.reported)["failure"],
+        "shrunk": details.is_shrunk,
+        "stuck": stuck,
+        "repeating": [{"server": line.server, "text": line.text} for line in observation.repeating],
+        "markdown": str(details.markdown),
+        "log": str(details.log),
+        "trace": str(details.trace),
+    }

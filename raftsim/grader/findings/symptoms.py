@@ -1,0 +1,96 @@
+"""Describe a failure by what went wrong rather than where and when, so that seeds with the same bug look alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Final
+
+from raftsim.check.client_history.client_guarantees import HISTORY_RULES
+from raftsim.check.server_errors import NoException
+from raftsim.check.violation import Violation
+from raftsim.grader.findings.server_logs import LogLine, ServerLogs, pattern_of, repeating_lines
+from raftsim.grader.findings.stack_traces import Stack, read_crash, read_stacks
+from raftsim.grader.liveness import RECOVERY_DEADLINE
+from raftsim.grader.rules import LIVENESS, OPERATION_LIVENESS
+from raftsim.grader.run import Ending, Run
+
+LIVENESS_INVARIANTS: Final = (*LIVENESS, *OPERATION_LIVENESS.values())
+MAX_SIGNATURE_LENGTH: Final = 200
+
+
+class Kind(StrEnum):
+    """The evidence that a symptom is based on."""
+
+    CRASH = "crash"
+    STUCK = "stuck"
+    LOOP = "loop"
+    VIOLATION = "violation"
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Symptom:
+    """What the failing seeds of one finding have in common.
+
+    `message` has `#` instead of the details that vary. It's the message of a crash, the state of a stuck goroutine, the
+    log line of a loop, or the checker's description. `function` is where the crash or the stuck goroutine is.
+    """
+
+    invariant: str
+    kind: Kind
+    message: str = ""
+    function: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Observation:
+    """A finished run. `symptom` is None if it passed. `stacks` and `repeating` are only set for a liveness failure."""
+
+    ending: Ending
+    symptom: Symptom | None = None
+    logs: tuple[LogLine, ...] = ()
+    stacks: tuple[Stack, ...] = ()
+    repeating: tuple[LogLine, ...] = ()
+
+
+def observe(run: Run) -> Observation:
+    """Simulate a run and collect the evidence for its failure."""
+    logs = ServerLogs(run)
+    ending = run.play(logs)
+    violation = ending.violation
+    if violation is None:
+        return Observation(ending)
+    lines = (*logs.lines,)
+    if violation.invariant not in LIVENESS_INVARIANTS:
+        return Observation(ending, _safety_symptom(violation, ending), lines)
+    stacks = read_stacks(ending.stacks)
+    settled_s = violation.time - RECOVERY_DEADLINE / 2 * run.cluster.timeout_s  # well after the last fault
+    repeating = repeating_lines((line for line in lines if line.time >= settled_s), violation.node)
+    return Observation(ending, _liveness_symptom(violation, stacks, repeating), lines, (*stacks,), (*repeating,))
+
+
+def described_symptom(invariant: str, description: str) -> Symptom:
+    """Return the symptom for a violation whose only evidence is the checker's description."""
+    message = "" if invariant in HISTORY_RULES else _signature(description)  # these quote a different history each time
+    return Symptom(invariant, Kind.VIOLATION, message)
+
+
+def _safety_symptom(violation: Violation, ending: Ending) -> Symptom:
+    if violation.invariant == NoException.name and ending.tracebacks:
+        crash = read_crash(ending.tracebacks[-1])
+        return Symptom(violation.invariant, Kind.CRASH, _signature(crash.message), crash.function)
+    return described_symptom(violation.invariant, violation.sentence)
+
+
+def _liveness_symptom(violation: Violation, stacks: Iterable[Stack], repeating: list[LogLine]) -> Symptom:
+    for stack in sorted(stacks, key=lambda stack: stack.server != violation.node):
+        if stack.is_stuck and stack.library_frame:
+            return Symptom(violation.invariant, Kind.STUCK, stack.state, stack.library_frame.short_name)
+    if repeating:
+        return Symptom(violation.invariant, Kind.LOOP, _signature(repeating[0].text))
+    return described_symptom(violation.invariant, violation.sentence)
+
+
+def _signature(text: str) -> str:
+    return pattern_of(text)[:MAX_SIGNATURE_LENGTH]

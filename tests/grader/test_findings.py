@@ -1,0 +1,57 @@
+"""`raftsim test -keep-going` groups the failing seeds by symptom and reports each group."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.grader.findings.stack_traces import Crash, read_crash, read_stacks
+from tests.grader.feature_bugs import FULL_RAFT
+
+GOROUTINE = """goroutine 7 [chan send (durable), synctest bubble 1]:
+runtime.gopark(0x0?)
+\t/go/src/runtime/proc.go:460 +0xce
+example.com/raft/v3.(*Raft).transfer(0xc000, {0x1, 0x2})
+\t/mod/raft.go:1003 +0x1f
+"""
+TWO_BUGS = """
+class Raft(Raft):
+    def __init__(self, node, saved):
+        super().__init__(node, saved)
+        self.bug = node.random.randrange(2)
+
+    def timeout(self):
+        print("``` @maintainer")
+        if self.bug:
+            raise KeyError(self.node.now)
+        raise ValueError(f"bad time {self.node.now}")
+"""
+
+
+def test_a_go_panic_and_a_stuck_goroutine_are_located_in_the_library() -> None:
+    assert read_crash(f"a log line\npanic: no log\n\n{GOROUTINE}") == Crash("panic: no log", "raft.(*Raft).transfer")
+    assert [
+        stack.is_stuck for stack in read_stacks({"n1": GOROUTINE, "n2": GOROUTINE.replace("chan send", "select")})
+    ] == [True, False]
+
+
+@pytest.mark.slow
+def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) -> None:
+    file = tmp_path / "buggy.py"
+    file.write_text(FULL_RAFT.read_text() + TWO_BUGS)
+    documents = []
+    for flag in ("-j=1", "-j=2", "-executor=concurrent.futures:ThreadPoolExecutor"):
+        assert main(["test", str(file), "-keep-going", "-seeds=12", "-json", f"-dir={tmp_path}", flag]) == 1
+        documents.append(json.loads(capsys.readouterr().out))
+    assert documents[0] == documents[1] == documents[2]
+    findings = documents[0]["findings"]
+    assert {finding["symptom"]["message"] for finding in findings} == {"KeyError: #", "ValueError: bad time #"}
+    assert sorted(seed for finding in findings for seed in finding["seeds"]) == [*range(12)]
+    for finding in findings:
+        markdown = Path(finding["markdown"]).read_text()
+        assert finding["replay"] in markdown
+        assert finding["symptom"]["message"].partition(":")[0] in finding["failure"]["text"]
+        assert "````text" in markdown  # the log line can't close its code block
