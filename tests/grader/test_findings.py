@@ -38,6 +38,12 @@ def test_a_go_panic_and_a_stuck_goroutine_are_located_in_the_library() -> None:
     ] == [True, False]
 
 
+def test_a_goroutine_can_be_listed_on_one_line() -> None:
+    (stack,) = read_stacks({"n1": "goroutine [chan send]: raft.go:1003 in transfer, called from raft.go:7 in run"})
+    assert stack.is_stuck
+    assert [frame.function for frame in stack.frames] == ["transfer", "run"]
+
+
 @pytest.mark.slow
 def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) -> None:
     file = tmp_path / "buggy.py"

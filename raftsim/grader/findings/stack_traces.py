@@ -11,6 +11,9 @@ MAX_STACKS: Final = 200  # number of distinct stacks to keep for each server
 
 _GOROUTINE: Final = re.compile(r"^goroutine \d+ [^\[\n]*\[([^\],(\n]+)[^\n]*\n((?:[^\n]+\n?)*)", re.MULTILINE)
 _GO_FRAME: Final = re.compile(r"^(\S+)\([^()\n]*\)\n\t([^\n]+?:\d+)(?: [^\n]*)?$", re.MULTILINE)
+# An adapter can also list only the library's frames: "goroutine [chan send]: raft.go:57 in run, called from ..."
+_LISTED_GOROUTINE: Final = re.compile(r"^goroutine \[([^\]\n]+)\]: (.+)", re.MULTILINE)
+_LISTED_FRAME: Final = re.compile(r"(\S+:\d+) in ([^\s,]+)")
 _GO_PANIC: Final = re.compile(r"^(?:panic|fatal error): .*", re.MULTILINE)
 _PYTHON_FRAME: Final = re.compile(r'^  File "([^"\n]+)", line \d+, in (\S+)\n(?:    .*\n)*', re.MULTILINE)
 _OTHER_ERROR: Final = re.compile(r"^[\w.]*(?:Error|Exception)\b.*", re.MULTILINE)
@@ -26,6 +29,7 @@ class Frame(NamedTuple):
 
     function: str
     location: str
+    is_library: bool
 
     @property
     def short_name(self) -> str:
@@ -43,7 +47,7 @@ class Stack(NamedTuple):
     @property
     def library_frame(self) -> Frame | None:
         """The innermost frame that belongs to neither the Go runtime nor the adapter."""
-        frames = (frame for frame in self.frames if _DEPENDENCY.match(frame.function))
+        frames = (frame for frame in self.frames if frame.is_library)
         return next((frame for frame in frames if not _PANIC_HELPER.search(frame.function)), None)
 
     @property
@@ -90,10 +94,14 @@ def from_crash_on(traceback: str) -> list[str]:
 
 
 def _goroutines(server: str, dump: str) -> list[Stack]:
-    return [
-        Stack(server, state.strip(), tuple(map(Frame._make, _GO_FRAME.findall(frames))))
-        for state, frames in _GOROUTINE.findall(dump)
-    ]
+    stacks = []
+    for state, text in _GOROUTINE.findall(dump):
+        frames = [Frame(name, place, bool(_DEPENDENCY.match(name))) for name, place in _GO_FRAME.findall(text)]
+        stacks.append(Stack(server, state.strip(), (*frames,)))
+    for state, text in _LISTED_GOROUTINE.findall(dump):
+        frames = [Frame(name, place, is_library=True) for place, name in _LISTED_FRAME.findall(text)]
+        stacks.append(Stack(server, state, (*frames,)))
+    return stacks
 
 
 def _relevance(stack: Stack) -> tuple[bool, bool, Stack]:
