@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
+from concurrent.futures import Future
 from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.sweep.process_pool import BATCH, processes, spread
+from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.cli.main import main
 from raftsim.grader.findings.stack_traces import Crash, read_crash, read_stacks
 from tests.grader.feature_bugs import FULL_RAFT
@@ -61,3 +65,21 @@ def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) ->
         assert finding["replay"] in markdown
         assert finding["symptom"]["message"].partition(":")[0] in finding["failure"]["text"]
         assert "````text" in markdown  # the log line can't close its code block
+
+
+def test_ctrl_c_leaves_no_canceled_job_for_the_pool_to_trip_over(monkeypatch) -> None:
+    futures: list[Future[None]] = []
+
+    def submit(*_: object) -> Future[None]:
+        futures.append(Future())
+        return futures[-1]
+
+    def seeds() -> Iterator[int]:
+        yield from range(BATCH)
+        raise KeyboardInterrupt
+
+    with processes(1) as pool:
+        monkeypatch.setattr(pool, "submit", submit)
+        with pytest.raises(KeyboardInterrupt):
+            spread(Swarm(), seeds(), pool, 1, lambda _: None)
+    assert [future.cancelled() for future in futures] == [False]

@@ -60,6 +60,11 @@ def spread(
             for future in finished:
                 for result in future.result():
                     on_result(result)
+    except KeyboardInterrupt:
+        # The pool is about to kill its workers, and Python 3.11 then prints a traceback for any canceled job.
+        if isinstance(executor, _Processes):
+            pending.clear()
+        raise
     finally:
         for future in pending:
             future.cancel()
