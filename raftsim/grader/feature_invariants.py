@@ -26,12 +26,15 @@ def configurations_from(log: ReferenceLog, index: int) -> list[Any]:
 
 
 class ChangingCommitQuorum(CommitQuorum):
-    """The quorum can come from any configuration since the entry, because one call can commit and then reconfigure."""
+    """The quorum can come from any configuration since the entry, because one call can commit and then reconfigure.
+
+    A configuration entry can also be committed by the configuration that it replaces, since their quorums overlap.
+    """
 
     def on_commit(self, node: ExpectedServer, commit: Any) -> str | None:
         check = super().on_commit
         verdicts = [
-            check(replace(node, config=config), commit) for config in configurations_from(node.log, commit.index)
+            check(replace(node, config=config), commit) for config in configurations_from(node.log, commit.index - 1)
         ]
         return self._check_joint_steps(node, commit) if HELD in verdicts else verdicts[-1]
 

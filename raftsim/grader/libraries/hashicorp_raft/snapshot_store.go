@@ -60,10 +60,14 @@ func (d *disk) snapshotIndex() uint64 {
 	return d.Snapshots[0].Meta.Index
 }
 
+// noteSupersededEntry points out an entry that the server should have discarded when it installed its newest snapshot.
 func (d *disk) noteSupersededEntry() {
-	var entry raft.Log
-	if d.GetLog(d.snapshotIndex(), &entry) == nil && entry.Term != d.Snapshots[0].Meta.Term {
-		note("the log store still has entry %d from term %d, which conflicts with the snapshot", entry.Index, entry.Term)
+	for _, entry := range d.Entries {
+		conflicts := entry.Index == d.snapshotIndex() && entry.Term != d.Snapshots[0].Meta.Term
+		if conflicts || entry.Index > reported.last() {
+			note("the log store still has entry %d from term %d, which conflicts with the snapshot", entry.Index, entry.Term)
+			return
+		}
 	}
 }
 

@@ -1,0 +1,1 @@
+"""The adapter for hashicorp/raft, a Go program that starts in `main.go`."""
