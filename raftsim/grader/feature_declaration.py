@@ -17,6 +17,8 @@ ATTRIBUTE: Final = "raftsim_features"  # the prefix prevents a clash with an exi
 MEMBERSHIP: Final = "membership"
 NONVOTERS: Final = "nonvoters"
 JOINT: Final = "joint"
+ON_APPLY: Final = "membership_on_apply"
+PERMANENT_REMOVAL: Final = "permanent_removal"
 TRANSFER: Final = "transfer"
 READS: Final = "reads"
 CONNECTIONS: Final = "connections"
@@ -26,9 +28,10 @@ SLOW_WRITES: Final = "slow_writes"
 STACKS: Final = "stacks"
 SETTINGS: Final = "settings"
 
-OPERATIONS: Final = frozenset({MEMBERSHIP, NONVOTERS, JOINT, TRANSFER, READS})  # `-only` leaves these out
+MEMBERSHIP_OPTIONS: Final = (NONVOTERS, JOINT, ON_APPLY, PERMANENT_REMOVAL)
+OPERATIONS: Final = frozenset({MEMBERSHIP, *MEMBERSHIP_OPTIONS, TRANSFER, READS})  # `-only` leaves these out
 FEATURES: Final = OPERATIONS | {CONNECTIONS, FREEZES, THREAD_STALLS, SLOW_WRITES, STACKS}
-NEEDED_FACTS: Final = {MEMBERSHIP: (TERM, ROLE, LOG, COMMIT), TRANSFER: (TERM, ROLE)}
+NEEDED_FACTS: Final = {**dict.fromkeys((MEMBERSHIP, ON_APPLY), (TERM, ROLE, LOG, COMMIT)), TRANSFER: (TERM, ROLE)}
 NEEDED_METHODS: Final = {
     MEMBERSHIP: "change_membership",
     TRANSFER: "transfer_leadership",
@@ -65,7 +68,7 @@ def declaration_of(raft: object) -> Declaration:
         if type(value) is not bool:
             raise BadDeclaration(f"the feature {name!r} must be true or false, got {value!r:.80}")
     features = frozenset(name for name, is_on in switches.items() if is_on)
-    for name in (NONVOTERS, JOINT):
+    for name in MEMBERSHIP_OPTIONS:
         if name in features and MEMBERSHIP not in features:
             raise BadDeclaration(f"the feature {name!r} requires {MEMBERSHIP!r}")
     for name, method in NEEDED_METHODS.items():

@@ -40,7 +40,7 @@ class ChangingCommitQuorum(CommitQuorum):
 
     def _check_joint_steps(self, node: ExpectedServer, commit: Any) -> str | None:
         """Check that a joint configuration had its own quorum, even if the same call went on to leave it."""
-        for (index, config), (_, successor) in pairwise(_voter_changes(node.log)):
+        for (index, config), (_, successor) in pairwise(voter_changes(node.log)):
             is_newly_committed = self._expected.committed.last < index <= commit.index
             if commit.role == LEADER and is_newly_committed and config.outgoing and successor.voters == config.voters:
                 own_entry = Committed(max(index, node.log.terms.index(commit.term)), LEADER, commit.term)
@@ -72,7 +72,7 @@ class SafeChanges(ConfigurationSafety):
         if node.role != LEADER:
             return None
         verdict = None
-        for (previous_index, previous), (index, config) in pairwise(_voter_changes(node.log)):
+        for (previous_index, previous), (index, config) in pairwise(voter_changes(node.log)):
             if index > node.config_index and node.log.term_at(index) == node.term:
                 verdict = verdict or self._check_step(node, previous_index, previous, index, config)
         return verdict
@@ -96,7 +96,7 @@ def _votes(config: Any) -> tuple[Any, Any]:
     return config.voters, config.outgoing
 
 
-def _voter_changes(log: ReferenceLog) -> list[tuple[int, Any]]:
+def voter_changes(log: ReferenceLog) -> list[tuple[int, Any]]:
     """Return the first configuration and each one that changes the voters, with their indexes."""
     steps = log.configs[:1]
     for index, config in log.configs[1:]:

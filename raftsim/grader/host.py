@@ -383,6 +383,8 @@ class UserHost:
                 self.saved = output.value
                 if cluster.persists:
                     state.saved(facts if output.facts is None else output.facts)
+                    if output.facts is not None:
+                        self._report_saved_commit(output.facts, facts)
             else:
                 self._report_before(output, facts, pending)
                 self.place = output.place
@@ -421,6 +423,9 @@ class UserHost:
         elif is_leader and isinstance(message := output.facts, Append):
             self.place = output.place
             state.sent_up_to(message.prev_index + len(message.entries), facts)
+
+    def _report_saved_commit(self, saved: Facts, facts: Facts) -> None:
+        """Report a commit index that a leader has saved, and will still know after a crash. See `FeatureHost`."""
 
     def _report_fault(self, *fields: str) -> None:
         for listener in self._listeners[events.FAULT]:
@@ -500,7 +505,7 @@ class UserHost:
 
 _OUTPUT_HANDLERS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
     contract.SEND: UserHost._send,
-    contract.APPLY: UserHost._apply,
+    contract.APPLY: lambda host, output: host._apply(output),
     contract.RESTORE: UserHost._restore,
     contract.CHECKPOINT: lambda _host, _output: None,
     contract.ANSWER_READ: lambda host, output: host._answer_read(output),

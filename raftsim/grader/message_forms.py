@@ -30,6 +30,7 @@ _PRE: Final = ("preVote", "pre_vote", "pre")  # marks a pre-vote (dissertation 9
 _GRANTED: Final = ("voteGranted", "vote_granted")
 _SUCCESS: Final = ("success",)
 _MATCH_INDEX: Final = ("matchIndex", "match_index")
+_ACK_INDEX: Final = ("ackIndex", "ack_index")  # for a reply that doesn't acknowledge exactly its request's entries
 _KINDS: Final = {
     "requestvote": "Vote",
     "requestvotereply": "VoteReply",
@@ -97,6 +98,8 @@ class MessageForms:
 
     def _match_index(self, message: Mapping[str, Any], received: Sent | None, leader: str, *, ok: bool) -> int:
         """Return the index up to which the logs match or, for a rejection, the index at which they differ."""
+        if any(name in message for name in _ACK_INDEX):
+            return max(self._index(message, _ACK_INDEX, self._numbering.message), 0)
         if isinstance(received, Append) and received.src == leader:
             return received.prev_index + len(received.entries) if ok else received.prev_index
         return max(self._index(message, _MATCH_INDEX, self._numbering.message), 0)

@@ -13,8 +13,9 @@ from raftsim.check.expected_state import ExpectedServer, ExpectedState
 from raftsim.check.messages import MessageSanity
 from raftsim.check.server_errors import NoException
 from raftsim.check.violation import HELD
+from raftsim.grader.applied_membership import AppliedCommitQuorum, SafeAppliedChanges
 from raftsim.grader.contract import SNAPSHOT
-from raftsim.grader.feature_declaration import MEMBERSHIP, READS, TRANSFER
+from raftsim.grader.feature_declaration import MEMBERSHIP, ON_APPLY, READS, TRANSFER
 from raftsim.grader.feature_invariants import ChangingCommitQuorum, FreshReads, SafeChanges
 from raftsim.grader.own_votes import DurableBeforePromise, OneBindingVotePerTerm
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
@@ -99,7 +100,11 @@ RULES: Final = (
     Rule(DurableBeforePromise, _ALL),
     Rule(MessageSanity, _ALL),
 )
-FEATURE_INVARIANTS: Final[Mapping[str, type[Any]]] = {MEMBERSHIP: SafeChanges, READS: FreshReads}  # keyed by feature
+FEATURE_INVARIANTS: Final[Mapping[str, type[Any]]] = {  # keyed by feature
+    MEMBERSHIP: SafeChanges,
+    ON_APPLY: SafeAppliedChanges,
+    READS: FreshReads,
+}
 SAYS: Final[Mapping[str, str]] = {
     **HISTORY_RULES,
     **{rule.invariant.name: rule.invariant.description for rule in RULES},
@@ -168,8 +173,14 @@ def invariants(facts: Collection[str]) -> list[type[Any]]:
 def with_feature_invariants(basic: Sequence[type[Any]], features: Collection[str]) -> list[type[Any]]:
     """Adapt a list of the invariants in RULES to an implementation's optional features."""
     replacements: dict[Any, Any] = {CommitQuorum: ChangingCommitQuorum} if MEMBERSHIP in features else {}
-    added = [invariant for feature, invariant in FEATURE_INVARIANTS.items() if feature in features]
-    return [*(replacements.get(invariant, invariant) for invariant in basic), *added]
+    if ON_APPLY in features:
+        replacements = {CommitQuorum: AppliedCommitQuorum}
+    return [*(replacements.get(invariant, invariant) for invariant in basic), *_added_invariants(features)]
+
+
+def _added_invariants(features: Collection[str]) -> list[type[Any]]:
+    superseded = {MEMBERSHIP} if ON_APPLY in features else set()
+    return [invariant for feature, invariant in FEATURE_INVARIANTS.items() if feature in {*features} - superseded]
 
 
 def unchecked(facts: Collection[str], judged: Collection[str]) -> list[Unchecked]:
@@ -179,8 +190,8 @@ def unchecked(facts: Collection[str], judged: Collection[str]) -> list[Unchecked
         if invariant.name not in judged:
             lacks = tuple(fact for fact in ENABLED_BY if fact in needed - {*facts})
             groups.setdefault(lacks, []).append(invariant.name)
-    feature_rules = [(feature, rule.name) for feature, rule in FEATURE_INVARIANTS.items()]
-    for feature, name in (*feature_rules, *OPERATION_LIVENESS.items()):
-        if feature in facts and name not in judged:
+    liveness = [name for feature, name in OPERATION_LIVENESS.items() if feature in facts]
+    for name in (*(invariant.name for invariant in _added_invariants(facts)), *liveness):
+        if name not in judged:
             groups.setdefault((), []).append(name)
     return [Unchecked((*rules,), lacks) for lacks, rules in groups.items()]

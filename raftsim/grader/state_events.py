@@ -19,7 +19,7 @@ from collections.abc import Callable
 from typing import Any
 
 from raftsim.grader.cluster import UserCluster
-from raftsim.grader.feature_declaration import MEMBERSHIP
+from raftsim.grader.feature_declaration import MEMBERSHIP, ON_APPLY
 from raftsim.grader.state_facts import COMMIT, LOG, TERM, VOTE, Facts, term_and_command
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Committed, ConfigChanged, RoleChanged, Write
@@ -40,7 +40,8 @@ class StateEvents:
         self.term = 0
         self._id = id
         self._members = cluster.members  # the initial configuration
-        self.configuration = ConfigChanged(0, cluster.members)  # the last configuration in the log
+        self.configuration = ConfigChanged(0, cluster.members)  # the configuration in effect
+        self._changes_on_apply = ON_APPLY in cluster.user.facts
         self._user = cluster.user
         self._commands = cluster.commands
         self._emit = emit
@@ -64,7 +65,7 @@ class StateEvents:
         snapshot = self._snapshot(base) if base else None
         restored = Restored(self._hard, self._entries[base:], base, snapshot.term if snapshot else 0, snapshot)
         self._emit(events.START, restored)
-        self.configuration = self._configuration_at(self.last_index)
+        self.configuration = self._configuration_at(base if self._changes_on_apply else self.last_index)
         self._emit(events.CONFIG, self.configuration)
 
     def changed(self, facts: Facts) -> None:
@@ -96,7 +97,16 @@ class StateEvents:
         if facts.commit is not None:
             index = facts.commit + self._user.numbering.commit
             self._commit_up_to(index if at_most is None else min(index, at_most))
-        if MEMBERSHIP in self._user.facts and (latest := self._configuration_at(self.last_index)) != self.configuration:
+        if MEMBERSHIP in self._user.facts and not self._changes_on_apply:
+            self._use_configuration_at(self.last_index)
+
+    def applied_configuration(self, index: int) -> None:
+        """Report the configuration at `index`, which the server has just applied, if it takes effect only now."""
+        if self._changes_on_apply:
+            self._use_configuration_at(index)
+
+    def _use_configuration_at(self, index: int) -> None:
+        if (latest := self._configuration_at(index)) != self.configuration:
             self.configuration = latest
             self._emit(events.CONFIG, latest)
 
@@ -165,6 +175,7 @@ class StateEvents:
         self.received(index)
         self._commit_up_to(index)  # Figure 13 doesn't advance the commit index
         self._emit(events.RESTORE, self._snapshot(index))
+        self.applied_configuration(index)
         self.has_snapshot(index, digest)
 
     def has_snapshot(self, index: int, digest: str) -> None:

@@ -7,7 +7,8 @@ from random import Random
 from typing import Any, Final
 
 from raftsim.grader.client_commands import ClientCommands
-from raftsim.grader.feature_declaration import JOINT, NONVOTERS
+from raftsim.grader.cluster import UserCluster
+from raftsim.grader.feature_declaration import JOINT, NONVOTERS, PERMANENT_REMOVAL
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import CONFIG, Entry
 
@@ -49,6 +50,16 @@ def _configuration(voters: set[str], outgoing: set[str], nonvoters: set[str]) ->
         learners_next=tuple(sorted((nonvoters - voters) & outgoing)),
         servers=tuple(Server(name, name) for name in sorted(voters | outgoing | nonvoters)),
     )
+
+
+def eligible_servers(cluster: UserCluster, config: Config) -> list[str]:
+    """Return the servers that a change to `config` can affect. If removals are permanent, former members can't."""
+    names = [*cluster.members.voters, *cluster.spares]
+    if PERMANENT_REMOVAL not in cluster.user.facts:
+        return names
+    history = [cluster.members, *(entry.data for entry in cluster.applied if isinstance(entry.data, Config))]
+    former_members = {name for earlier in history for name in earlier.members()} - {*config.members()}
+    return [name for name in names if name not in former_members]
 
 
 def draw_changes(rng: Random, config: Config, names: Sequence[str], features: Collection[str]) -> list[Change]:

@@ -8,12 +8,13 @@ from typing import Any
 from raftsim.grader import contract
 from raftsim.grader.cluster import UserCluster
 from raftsim.grader.contract import Node, Output
-from raftsim.grader.feature_declaration import MEMBERSHIP, READS
+from raftsim.grader.feature_declaration import MEMBERSHIP, ON_APPLY, READS
 from raftsim.grader.features.configurations import Change
 from raftsim.grader.features.connections import Connection, Connections
 from raftsim.grader.host import UserHost
 from raftsim.grader.state_facts import Facts
 from raftsim.raft.config import Config
+from raftsim.raft.log import CONFIG
 from raftsim.raft.roles import LEADER
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import LINK_LOST, NOT_LEADER, OK, REFUSED, UNKNOWN, Outcome, Query
@@ -33,15 +34,17 @@ class FeatureHost(UserHost):
     def emit(self, kind: str, subject: object) -> None:
         if kind == events.WRITE:
             self._write_place = self.place
-        elif kind == events.CONFIG:  # reported later than the write that caused it
+        elif kind == events.CONFIG and ON_APPLY not in self._cluster.user.facts:  # reported later than its write
             self.place = self._write_place
         super().emit(kind, subject)
 
     def _make(self, node: Node, saved: Any) -> None:
         cluster = self._cluster
         node.settings = {**cluster.settings}
-        if MEMBERSHIP in cluster.user.declaration.features:
-            node.voters = [] if self.name in cluster.spares else [*cluster.members.voters]
+        features = cluster.user.declaration.features
+        if MEMBERSHIP in features:
+            knows_voters = self.name not in cluster.spares or ON_APPLY in features
+            node.voters = [*cluster.members.voters] if knows_voters else []
         super()._make(node, saved)
 
     def crash(self) -> None:
@@ -49,6 +52,11 @@ class FeatureHost(UserHost):
         reads, self._reads = self._reads, {}
         for _, pending in reads.values():
             pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
+
+    def _report_saved_commit(self, saved: Facts, facts: Facts) -> None:
+        if facts.role == LEADER and saved.commit and saved.commit <= self._state.last_index:
+            self._report_role(facts)
+            self._state.committed(facts, at_most=saved.commit + self._cluster.user.numbering.commit)
 
     # An operator's requests. They're chosen once the server can handle them, so that they fit its configuration.
 
@@ -127,6 +135,11 @@ class FeatureHost(UserHost):
             self._call_optional(contract.DISCONNECTED, connection.link[1])
 
     # Calls that commit a membership change
+
+    def _apply(self, output: Output) -> None:
+        super()._apply(output)
+        if self._state.entry(output.target, output.value).kind == CONFIG:
+            self._state.applied_configuration(output.target)
 
     def _process_outputs(self, outputs: list[Output], facts: Facts) -> Iterator[None]:
         """Handle what a leader can only do in one call if its membership changes.

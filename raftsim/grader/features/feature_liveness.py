@@ -12,9 +12,9 @@ from typing import Final
 from raftsim.check.expected_state import ExpectedState
 from raftsim.grader.client_commands import PROBE_WRITE
 from raftsim.grader.cluster import UserCluster
-from raftsim.grader.feature_declaration import MEMBERSHIP, READS, TRANSFER
+from raftsim.grader.feature_declaration import MEMBERSHIP, ON_APPLY, READS, TRANSFER
 from raftsim.grader.feature_invariants import configurations_from
-from raftsim.grader.features.configurations import ADD_VOTER, PROMOTE, REMOVE, Change, is_nonvoter
+from raftsim.grader.features.configurations import ADD_VOTER, PROMOTE, REMOVE, Change, eligible_servers, is_nonvoter
 from raftsim.grader.features.feature_host import FeatureHost
 from raftsim.grader.host import UserHost
 from raftsim.grader.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
@@ -45,7 +45,7 @@ class FeatureRecovery(Recovery):
 
     def check_operations(self) -> frozenset[str]:
         checked = set()
-        if MEMBERSHIP in self._features:
+        if MEMBERSHIP in self._features and len(eligible_servers(self._cluster, self._committed())) > 1:
             self._change_membership()
             checked.add(CHANGES_COMPLETE)
         if TRANSFER in self._features and len(self._committed().voters) > 1:
@@ -73,7 +73,8 @@ class FeatureRecovery(Recovery):
         logs = [committed, *(node.log for node in self._expected.nodes.values())]
         electable = [log for log in logs if log.agrees(committed, committed.last)]
         configs = [config for log in electable for config in configurations_from(log, committed.last)]
-        needed = {self._joining, *(name for config in configs for name in config.members())} - {self._failed}
+        needed = {self._joining, *(name for config in configs for name in config.members())}
+        needed = (needed | self._awaited_servers()) - {self._failed}
         for name in self._world.names:
             if name in needed and name in self._stopped:
                 self._stopped.remove(name)
@@ -82,11 +83,20 @@ class FeatureRecovery(Recovery):
                 self._stopped.add(name)
                 self._world.stop(name)
 
+    def _awaited_servers(self) -> set[str]:
+        """Return the running servers that a voter still counts on, because it hasn't applied their removal."""
+        if ON_APPLY not in self._features:
+            return set()
+        config = self._committed()
+        voters = [self._expected.node(name) for name in (*config.voters, *config.outgoing)]
+        return {name for voter in voters for name in voter.config.members()} - self._stopped
+
     def _change_membership(self) -> None:
         """Make one more server a voter. If they all are, remove one."""
-        outsiders = [name for name in self._world.names if name not in self._committed().voters]
+        eligible = eligible_servers(self._cluster, self._committed())
+        outsiders = [name for name in eligible if name not in self._committed().voters]
         is_adding = bool(outsiders)
-        server = outsiders[0] if is_adding else self._world.names[0]
+        server = outsiders[0] if is_adding else eligible[0]
         self._joining = server if is_adding else ""
         self._run_only_members()
 

@@ -25,7 +25,7 @@ from raftsim.grader.feature_declaration import (
     THREAD_STALLS,
     TRANSFER,
 )
-from raftsim.grader.features.configurations import draw_changes
+from raftsim.grader.features.configurations import draw_changes, eligible_servers
 from raftsim.grader.features.feature_host import FeatureHost
 from raftsim.sim.simulation import notify
 from raftsim.trace import events
@@ -106,7 +106,8 @@ class FeatureInjector(FaultInjector):
         rng = Random(fault.at)  # makes the same choices after other faults are removed from the plan
         peers = [name for name in rng.sample(names, len(names)) if name != host.name]
         if fault.kind == MEMBERSHIP:
-            host.change_membership(lambda config: draw_changes(rng, config, names, self._cluster.user.facts))
+            eligible = partial(eligible_servers, self._cluster)
+            host.change_membership(lambda config: draw_changes(rng, config, eligible(config), self._cluster.user.facts))
         elif fault.kind == TRANSFER:
             host.transfer_leadership(peers)
         elif peers and host.node is not None:

@@ -1,0 +1,1 @@
+"""The adapter for etcd-io/raft, which is a Go program. `main.go` describes it."""

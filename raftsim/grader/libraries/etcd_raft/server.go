@@ -1,0 +1,151 @@
+package main
+
+import (
+	"math/rand"
+	"strconv"
+)
+
+// server is one incarnation of a server.
+type server struct {
+	node     *libraryNode
+	storage  *libraryStorage
+	settings settings
+	random   *rand.Rand
+
+	role      string
+	hasLeader bool
+	hard      hardState
+	isTicking bool
+	ticks     int
+
+	disk           disk
+	machine        stateMachine
+	configurations configurations
+	reads          []*read
+	transfers      []snapshotTransfer
+
+	// What the current call has done so far.
+	actions   [][]any
+	logUpdate *logUpdate
+	reported  visibleState
+}
+
+type visibleState struct {
+	hard hardState
+	role string
+}
+
+func startServer(start call) *server {
+	seed, err := strconv.ParseInt(start.Seed, 10, 64)
+	check(err)
+	id := idOf(decode[string](start.ID))
+	config, chosen := configure(id, start.Settings)
+	s := &server{storage: newLibraryStorage(), settings: chosen, random: rand.New(rand.NewSource(seed)), role: "follower"}
+	seedLibrary(s.random)
+	s.load(start)
+	config.Storage = applicationStorage{s.storage, s}
+	s.node, err = newLibraryNode(config)
+	check(err)
+	// A server that has never been contacted has nothing to time, and its ticks would only slow the run down.
+	if s.hard.Term > 0 || start.Voters == nil || s.configurations.at(0).voters[id] {
+		s.startTicking()
+	}
+	return s
+}
+
+func (s *server) handle(next call) response {
+	var result response
+	switch next.Call {
+	case "start":
+		result.Snapshots, result.Features = true, features()
+	case "timeout":
+		s.tick()
+	case "receive":
+		s.startTicking()
+		s.receive(idOf(next.Sender), next.Message)
+	case "request":
+		// A follower would forward the command, and the application would then have to detect duplicates.
+		isAccepted := s.role == "leader" && s.node.Propose(next.Command) == nil
+		result.Accepted = &isAccepted
+	case "read":
+		isAccepted := s.startRead(next.ID)
+		result.Accepted = &isAccepted
+	case "snapshot":
+		s.compact(next.Index, next.State)
+	case "change_membership":
+		s.changeMembership(next.Changes)
+	case "transfer_leadership":
+		s.node.TransferLeader(idOf(next.Target))
+	}
+	for s.node.HasReady() {
+		s.process(s.node.Ready())
+	}
+	result.Do, result.State = s.actions, s.changedState()
+	s.actions, s.logUpdate = nil, nil
+	return result
+}
+
+// process follows the four steps in the library's documentation: save, send, apply, and advance.
+func (s *server) process(ready libraryReady) {
+	if ready.SoftState != nil {
+		s.role, s.hasLeader = roles[ready.RaftState.String()], ready.Lead != 0
+	}
+	s.persist(ready)
+	for _, outgoing := range inSendOrder(ready.Messages) {
+		s.send(outgoing)
+	}
+	for _, committed := range convert[[]entry](ready.CommittedEntries) {
+		s.apply(committed)
+	}
+	for _, state := range ready.ReadStates {
+		s.confirmRead(state.RequestCtx, state.Index)
+	}
+	s.answerReads()
+	s.node.Advance(ready)
+}
+
+var roles = map[string]string{
+	"StateFollower":     "follower",
+	"StatePreCandidate": "pre-candidate",
+	"StateCandidate":    "candidate",
+	"StateLeader":       "leader",
+}
+
+func (s *server) apply(committed entry) {
+	if committed.Type != normalEntry {
+		s.applyChange(committed)
+	}
+	s.machine.apply(committed)
+	s.do("apply", committed.Index, s.itemOf(committed).command)
+}
+
+func (s *server) startTicking() {
+	if !s.isTicking {
+		s.isTicking = true
+		s.do("set_timer", tickSeconds*(1-s.random.Float64())) // real servers don't tick in unison
+	}
+}
+
+func (s *server) tick() {
+	s.ticks++
+	s.do("set_timer", tickSeconds)
+	s.node.Tick()
+	s.retryReads()
+	s.expireTransfers()
+}
+
+func (s *server) do(action ...any) {
+	s.actions = append(s.actions, action)
+}
+
+func (s *server) changedState() map[string]any {
+	state := map[string]any{}
+	if current := (visibleState{s.hard, s.role}); current != s.reported {
+		s.reported = current
+		state = map[string]any{"term": s.hard.Term, "vote": voteOf(s.hard), "commit": s.hard.Commit, "role": s.role}
+	}
+	if s.logUpdate != nil {
+		state["log"] = s.logUpdate
+	}
+	return state
+}
