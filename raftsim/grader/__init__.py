@@ -8,6 +8,7 @@ Loading an implementation:
 - `state_facts.py` and `message_forms.py`: read its term, role, vote, commit index, log, and messages
 - `program.py` and `program_process.py`: wrap a program written in another language as a `Raft` class
 - `lab/` and `go/`: build such a program from an MIT lab solution
+- `libraries/`: fetch a production Raft library, and build its adapter
 - `templates/`: the starter files that `raftsim test -new` writes
 
 Simulating one seed:

@@ -48,6 +48,7 @@ class Implementation:
     - `missing_fields` describes the fields from Figure 2 that a lab solution's RPCs don't have.
     - `saves_state` is true if any server saved its state during a fault-free run.
     - `command` is the command line of a program that was given to `-exec`.
+    - `library_source` is the directory of the library's code, if the implementation is an adapter for `-library`.
     """
 
     make: Callable[[Node, Any], Raft]
@@ -61,6 +62,7 @@ class Implementation:
     limit_s: int
     is_lab: bool = False
     command: tuple[str, ...] = ()
+    library_source: str = ""
     missing_fields: tuple[str, ...] = ()
     saves_state: bool = False
     declaration: Declaration = field(default_factory=Declaration)
@@ -68,6 +70,8 @@ class Implementation:
     @property
     def directories(self) -> list[str]:
         """The directories that contain the user's code. A program's sources are near its scripts, or in the cwd."""
+        if self.library_source:
+            return [self.library_source]
         if self.file:
             return [os.path.dirname(self.file)]
         return [os.curdir, *(os.path.dirname(word) for word in self.command if os.path.isfile(word))]

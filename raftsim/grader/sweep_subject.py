@@ -15,20 +15,22 @@ from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.feature_declaration import NEEDED_FACTS
 from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.lab import checks
+from raftsim.grader.libraries.pinned import PinnedLibrary
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES
 from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Ending, Options, Run
 from raftsim.grader.state_facts import ROLE, TERM, VOTE
 from raftsim.grader.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_quote
-from raftsim.scenario.record_replay import EXEC, LAB
+from raftsim.scenario.record_replay import EXEC, LAB, LIBRARY
 
 
 @dataclass(frozen=True, slots=True)
 class UserRaft:
     """The implementation in `source`, which is either a file or a program's command line.
 
-    For an MIT lab solution, `source` is the solution's directory and `lab` is the command returned by `lab.build`. In
-    each result, `facts` holds the invariants that were checked, and the `text` of a pass has one line per warning.
+    For an MIT lab solution, `source` is the solution's directory and `lab` is the command returned by `lab.build`. For
+    a library, `source` is the value of `-library` that selects exactly `library`, which each worker builds for itself.
+    In each result, `facts` holds the invariants that were checked, and the `text` of a pass has one line per warning.
     """
 
     source: str
@@ -36,6 +38,7 @@ class UserRaft:
     is_program: bool = False
     lab: tuple[str, ...] = ()
     flags: tuple[str, ...] = ()  # the other flags that a replay needs
+    library: PinnedLibrary | None = None
     facts: ClassVar[Sequence[str]] = ()
 
     @property
@@ -55,6 +58,8 @@ class UserRaft:
     @property
     def language(self) -> str:
         """The file extension of the template that the implementation is based on, `next_steps.LAB`, or ""."""
+        if self.library:
+            return ""
         if not self.is_program:
             return ".py"
         if self.lab:
@@ -67,12 +72,19 @@ class UserRaft:
     def trace_source(self) -> str:
         """The source for a trace's header. Its form tells other commands that they can't replay the run."""
         if self.is_program:
-            return f"{LAB if self.lab else EXEC}{self.source}"
+            return f"{self._flag}{self.source}"
         return Path(self.load().file).name
+
+    @property
+    def _flag(self) -> str:
+        """The flag that precedes `source` on the command line, unless the source is a file."""
+        if self.library:
+            return LIBRARY
+        return LAB if self.lab else EXEC
 
     def load(self) -> Implementation:
         """Load and probe the implementation. Raises BadImplementation."""
-        return load_and_probe(self.source, self.is_program, self.lab)
+        return load_and_probe(self.source, self.is_program, self.lab, self.library)
 
     def lab_checks(self, seed: int) -> tuple[checks.Check, ...]:
         """Return the lab checks that run after this seed's simulation."""
@@ -126,7 +138,7 @@ class UserRaft:
         """Return the command that tests one part of this implementation, or all parts if `only` is ""."""
         words = ["raftsim test", shell_quote(self.source)]
         if self.is_program:
-            words[-1] = f"{LAB if self.lab else EXEC}{words[-1]}"
+            words[-1] = f"{self._flag}{words[-1]}"
         if self.options.servers != (MIXED if self.lab else Options().servers):
             words.append(f"-servers={self.options.servers}")
         if only:

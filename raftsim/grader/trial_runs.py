@@ -18,6 +18,8 @@ from raftsim.grader.contract import SNAPSHOT, unpacked
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import BadImplementation, Implementation, implementation, load, load_program
 from raftsim.grader.lab import LabServer
+from raftsim.grader.libraries.loading import load_library
+from raftsim.grader.libraries.pinned import PinnedLibrary
 from raftsim.grader.message_forms import HIDDEN
 from raftsim.grader.program import Programs
 from raftsim.grader.rules import LIVENESS, MESSAGES, OPERATION_LIVENESS
@@ -38,7 +40,9 @@ NONDETERMINISTIC: Final = {  # keyed by `is_lab`
 
 
 @lru_cache(maxsize=4)
-def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Implementation:
+def load_and_probe(
+    source: str, is_program: bool, lab: tuple[str, ...], library: PinnedLibrary | None = None
+) -> Implementation:
     """Load the implementation and detect the facts that only a run can reveal, such as its log and message formats.
 
     The result is cached in each process. If a fault-free run violates an invariant but passes under a different index
@@ -46,7 +50,9 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
 
     Raises BadImplementation if the source can't be loaded, or if repeating a run produces different events.
     """
-    if lab:
+    if library:
+        user = load_library(library)
+    elif lab:
         user = _load_lab(source, lab)
     elif is_program:
         user = load_program(source)

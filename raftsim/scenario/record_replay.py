@@ -19,6 +19,7 @@ from raftsim.trace.sentences import printable
 
 EXEC: Final = "-exec="  # prefix for the command line of a program tested by `raftsim test`
 LAB: Final = "-lab="  # prefix for the directory of an MIT lab solution
+LIBRARY: Final = "-library="  # prefix for a library's name and version, or the directory of a fork
 
 
 def play_traced(
@@ -52,7 +53,7 @@ def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[H
     with TraceReader(path) as trace:
         header = trace.header
         comparison = Comparison(trace)
-        if header.file.endswith(PROGRAM) or header.file.startswith((EXEC, LAB)):
+        if header.file.endswith(PROGRAM) or header.file.startswith((EXEC, LAB, LIBRARY)):
             # The trace may come from an untrusted source, and replaying it would execute code.
             raise BadTrace(
                 f"{path}:1: error: can't replay a trace recorded from a program. Run {header.file} again instead"

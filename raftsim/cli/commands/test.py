@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -22,6 +22,9 @@ from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.signals import interruptible
 from raftsim.scenario.run_options import MAX_SEED
+
+if TYPE_CHECKING:
+    from raftsim.grader.libraries.pinned import PinnedLibrary
 
 PASS: Final = 0
 VIOLATED: Final = 1
@@ -52,6 +55,7 @@ class _Seeds(click.IntRange):
     ("Test a different class in the file, with five servers", "raftsim test my_raft.py:Other -servers=5"),
     ("Test a program written in another language", "raftsim test -exec='node raft.js'"),
     ("Test part 3A of your MIT lab solution", "raftsim test -lab=src/raft1 -only=3A"),
+    ("Test a release of a production library", "raftsim test -library=hashicorp/raft@v1.7.0"),
     ("Start a new Raft implementation from a template", "raftsim test -new my_raft.py"),
     ("Reproduce a run and see what your code prints", "raftsim test my_raft.py -seed=17"),
     ("List every distinct failure in 1,000 seeds", "raftsim test my_raft.py -keep-going -seeds=1000"),
@@ -60,6 +64,14 @@ class _Seeds(click.IntRange):
 @click.argument("file", metavar="[FILE[:CLASS]]", required=False)
 @option("exec", value="COMMAND", dest="program", help="Test a program that communicates using lines of JSON.")
 @option("lab", value="DIR", help="Test an unmodified solution to the MIT 6.5840 (6.824) Raft lab. Requires Go 1.25.")
+@option(
+    "library",
+    value="NAME",
+    help=(
+        "Test hashicorp/raft, etcd-io/raft, or PySyncObj. Use NAME for the latest release, NAME@VERSION for another "
+        "one, or the directory of a fork. The Go libraries require Go 1.25."
+    ),
+)
 @option("new", help="Create FILE from a .py, .js, or .go template for you to fill in.")
 @option(
     "seeds",
@@ -120,6 +132,7 @@ def test(
     file: str | None,
     program: str | None,
     lab: str | None,
+    library: str | None,
     new: bool,
     seeds: range | None,
     seed: int | None,
@@ -157,8 +170,8 @@ def test(
     from raftsim.grader.sweep_subject import UserRaft
 
     context = click.get_current_context()
-    if [file, program, lab].count(None) != 2 or (new and not file):
-        context.fail("This command takes exactly one of FILE, -exec=COMMAND, -lab=DIR, or -new FILE")
+    if [file, program, lab, library].count(None) != 3 or (new and not file):
+        context.fail("This command takes exactly one of FILE, -exec=COMMAND, -lab=DIR, -library=NAME, or -new FILE")
     source = file or program or lab or ""
     if new:
         return _write_template(source)
@@ -183,7 +196,12 @@ def test(
             context.with_resource(interruptible())
             progress.show("building (the first build is slower because Go also compiles its standard library)")
             lab_command = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
-        subject = UserRaft(source, options, is_program=file is None, lab=lab_command)
+        pinned = None
+        if library is not None:
+            context.with_resource(interruptible())
+            pinned = _prepare_library(library, progress)
+            source = str(pinned)
+        subject = UserRaft(source, options, is_program=file is None, lab=lab_command, library=pinned)
         workers = j or os.cpu_count() or 1
         if keep_going:
             sweep = FindingsSweep(replace(subject, flags=("-keep-going",)), seed_range, progress, streams_output)
@@ -200,6 +218,18 @@ def test(
     if result.failure:
         return VIOLATED
     return UNDECIDED if result.undecided else PASS
+
+
+def _prepare_library(value: str, progress: Progress) -> PinnedLibrary:
+    from raftsim.grader.libraries.loading import build_library
+    from raftsim.grader.libraries.pinning import pin
+
+    progress.show(f"looking up {value}")
+    pinned = pin(value, progress.note)
+    progress.note(f"Testing {pinned}, a fork of {pinned.name}" if pinned.fork else f"Testing {pinned}")
+    progress.show("downloading and building (only the first run of each version does this)")
+    build_library(pinned)
+    return pinned
 
 
 def _show_passed(progress: Progress, seeds: int) -> None:

@@ -6,7 +6,6 @@ keeps the solution's own labrpc and persister, with hooks, so anything that comp
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections.abc import Callable, Mapping
@@ -19,11 +18,19 @@ from raftsim.base import system
 from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.lab import hooks
 from raftsim.grader.lab.layout import Layout, code_of, find_layout, package_name, read_package
-from raftsim.grader.lab.toolchain import GO_SOURCES, PACKAGE, find_go, run_go, runtime_files, unsupported_go
+from raftsim.grader.lab.toolchain import (
+    COPY,
+    GO_SOURCES,
+    PACKAGE,
+    find_go,
+    run_go,
+    runtime_files,
+    unsupported_go,
+    write_overlay,
+)
 
 Files = dict[Path, bytes | None]  # replacements for files, where None excludes a file from the build
 
-_COPY: Final = "overlay-"  # filename prefix for the copies, which is stripped from compiler errors
 _MAIN: Final = "raftsim_main"
 _GOPATH_LANGUAGE: Final = "1.21"  # the version of the language that Go uses without a go.mod
 
@@ -56,7 +63,7 @@ def build(source: str, into: Path) -> tuple[str, str, str]:
         variant = fallback
         errors = _compile(layout, _files(layout, variant) | runtime, program)
     if errors:
-        details = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", errors, flags=re.MULTILINE).rstrip()
+        details = re.sub(rf"^#.*\n|\S*{COPY}\d+-", "", errors, flags=re.MULTILINE).rstrip()
         if "# runtime" in errors or f"# {PACKAGE}" in errors:
             raise BadImplementation(f"{unsupported_go(version)}\n{details}")
         raise BadImplementation(f"can't build {source}:\n{details}")
@@ -70,7 +77,7 @@ def _compile(layout: Layout, files: Files, program: Path) -> str:
         workspace = program.parent if layout.prefix else layout.root.parent
         gopath = os.pathsep.join([str(workspace), os.environ.get("GOPATH") or str(Path.home() / "go")])
         environment = {"GO111MODULE": "off", "GOPATH": str(workspace) if layout.prefix else gopath}
-    overlay = _overlay(files, program.parent)
+    overlay = write_overlay(files, program.parent)
     result = run_go(["build", f"-overlay={overlay}", f"-o={program}", f"./{_MAIN}"], layout.directory, environment)
     return (result.stderr or f"go exited with code {result.returncode}") if result.returncode else ""
 
@@ -174,16 +181,3 @@ def _module(layout: Layout, files: Files, *, with_tester: bool) -> Files:
     if with_tester or uses_requirement or layout.go_mod.with_name("vendor").is_dir():
         return {}
     return {layout.go_mod: "\n".join(re.findall(r"^(?:module|go) .*", text, re.MULTILINE)).encode()}
-
-
-def _overlay(files: Files, into: Path) -> Path:
-    """Write the replacement files and the overlay file that maps the original paths to them."""
-    replacements = dict.fromkeys(map(str, files), "")
-    for number, (file, text) in enumerate(files.items()):
-        if text is not None:
-            copy = into / f"{_COPY}{number}-{file.name}"
-            copy.write_bytes(text)
-            replacements[str(file)] = str(copy)
-    overlay = into / "overlay.json"
-    overlay.write_text(json.dumps({"Replace": replacements}), encoding="utf-8")
-    return overlay

@@ -6,7 +6,7 @@ import os
 import re
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Final, NamedTuple
 
 from raftsim.grader.call_limit import CALL_S
@@ -38,12 +38,12 @@ class LabServer(Process):
     Goroutines can't be stopped from the outside, so each process runs only one incarnation of its server.
     """
 
-    environment: ClassVar = ENVIRONMENT
+    environment: ClassVar[Mapping[str, str] | None] = ENVIRONMENT
     is_reusable = False
 
     def __init__(self, command: Sequence[str]) -> None:
         super().__init__(command, first_s=2 * CALL_S)
-        _, self._directory, _ = command
+        self._directory = command[1]
 
     def ask(self, call: dict[str, Any]) -> tuple[dict[str, Any], str]:
         try:

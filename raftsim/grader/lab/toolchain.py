@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -21,6 +22,7 @@ GO_SOURCES: Final = Path(__file__).parents[1] / "go"
 # `go/*.go` replaces this standard library package, so that the code doesn't need a module and can import
 # `internal/synctest`.
 PACKAGE: Final = "testing/synctest"
+COPY: Final = "overlay-"  # filename prefix for the copies, which is stripped from compiler errors
 _SETTINGS: Final = {"GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", "GOWORK": "off", "CGO_ENABLED": "0"}
 _IDLE: Final = "var isIdleInSynctest = [len(waitReasonStrings)]bool{"
 _RUNTIME: Final = (
@@ -53,14 +55,24 @@ def find_go() -> tuple[Path, str]:
     """Return the source directory and version of the installed Go toolchain."""
     if shutil.which("go") is None:
         raise BadImplementation(f"-lab needs Go to build the solution, but the 'go' command wasn't found. {GET_GO}")
+    goroot, version = installed_go()
+    if not is_new_enough(version):
+        raise BadImplementation(
+            f"-lab needs the virtual time support in Go 1.25, which {version} doesn't have. {GET_GO}"
+        )
+    return goroot, version
+
+
+def installed_go() -> tuple[Path, str]:
+    """Return Go's source directory and version. If Go doesn't report a version, return a description instead."""
     go_env = run_go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
     goroot, _, version = go_env.stdout.strip().partition("\n")
-    if tuple(map(int, re.findall(r"\d+", version)[:2])) < GO:
-        installed = version or go_env.stderr.strip() or "your Go version"
-        raise BadImplementation(
-            f"-lab needs the virtual time support in Go 1.25, which {installed} doesn't have. {GET_GO}"
-        )
-    return Path(goroot) / "src", version
+    return Path(goroot) / "src", version or go_env.stderr.strip() or "your Go version"
+
+
+def is_new_enough(version: str) -> bool:
+    release = re.match(r"(?:devel )?go(\d+)\.(\d+)", version)
+    return release is not None and (int(release[1]), int(release[2])) >= GO
 
 
 def unsupported_go(version: str) -> str:
@@ -71,6 +83,12 @@ def unsupported_go(version: str) -> str:
 
 def runtime_files(goroot: Path, version: str) -> dict[Path, bytes | None]:
     """Return the replacements for files in the standard library. A value of None excludes a file."""
+    raftsim_files = {goroot / PACKAGE / file.name: file.read_bytes() for file in GO_SOURCES.glob("*.go")}
+    return {**seeded_runtime(goroot, version), **raftsim_files}
+
+
+def seeded_runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
+    """Return the replacements that make the runtime deterministic and leave `PACKAGE` empty."""
     patched: dict[Path, bytes] = {}
     for name, old, new in _RUNTIME:
         file = goroot / name
@@ -79,5 +97,17 @@ def runtime_files(goroot: Path, version: str) -> dict[Path, bytes | None]:
             raise BadImplementation(unsupported_go(version))
         patched[file] = text.replace(old.encode(), new.encode())
     patched[goroot / "runtime" / "raftsim.go"] = (GO_SOURCES / "stand_ins" / "runtime.go").read_bytes()
-    raftsim_files = {goroot / PACKAGE / file.name: file.read_bytes() for file in GO_SOURCES.glob("*.go")}
-    return {**patched, **dict.fromkeys((goroot / PACKAGE).glob("*.go")), **raftsim_files}
+    return {**patched, **dict.fromkeys((goroot / PACKAGE).glob("*.go"))}
+
+
+def write_overlay(files: Mapping[Path, bytes | None], into: Path) -> Path:
+    """Write the replacement files and the overlay file that maps the original paths to them."""
+    replacements = dict.fromkeys(map(str, files), "")
+    for number, (file, text) in enumerate(files.items()):
+        if text is not None:
+            copy = into / f"{COPY}{number}-{file.name}"
+            copy.write_bytes(text)
+            replacements[str(file)] = str(copy)
+    overlay = into / "overlay.json"
+    overlay.write_text(json.dumps({"Replace": replacements}), encoding="utf-8")
+    return overlay
