@@ -133,7 +133,8 @@ class UserHost:
         for request in clients.values():
             request.pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
 
-    stop = crash  # the contract has no graceful shutdown
+    def stop(self) -> None:
+        self.crash()  # the contract has no graceful shutdown
 
     def crash_in_call(self, fraction: float | None) -> None:
         """Crash during the next call that saves state, once this fraction of its outputs has taken effect.

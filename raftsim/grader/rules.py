@@ -26,6 +26,8 @@ LAB_CHECKS: Final = "lab checks"
 LIVENESS: Final = (SERVICE, CATCH_UP)
 CHANGES_COMPLETE: Final = "changes complete"
 TRANSFERS_COMPLETE: Final = "transfers complete"
+COMMIT_RISES: Final = "commit index rises"
+MATCH_RISES: Final = "match index rises"
 OPERATION_LIVENESS: Final = {MEMBERSHIP: CHANGES_COMPLETE, TRANSFER: TRANSFERS_COMPLETE}  # keyed by feature
 
 MESSAGES: Final = "messages"
@@ -111,6 +113,8 @@ SAYS: Final[Mapping[str, str]] = {
     **{invariant.name: invariant.description for invariant in FEATURE_INVARIANTS.values()},
     CHANGES_COMPLETE: "once all faults have ended, the leader commits a requested membership change",
     TRANSFERS_COMPLETE: "once all faults have ended, the leader transfers leadership to the requested voter",
+    COMMIT_RISES: "a server's commit index never decreases while the server is running",
+    MATCH_RISES: "a leader's match index for a follower never decreases within a term",
     NoException.name: "a server never raises an exception, crashes, or hangs",
     SERVICE: "once all faults have ended, the cluster elects a leader and serves requests",
     LAB_CHECKS: "a solution meets the requirements and limits of the MIT lab's own tests",

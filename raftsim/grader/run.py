@@ -23,7 +23,7 @@ from raftsim.grader.cluster import Livelock, SourceLocator, UserCluster
 from raftsim.grader.fault_injector import Burst
 from raftsim.grader.fault_schedules import draw
 from raftsim.grader.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Plan
-from raftsim.grader.feature_declaration import CONNECTIONS, MEMBERSHIP, NEEDED_FACTS, OPERATIONS, Declaration
+from raftsim.grader.feature_declaration import CONNECTIONS, CRASHLESS, MEMBERSHIP, NEEDED_FACTS, OPERATIONS, Declaration
 from raftsim.grader.features.configurations import SPARE_SERVERS, MembershipCommands
 from raftsim.grader.features.connections import Connections
 from raftsim.grader.features.feature_host import FeatureHost
@@ -57,6 +57,7 @@ REPLICATION: Final = "replication"  # no crashes
 PERSISTENCE: Final = "persistence"  # no snapshots
 SNAPSHOTS: Final = "snapshots"
 MIXED: Final = 0  # a special server count: consecutive seeds alternate between three and five servers
+CRASHLESS_SHARE: Final = 1 / 3  # of the runs of an implementation that declares `crashless`
 SNAPSHOT_ENTRIES: Final = (4, 12)  # possible numbers of entries between snapshots
 
 
@@ -129,8 +130,9 @@ class Run:
         user = options.tested(user)
         spares = options.spares(user, seed)
         names = (*options.names(seed), *spares)
+        crashes = options.crashes and not _is_crashless(user, seed)
         self.plan = plan or with_features(
-            draw(Random(f"{seed}/faults"), names, crashes=options.crashes, is_lab=user.is_lab), seed, names, user.facts
+            draw(Random(f"{seed}/faults"), names, crashes=crashes, is_lab=user.is_lab), seed, names, user.facts
         )
         run_seed = seed + (self.plan.variant << 64)  # seeds everything except the faults
         self.judges = Checkers(invariants=invariants(user.facts))
@@ -147,7 +149,7 @@ class Run:
             network=world.network,
             listeners=world.listeners,
             places=places or SourceLocator(),
-            persists=options.crashes,
+            persists=crashes,
             lazy_snapshots=self.plan.lazy_snapshots,
             spares=spares,
             settings=user.declaration.draw_settings(seed),
@@ -171,7 +173,7 @@ class Run:
         info = PeerInfo(name, name, name, 3)
         if self.cluster.user.declaration == Declaration():
             return UserHost(info, name, self.cluster)
-        return FeatureHost(info, name, self.cluster, self._connections)
+        return FeatureHost(info, name, self.cluster, self._connections, self.judges)
 
     def play(self, output: TextIO | None = None) -> Ending:
         """Run the simulation. Anything that the user's code prints goes to `output`, or is discarded if that's None."""
@@ -319,6 +321,11 @@ class _NullOutput(StringIO):
 
     def write(self, text: str) -> int:
         return len(text)
+
+
+def _is_crashless(user: Implementation, seed: int) -> bool:
+    """Return whether this run has no crashes, so that a frequent persistence bug can't hide every other bug."""
+    return CRASHLESS in user.facts and Random(f"{seed}/crashless").random() < CRASHLESS_SHARE
 
 
 def _delay(late: float, unit_s: float) -> LongTail:

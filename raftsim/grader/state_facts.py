@@ -28,6 +28,7 @@ NAMES: Final[Mapping[str, Sequence[str]]] = {
     LOG: ("log", "entries"),
     FIRST_INDEX: ("firstIndex", "first_index"),
 }
+MATCH_NAMES: Final = ("matchIndex", "match_index")  # only read with the `monotonic` feature
 _COMMAND: Final = ("command", "cmd", "data")
 _ROLES: Final = {name.replace("-", ""): name for name in (FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER)}
 _ABSENT: Final = object()

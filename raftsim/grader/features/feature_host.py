@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+from raftsim.check.all_checkers import Checkers
 from raftsim.grader import contract
 from raftsim.grader.cluster import UserCluster
 from raftsim.grader.contract import Node, Output
-from raftsim.grader.feature_declaration import MEMBERSHIP, ON_APPLY, READS
+from raftsim.grader.feature_declaration import MEMBERSHIP, MONOTONIC, ON_APPLY, READS
 from raftsim.grader.features.configurations import Change
 from raftsim.grader.features.connections import Connection, Connections
+from raftsim.grader.features.monotonic_indexes import MonotonicIndexes
 from raftsim.grader.host import UserHost
 from raftsim.grader.state_facts import Facts
 from raftsim.raft.config import Config
@@ -25,11 +27,14 @@ from raftsim.trace import events
 class FeatureHost(UserHost):
     """Adds an operator's requests, reads, and connections. `connections` is None if messages are datagrams."""
 
-    def __init__(self, info: PeerInfo, name: str, cluster: UserCluster, connections: Connections | None) -> None:
+    def __init__(
+        self, info: PeerInfo, name: str, cluster: UserCluster, connections: Connections | None, checkers: Checkers
+    ) -> None:
         super().__init__(info, name, cluster)
         self._connections = connections
         self._reads: dict[int, tuple[int, PendingOutcome]] = {}  # read ID -> (request number, client)
         self._write_place = ""
+        self._indexes = MonotonicIndexes(name, checkers)
 
     def emit(self, kind: str, subject: object) -> None:
         if kind == events.WRITE:
@@ -49,6 +54,7 @@ class FeatureHost(UserHost):
 
     def crash(self) -> None:
         super().crash()
+        self._indexes.forget()
         reads, self._reads = self._reads, {}
         for _, pending in reads.values():
             pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
@@ -57,6 +63,11 @@ class FeatureHost(UserHost):
         if facts.role == LEADER and saved.commit and saved.commit <= self._state.last_index:
             self._report_role(facts)
             self._state.committed(facts, at_most=saved.commit + self._cluster.user.numbering.commit)
+
+    def _process_steps(self, outputs: list[Output], final_facts: Facts) -> Iterator[None]:
+        yield from super()._process_steps(outputs, final_facts)
+        if self.node is not None and MONOTONIC in self._cluster.user.facts:
+            self._indexes.check(self._timeline.now, final_facts, self.node)
 
     # An operator's requests. They're chosen once the server can handle them, so that they fit its configuration.
 

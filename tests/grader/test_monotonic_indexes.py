@@ -1,0 +1,61 @@
+"""The `monotonic` and `crashless` features."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.grader.fault_schedules import CRASH_FAULTS
+from raftsim.grader.faults import Fault, Plan
+from raftsim.grader.implementation import implementation
+from raftsim.grader.rules import COMMIT_RISES, MATCH_RISES
+from raftsim.grader.run import Run
+from tests.grader import my_raft
+
+
+def declaring(base, **features):
+    return implementation(type("Raft", (base,), {"raftsim_features": features}), vars(my_raft))
+
+
+class ForgetsCommit(my_raft.Raft):
+    def request(self, command):
+        if self.role != "leader":
+            self.commitIndex = 0
+        return super().request(command)
+
+
+class ForgetsMatches(my_raft.Raft):
+    def request(self, command):
+        self.matchIndex = dict.fromkeys(self.node.peers, 0)
+        return super().request(command)
+
+
+def test_indexes_may_start_over_after_a_crash() -> None:
+    crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
+    ending = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan((crash,))).play()
+    assert ending.violation is None
+    assert ending.judged >= {COMMIT_RISES, MATCH_RISES}
+
+
+@pytest.mark.parametrize(("raft", "invariant"), [(ForgetsCommit, COMMIT_RISES), (ForgetsMatches, MATCH_RISES)])
+def test_falling_index_is_only_reported_on_request(raft, invariant) -> None:
+    crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
+    violation = Run(declaring(raft, monotonic=True), 0, plan=Plan((crash,))).play().violation
+    assert violation is not None
+    assert violation.invariant == invariant
+    assert invariant not in Run(declaring(raft, freezes=True), 0, plan=Plan((crash,))).play().judged
+
+
+def test_indexes_may_start_over_after_a_stop() -> None:
+    run = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan(()))
+    assert run.play().violation is None
+    run.world.stop("n1")
+    run.world.restart("n1")
+    assert not run.judges.violations
+
+
+def test_only_some_runs_are_crashless() -> None:
+    user = declaring(my_raft.Raft, crashless=True)
+    runs = [Run(user, seed) for seed in range(20)]
+    crashless = [run for run in runs if not run.cluster.persists]
+    assert 0 < len(crashless) < len(runs)
+    assert not any(fault.kind in CRASH_FAULTS for run in crashless for fault in run.plan.faults)
