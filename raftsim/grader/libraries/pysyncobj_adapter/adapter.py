@@ -66,7 +66,7 @@ class Raft:
             useFork=False,
             journalFile=JOURNAL_FILE,
             fullDumpFile=SNAPSHOT_FILE,
-            serializer=self._replica.write_snapshot,
+            serializer=self._write_snapshot,
             deserializer=self._replica.read_snapshot,
             onStateChanged=self._log_role,
             **{name: self._node.settings[name] for name in OPTIONS},
@@ -80,12 +80,8 @@ class Raft:
 
     def timeout(self) -> None:
         self._machine.enter(self._node.now)
-        was_leader = self.role == LEADER
-        previous_commit = self.commit
         self._tick()
-        self._finish_call()
-        if was_leader and self.commit > previous_commit:
-            self.role = LEADER  # it committed before it stepped down, which the next call reports
+        self._finish_tick()
 
     def receive(self, sender: str, message: dict[str, Any]) -> None:
         self._machine.enter(self._node.now)
@@ -126,6 +122,13 @@ class Raft:
         if self._node.settings["tickAfterMessage"]:
             self._node.set_timer(0)
 
+    def _finish_tick(self) -> None:
+        was_leader = self.role == LEADER
+        previous_commit = self.commit
+        self._finish_call()
+        if was_leader and self.commit > previous_commit:
+            self.role = LEADER  # it committed before it stepped down, which the next report shows
+
     def _finish_call(self) -> None:
         self._save()
         self._expose_state()
@@ -134,6 +137,13 @@ class Raft:
         self._save()
         self._machine.now += SEND_S
         return describe(message, self._server.raftCurrentTerm)
+
+    def _write_snapshot(self, path: str, library_data: tuple[Any, ...]) -> None:
+        """Report this tick's applied entries first, since the snapshot removes them from the log."""
+        self._replica.apply_no_ops(self._server.raftLastApplied - INDEX_SHIFT)
+        self._finish_tick()
+        self._node.checkpoint()
+        self._replica.write_snapshot(path, library_data)
 
     def _log_role(self, old_state: int, new_state: int) -> None:
         sys.stdout.write(f"{ROLES[old_state]} -> {ROLES[new_state]}\n")
