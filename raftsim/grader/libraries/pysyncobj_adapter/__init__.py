@@ -5,6 +5,7 @@
 - `memory_files.py` is the file system that the library's own journal and snapshot code runs on.
 - `peer_links.py` is the transport, and `figure_2.py` describes its messages to the checkers.
 - `replica.py` is the state machine, and `durable_state.py` saves the files.
+- `library.py` has the catalog entry and the known issues.
 
 A crash is a killed process, so everything that the library wrote survives. The library never syncs its files, so it
 makes no promise about power loss.
