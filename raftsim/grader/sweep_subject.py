@@ -15,6 +15,7 @@ from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.feature_declaration import NEEDED_FACTS
 from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.lab import checks
+from raftsim.grader.libraries.known_issues import KnownIssue
 from raftsim.grader.libraries.pinned import PinnedLibrary
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES
 from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Ending, Options, Run
@@ -85,6 +86,11 @@ class UserRaft:
     def load(self) -> Implementation:
         """Load and probe the implementation. Raises BadImplementation."""
         return load_and_probe(self.source, self.is_program, self.lab, self.library)
+
+    def known_issues(self, references: Sequence[str]) -> list[KnownIssue]:
+        """Return the library's known issues that have these references."""
+        issues = self.library.library.known_issues if self.library else ()
+        return [issue for issue in issues if issue.reference in references]
 
     def lab_checks(self, seed: int) -> tuple[checks.Check, ...]:
         """Return the lab checks that run after this seed's simulation."""

@@ -69,7 +69,7 @@ class _Seeds(click.IntRange):
     value="NAME",
     help=(
         "Test hashicorp/raft, etcd-io/raft, or PySyncObj. Use NAME for the latest release, NAME@VERSION for another "
-        "one, or the directory of a fork. The Go libraries require Go 1.25."
+        "one, or the directory of a fork. The Go libraries require Go 1.25. Implies -keep-going."
     ),
 )
 @option("new", help="Create FILE from a .py, .js, or .go template for you to fill in.")
@@ -175,6 +175,8 @@ def test(
     source = file or program or lab or ""
     if new:
         return _write_template(source)
+    replay_flags = ("-keep-going",) if library is None else ()
+    keep_going = keep_going or library is not None
     for flag, value in (("no-shrink", no_shrink), ("dir", directory), ("executor", executor)):
         if value and not keep_going:
             context.fail(f"-{flag} requires -keep-going")
@@ -204,7 +206,7 @@ def test(
         subject = UserRaft(source, options, is_program=file is None, lab=lab_command, library=pinned)
         workers = j or os.cpu_count() or 1
         if keep_going:
-            sweep = FindingsSweep(replace(subject, flags=("-keep-going",)), seed_range, progress, streams_output)
+            sweep = FindingsSweep(replace(subject, flags=replay_flags), seed_range, progress, streams_output)
             sweep.run(workers, executor, directory, shrinks=not no_shrink)
             return sweep.report(trace=trace, junit=junit, as_json=as_json)
         on_passed = partial(_show_passed, progress) if is_endless else None

@@ -10,7 +10,7 @@ from raftsim.cli.printing.grader_output import prose, verdict_paragraph
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.grader.findings.investigation import MAX_FINDINGS, Details, Finding
-from raftsim.grader.findings.issue_text import describe_symptom, listed_seeds
+from raftsim.grader.findings.issue_text import NO_MATCH, describe_symptom, listed_seeds
 from raftsim.grader.findings.sweep_report import SweepReport
 from raftsim.grader.findings.symptoms import Kind
 from raftsim.grader.rules import SAYS
@@ -42,6 +42,7 @@ def _finding_lines(report: SweepReport, number: int, finding: Finding) -> list[s
     lines = [
         wrapped(f"{styled(f'{number}. {invariant}:', Style.BOLD)} {printable(headline)}", hanging=_INDENT),
         *(prose(paragraph, _INDENT) for paragraph in [*paragraphs, *finding.problem.splitlines()[-1:]]),
+        *_match_lines(report, finding),
     ]
     replay = suggestion("Replay", printable(report.subject.replay(group.example.seed)), indent=_INDENT)
     details = finding.details
@@ -49,6 +50,15 @@ def _finding_lines(report: SweepReport, number: int, finding: Finding) -> list[s
         return [*lines, replay]
     files = [f"{_INDENT}Report: {printable(str(details.markdown))}", f"{_INDENT}View:   {details.reported.page}"]
     return [*lines, *_place_lines(details), *_fault_lines(details), replay, *files]
+
+
+def _match_lines(report: SweepReport, finding: Finding) -> list[str]:
+    if not report.subject.library:
+        return []
+    lines = []
+    for issue in report.subject.known_issues(finding.group.symptom.issues):
+        lines += [prose(f"Looks like {issue.reference}: {issue.title}", _INDENT), f"{_INDENT * 2}{issue.url}"]
+    return lines or [prose(NO_MATCH, _INDENT)]
 
 
 def _place_lines(details: Details) -> list[str]:

@@ -123,15 +123,18 @@ class Investigation:
         trace = str(base.with_suffix(_TRACE))
         recorded = result.record(trace, sys.stdout if self.streams_output else None)
         page = failure_page.write_report(base.with_suffix(_PAGE), result, recorded, trace, is_shrunk=shrinks)
-        observation = observe(self._run(group, plan)) if is_simulated else Observation(recorded.ending)
+        observation = self._observe(group, plan) if is_simulated else Observation(recorded.ending)
         return Details(result, ReportedRun(recorded, page), observation, len(drawn.faults), is_shrunk, base)
 
     def _shortest(self, group: Group, plan: Plan) -> Plan:
         def attempt(candidate: Plan) -> tuple[Ending, bool]:
-            observation = observe(self._run(group, candidate))
+            observation = self._observe(group, candidate)
             return observation.ending, observation.symptom == group.symptom
 
         return Search(attempt, MAX_SHRINK_CALLS).shortest(plan)
+
+    def _observe(self, group: Group, plan: Plan) -> Observation:
+        return observe(self._run(group, plan), self.subject.library)
 
     def _run(self, group: Group, plan: Plan | None) -> Run:
         return Run(self.subject.load(), group.example.seed, self.subject.options, plan)

@@ -16,6 +16,7 @@ from raftsim.grader.findings.server_logs import REPEATS, without_loops
 from raftsim.grader.findings.stack_traces import from_crash_on
 from raftsim.grader.findings.symptoms import Kind, Symptom
 from raftsim.grader.rules import SAYS
+from raftsim.grader.sweep_subject import UserRaft
 from raftsim.trace.sentences import printable
 
 # The characters in each code block. Together they stay below GitHub's limit of 65,536 characters for an issue.
@@ -23,6 +24,7 @@ MAX_BLOCK_LENGTH: Final = 5_000
 MAX_LOG_LENGTH: Final = 28_000
 MAX_SPAN_LENGTH: Final = 500
 LISTED_SEEDS: Final = 20
+NO_MATCH: Final = "This doesn't match any issue that raftsim knows about."
 _BACKTICKS: Final = re.compile(r"`+")
 
 
@@ -65,9 +67,20 @@ def _summary(finding: Finding, details: Details, seed_count: int) -> list[str]:
         f"**Invariant ({symptom.invariant}):** {SAYS[symptom.invariant]}",
         f"**What happened:** {_span(finding.description)}",
         f"**Failing seeds:** {len(seeds):,} of {seed_count:,} ({listed_seeds(seeds, LISTED_SEEDS)})",
+        *_matches(details.result.subject, symptom),
     ]
     title = f'# Invariant "{symptom.invariant}" violated: {_span(evidence or finding.description)}'
     return [title, "\n".join(f"- {fact}" for fact in facts)]
+
+
+def _matches(subject: UserRaft, symptom: Symptom) -> list[str]:
+    if not subject.library:
+        return []
+    return [
+        f"**Looks like a known issue:** [{issue.reference}]({issue.url}) ({issue.title}). The symptoms match, but the "
+        "cause could be different."
+        for issue in subject.known_issues(symptom.issues)
+    ] or [f"**Known issues:** {NO_MATCH}"]
 
 
 def _reproduction(details: Details) -> list[str]:

@@ -106,7 +106,7 @@ class _ObservedRaft:
             user = self.subject.load()
         except BadImplementation as error:
             return Result(seed, _UNLOADABLE, text=str(error))
-        observation = observe(Run(user, seed, self.subject.options))
+        observation = observe(Run(user, seed, self.subject.options), self.subject.library)
         result = self.subject.result(seed, observation.ending)
         if result.verdict != FAILED:
             return result

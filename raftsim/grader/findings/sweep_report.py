@@ -51,8 +51,11 @@ class SweepReport:
 
     def _finding_document(self, finding: Finding) -> dict[str, Any]:
         group = finding.group
+        symptom = asdict(group.symptom)
+        issues = self.subject.known_issues(symptom.pop("issues"))
         return {
-            "symptom": asdict(group.symptom),
+            "symptom": symptom,
+            "matches": [{"reference": issue.reference, "url": issue.url, "title": issue.title} for issue in issues],
             "says": SAYS[group.symptom.invariant],
             "seeds": group.seeds,
             "seed": group.example.seed,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Final
 
@@ -12,6 +12,8 @@ from raftsim.check.server_errors import NoException
 from raftsim.check.violation import Violation
 from raftsim.grader.findings.server_logs import LogLine, ServerLogs, pattern_of, repeating_lines
 from raftsim.grader.findings.stack_traces import Stack, read_crash, read_stacks
+from raftsim.grader.libraries.known_issues import matching_issues
+from raftsim.grader.libraries.pinned import PinnedLibrary
 from raftsim.grader.liveness import RECOVERY_DEADLINE
 from raftsim.grader.rules import LIVENESS, OPERATION_LIVENESS
 from raftsim.grader.run import Ending, Run
@@ -35,12 +37,16 @@ class Symptom:
 
     `message` has `#` instead of the details that vary. It's the message of a crash, the state of a stuck goroutine, the
     log line of a loop, or the checker's description. `function` is where the crash or the stuck goroutine is.
+
+    `issues` has the references of the library's known issues that the run matches. They're part of the symptom so that
+    a known bug can't hide a new one that looks similar, and so that shrinking can't turn one into the other.
     """
 
     invariant: str
     kind: Kind
     message: str = ""
     function: str = ""
+    issues: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,8 +60,24 @@ class Observation:
     repeating: tuple[LogLine, ...] = ()
 
 
-def observe(run: Run) -> Observation:
-    """Simulate a run and collect the evidence for its failure."""
+def observe(run: Run, library: PinnedLibrary | None) -> Observation:
+    """Simulate a run, collect the evidence for its failure, and compare it with the known issues of `library`."""
+    observation = _simulate(run)
+    symptom = observation.symptom
+    if library is None or symptom is None:
+        return observation
+    issues = matching_issues(library.library.known_issues, library.version, symptom.invariant, _evidence(observation))
+    return replace(observation, symptom=replace(symptom, issues=tuple(issue.reference for issue in issues)))
+
+
+def _evidence(observation: Observation) -> str:
+    ending = observation.ending
+    assert ending.violation is not None
+    logs = (f"{line.server} {line.text}" for line in observation.logs)
+    return "\n".join([ending.violation.sentence, *logs, *ending.tracebacks[-1:], *ending.stacks.values()])
+
+
+def _simulate(run: Run) -> Observation:
     logs = ServerLogs(run)
     ending = run.play(logs)
     violation = ending.violation

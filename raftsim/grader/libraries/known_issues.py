@@ -14,8 +14,8 @@ class Symptom:
     """One way in which a bug shows up.
 
     A finding has this symptom if it violates one of `invariants`, every regular expression in `patterns` occurs in its
-    evidence, and none in `unless` does. The evidence is the violation's message, the faults, the library's log lines,
-    and the stack traces, each on separate lines.
+    evidence, and none in `unless` does. The evidence is the violation's message, the log lines (each after its
+    server's name and a space), and the stack traces, in that order and on separate lines.
     """
 
     invariants: tuple[str, ...]
