@@ -141,3 +141,19 @@ def test_hooks_only_precede_statements(statement, hook) -> None:
     source = f"\t{statement}\n"
     hooked = with_hooks(source.encode(), count()).decode()
     assert hook in hooked if hook else hooked == source
+
+
+@needs_go
+def test_renamed_fields_of_apply_messages_are_recognized(tmp_path) -> None:
+    folder = solution(tmp_path, "CommandIndex", "CommandId", "SnapshotIndex", "SnapshotId", "CommandValid", "Valid")
+    assert passes(folder, "BasicAgree")
+    assert passes(folder, "SnapshotInstall")
+
+
+@needs_go
+def test_a_missing_field_of_apply_messages_is_named(tmp_path) -> None:
+    folder = solution(tmp_path, "CommandIndex", "Position")
+    (check,) = (check for check in CHECKS if check.name == "BasicAgree")
+    result = run_check(build(str(folder), folder.parents[1]), check, seed=0)
+    assert result.outcome != "pass"
+    assert "ApplyMsg has no CommandIndex field" in str(result)

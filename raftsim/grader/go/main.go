@@ -42,13 +42,6 @@ type raft interface{ GetState() (int, bool) }
 // Only the testers from 2021 and 2022 call CondInstallSnapshot.
 type conditionalInstaller interface{ CondInstallSnapshot(int, int, []byte) bool }
 
-type applyMsg struct {
-	CommandValid, SnapshotValid               bool
-	Command                                   any
-	Snapshot                                  []byte
-	CommandIndex, SnapshotTerm, SnapshotIndex int
-}
-
 var (
 	solutionDir = os.Args[1]
 	year, _     = strconv.Atoi(os.Args[2]) // the version of the lab
@@ -138,17 +131,6 @@ func canSnapshot(server raft) bool {
 
 func callSnapshot(server raft, index int, data []byte) {
 	reflect.ValueOf(server).MethodByName("Snapshot").Call([]reflect.Value{reflect.ValueOf(index), reflect.ValueOf(data)})
-}
-
-func readApplyMsg(value reflect.Value) (message applyMsg) {
-	fields := reflect.ValueOf(&message).Elem()
-	for i := range fields.NumField() {
-		field := reflect.Indirect(value).FieldByName(fields.Type().Field(i).Name)
-		if field.IsValid() && field.CanConvert(fields.Field(i).Type()) {
-			fields.Field(i).Set(field.Convert(fields.Field(i).Type()))
-		}
-	}
-	return message
 }
 
 // acceptsSnapshot reports whether the service switches to a snapshot that it received on applyCh.
