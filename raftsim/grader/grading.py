@@ -9,11 +9,13 @@ from typing import Any, Final, TextIO
 
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.seed_result import PASS, VACUOUS, Result
+from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.lab.check_recording import record_check
+from raftsim.grader.misread_logs import MISREAD_LOG
 from raftsim.grader.next_steps import next_step
-from raftsim.grader.out_of_scope import out_of_scope
+from raftsim.grader.out_of_scope import misread_logs, out_of_scope
 from raftsim.grader.rules import LAB_CHECKS, SAYS, Unchecked, unchecked
 from raftsim.grader.run import Run
 from raftsim.grader.shortest_run import Recorded, record, shortest_violation
@@ -43,7 +45,7 @@ class GraderResult:
     @property
     def checked(self) -> list[str]:
         """The names of the invariants that at least one run exercised."""
-        return sorted({rule for result in self.results for rule in result.facts})
+        return sorted({rule for result in self.results for rule in result.facts} - {MISREAD_LOG})
 
     @property
     def undecided(self) -> list[Result]:
@@ -62,12 +64,14 @@ class GraderResult:
 
     @property
     def unchecked(self) -> list[Unchecked]:
-        return unchecked(self.subject.options.tested(self.subject.load()).facts, self.checked)
+        groups = unchecked(self.subject.options.tested(self.subject.load()).facts, self.checked)
+        return [group for group in groups if self.subject.expects_snapshots or SNAPSHOT not in group.lacks]
 
     @property
     def out_of_scope(self) -> list[str]:
         """Descriptions of the situations that these runs didn't include."""
-        return out_of_scope(self.subject, [result.seed for result in self.results])
+        misread = [result.seed for result in self.results if MISREAD_LOG in result.facts]
+        return [*misread_logs(misread), *out_of_scope(self.subject, [result.seed for result in self.results])]
 
     def record(self, trace: str, output: TextIO | None = None) -> Recorded:
         """Rerun `plan` and write its trace. Anything that the user's code prints goes to `output`.
@@ -160,6 +164,7 @@ def grade(
         progress("a lab check failed; looking for an invariant that explains why")
         failure = _violation_after(subject, seeds, results, failure.seed) or failure
     seed = seeds[0] if failure is None else failure.seed
+    subject = subject.as_in(failure or results[0])
     plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None and failure.judge != LAB_CHECKS:
         status = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"

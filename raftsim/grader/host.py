@@ -175,6 +175,14 @@ class UserHost:
         finally:
             limit.end()
 
+    def time_out_in_isolation(self) -> list[Sent]:
+        """Fire the timer after the run has ended, and return the server's messages instead of sending them."""
+        assert self.node is not None
+        self._received = None
+        self._api.stall_s = 0.0
+        self.node.timeout()
+        return [output.facts for output in self._api.take_outputs() if output.kind == contract.SEND]
+
     def reseed(self, seed: str) -> None:
         self._rng.seed(f"{seed}/node/{self.name}")
 

@@ -31,7 +31,7 @@ def out_of_scope(subject: UserRaft, seeds: Sequence[int]) -> list[str]:
     omissions = []
     if subject.options.only in _LATER_PARTS:
         omissions.append(_LATER_PARTS[subject.options.only])
-    elif SNAPSHOT not in subject.load().facts:
+    elif SNAPSHOT not in subject.load().facts and subject.expects_snapshots:
         omissions.append("snapshots (part D of the lab)" if subject.lab else "snapshots")
     if subject.lab and not any(map(subject.lab_checks, seeds)):
         omissions.append("the lab's limits on time, RPCs, and log size (run without -seed to check them)")
@@ -41,6 +41,14 @@ def out_of_scope(subject: UserRaft, seeds: Sequence[int]) -> list[str]:
     if subject.lab:
         return [*omissions, *_NEVER_TESTED_IN_LABS]
     return [*omissions, "speed and message counts", *_untested_features(subject)]
+
+
+def misread_logs(seeds: Sequence[int]) -> list[str]:
+    """Describe the seeds that were rerun without reading the log, if there are any."""
+    if not seeds:
+        return []
+    which = f"seed {seeds[0]}" if len(seeds) == 1 else f"{len(seeds):,} seeds, starting with seed {seeds[0]}"
+    return [f"the log in {which} (your RPCs contradicted what raftsim read from your log field)"]
 
 
 def _untested_features(subject: UserRaft) -> list[str]:

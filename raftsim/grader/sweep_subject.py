@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
 
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS, Result
 from raftsim.grader import next_steps
@@ -17,12 +17,15 @@ from raftsim.grader.implementation import BadImplementation, Implementation
 from raftsim.grader.lab import checks
 from raftsim.grader.libraries.known_issues import KnownIssue
 from raftsim.grader.libraries.pinned import PinnedLibrary
+from raftsim.grader.misread_logs import MISREAD_LOG, is_log_misread
 from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS, LAB_CHECKS, MESSAGES
 from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Ending, Options, Run
-from raftsim.grader.state_facts import ROLE, TERM, VOTE
+from raftsim.grader.state_facts import LOG, ROLE, TERM, VOTE
 from raftsim.grader.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_quote
 from raftsim.scenario.record_replay import EXEC, LAB, LIBRARY
+
+_CONSISTENT_LOG: Final = "a log slice that ends at the LastLogIndex in the server's RequestVote"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +43,7 @@ class UserRaft:
     lab: tuple[str, ...] = ()
     flags: tuple[str, ...] = ()  # the other flags that a replay needs
     library: PinnedLibrary | None = None
+    ignores_log: bool = False  # for a seed in which raftsim misreads the log
     facts: ClassVar[Sequence[str]] = ()
 
     @property
@@ -53,8 +57,14 @@ class UserRaft:
     def enabled_by(self) -> Mapping[str, str]:
         """Instructions for exposing each fact in this kind of implementation."""
         if self.lab:
-            return _enabled_by_labs(self.load().missing_fields)
+            instructions = _enabled_by_labs(self.load().missing_fields)
+            return {**instructions, LOG: _CONSISTENT_LOG} if self.ignores_log else instructions
         return ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
+
+    @property
+    def expects_snapshots(self) -> bool:
+        """Whether snapshots are part of the task. They aren't in the early years of the MIT lab."""
+        return not self.lab or bool(checks.selected_checks(int(self.lab[-1]), SNAPSHOTS, has_snapshots=True))
 
     @property
     def language(self) -> str:
@@ -85,7 +95,12 @@ class UserRaft:
 
     def load(self) -> Implementation:
         """Load and probe the implementation. Raises BadImplementation."""
-        return load_and_probe(self.source, self.is_program, self.lab, self.library)
+        user = load_and_probe(self.source, self.is_program, self.lab, self.library)
+        return replace(user, facts=user.facts - {LOG}) if self.ignores_log else user
+
+    def as_in(self, result: Result) -> UserRaft:
+        """Return the subject that reproduces `result`."""
+        return replace(self, ignores_log=MISREAD_LOG in result.facts)
 
     def known_issues(self, references: Sequence[str]) -> list[KnownIssue]:
         """Return the library's known issues that have these references."""
@@ -107,6 +122,9 @@ class UserRaft:
 
     def result(self, seed: int, ending: Ending) -> Result:
         """Return the result for a seed whose simulation has ended. This runs the seed's lab checks, if it has any."""
+        if ending.violation and is_log_misread(self.load(), seed, self.options, ending.violation.invariant):
+            rerun = replace(self, ignores_log=True).run(seed)
+            return replace(rerun, facts={**rerun.facts, MISREAD_LOG: 1})
         rules = dict.fromkeys(sorted(ending.judged), 1)
         if ending.violation:
             verdict = FAILED
@@ -130,6 +148,10 @@ class UserRaft:
             needs = " and ".join(self.enabled_by[fact] for fact in (TERM, ROLE))
             raise BadImplementation(f"{self.source}: to test only elections, raftsim needs {needs}")
         if self.options.only == SNAPSHOTS and SNAPSHOT not in facts:
+            if not self.expects_snapshots:
+                raise BadImplementation(
+                    f"{self.source}: this year's lab has no part D, so there are no snapshots to test"
+                )
             raise BadImplementation(f"{self.source}: to test snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
         for feature, needed in NEEDED_FACTS.items():
             missing = [self.enabled_by[fact] for fact in needed if fact not in facts]

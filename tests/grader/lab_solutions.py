@@ -152,6 +152,9 @@ DEAD_TAIL = (
     ),
 )
 
+# The same, with a field whose name doesn't tell raftsim where the log ends
+HIDDEN_DEAD_TAIL = (*DEAD_TAIL, "lastLogIndex", "top")
+
 # Right solutions of an early part
 UNSAVED = {
     "-1 for an empty log": (

@@ -13,11 +13,22 @@ import pytest
 
 from raftsim.grader.implementation import BadImplementation, implementation
 from raftsim.grader.lab import LabServer, build
+from raftsim.grader.lab.hooks import with_hooks
+from raftsim.grader.misread_logs import MISREAD_LOG
 from raftsim.grader.program import Programs
 from raftsim.grader.run import MIXED, Options, Run
 from raftsim.grader.sweep_subject import UserRaft
 from tests.docs.pages import DOCS, blocks
-from tests.grader.lab_solutions import DEAD_TAIL, FORMS, FROM_0, MISTAKES, SENDS_BEFORE_SAVING, UNSAVED, solution
+from tests.grader.lab_solutions import (
+    DEAD_TAIL,
+    FORMS,
+    FROM_0,
+    HIDDEN_DEAD_TAIL,
+    MISTAKES,
+    SENDS_BEFORE_SAVING,
+    UNSAVED,
+    solution,
+)
 
 COMMAND = [sys.executable, "-m", "raftsim", "test"]
 ALL_FACTS = {"term", "role", "vote", "commit", "log", "messages", "snapshot"}
@@ -29,9 +40,13 @@ def needs_go(test):
     return pytest.mark.slow(pytest.mark.xdist_group("lab")(installed(test)))
 
 
-def loaded(folder):
+def subject_in(folder):
     (into := folder.parents[1] / "built").mkdir()
-    return UserRaft(str(folder), Options(MIXED), is_program=True, lab=build(str(folder), into)).load()
+    return UserRaft(str(folder), Options(MIXED), is_program=True, lab=build(str(folder), into))
+
+
+def loaded(folder):
+    return subject_in(folder).load()
 
 
 def first_violation(user, seeds):
@@ -72,6 +87,53 @@ def test_entries_past_a_lowered_last_index_are_not_in_the_log(tmp_path) -> None:
     user = loaded(solution(tmp_path, *DEAD_TAIL))
     assert user.facts == ALL_FACTS
     assert first_violation(user, 8) is None
+
+
+@needs_go
+def test_seed_is_rerun_without_a_log_that_the_solution_contradicts(tmp_path) -> None:
+    folder = solution(tmp_path, *HIDDEN_DEAD_TAIL)
+    subject = subject_in(folder)
+    results = [subject.run(seed) for seed in range(12) if not subject.lab_checks(seed)]
+    assert [result.text for result in results if result.judge] == []
+    seed = next(result.seed for result in results if MISREAD_LOG in result.facts)
+    replay = run_grader(folder, f"-seed={seed}")
+    assert replay.returncode == 0, replay.stdout + replay.stderr
+    assert f"the log in seed {seed} (your RPCs contradicted" in replay.stdout.partition("Not checked:")[2]
+
+
+@needs_go
+@pytest.mark.parametrize(
+    "edits",
+    [
+        (
+            "rf.log = append(rf.log[:index-rf.base], entry)",
+            "if index > rf.lastIndex() {\nrf.log = append(rf.log, entry)\n}\nrf.log[index-rf.base] = entry",
+        ),
+        ("rf.me, rf.lastIndex(), rf.termAt(rf.lastIndex())}", "rf.me, rf.lastIndex(), rf.currentTerm}"),
+        MISTAKES["a follower does not persist entries"],
+    ],
+    ids=["a conflict doesn't truncate", "wrong LastLogTerm", "unsaved entries"],
+)
+def test_real_bug_is_not_mistaken_for_a_misread_log(tmp_path, edits) -> None:
+    subject = subject_in(solution(tmp_path, *edits))
+    endings = ((seed, Run(subject.load(), seed, subject.options).play()) for seed in range(20))
+    seed, ending = next((seed, ending) for seed, ending in endings if ending.violation)
+    result = subject.result(seed, ending)
+    assert result.judge == ending.violation.invariant
+    assert MISREAD_LOG not in result.facts
+
+
+def test_atomic_write_through_a_local_pointer_is_recorded_as_its_field() -> None:
+    source = b"func f() {\np := (*uint32)(&rf.role)\natomic.StoreUint32(p, 1)\n}\nfunc g() {\natomic.AddInt32(p, 1)\n}"
+    assert with_hooks(source, iter(())) == source.replace(b"atomic.Store", b'raftsimAt("rf.role"); atomic.Store')
+
+
+@needs_go
+def test_lab_without_part_d_does_not_ask_for_snapshots(tmp_path) -> None:
+    folder = solution(tmp_path, ") Snapshot(", ") unused(", "SnapshotValid", "IsSnapshot", year=2020)
+    result = run_grader(folder, "-seed=1")
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "snapshot" not in result.stdout.partition("Not checked:")[2].lower()
 
 
 @needs_go

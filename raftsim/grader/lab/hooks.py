@@ -20,6 +20,8 @@ _ASSIGNMENT: Final = re.compile(_INDENT + rb"(?=(%b(?:, *%b)*) *(?:[-+]?=[^=]|\+
 _ATOMIC_WRITE: Final = re.compile(
     _INDENT + rb"(?=atomic\.(?:Store|Add|Swap|Compare)\w+\([\w.*()]*&([\w.]+)|([\w.]+)\.(?:Store|Add|[Ss]et)\()"
 )
+_FIELD_POINTER: Final = re.compile(rb"(?m)^[ \t]*(\w+) *:?= *[\w.*()]*&(\w+(?:\.\w+)+)")
+_POINTER_WRITE: Final = re.compile(_INDENT + rb"(?=atomic\.(?:Store|Add|Swap|Compare)\w+\((\w+),)")
 _LOG_WRITE: Final = re.compile(_INDENT + rb"(?=(\w+\.\w+)\.(?i:append|trunc|add|cut|trim)\w*\()")
 _APPLY: Final = re.compile(_INDENT + rb"(?=(?i:[\w.]*apply\w*) *<- *(?!chan\b)[\w*])")
 _APPLY_CASE: Final = re.compile(rb"(?m)^([ \t]*)(select \{\s*case (?i:[\w.]*apply\w*) *<-)")
@@ -35,6 +37,7 @@ def with_hooks(text: bytes, loop_numbers: Iterator[int]) -> bytes:
     text = _LOOP.sub(lambda loop: b"%b raftsimLoop(%d);" % (loop[0], next(loop_numbers)), text)
     for statement in (_ASSIGNMENT, _ATOMIC_WRITE, _LOG_WRITE):
         text = statement.sub(_record_targets, text)
+    text = _POINTER_WRITE.sub(_record_pointee, text)
     text = _SLEEP.sub(rb"\g<0>1+", text)  # a real sleep ends after its deadline, never exactly on it
     text = _APPLY.sub(rb'\g<0>raftsimAt("apply"); ', text)
     text = _APPLY_CASE.sub(rb'\1raftsimAt("apply"); \2', text)
@@ -46,6 +49,16 @@ def _record_targets(statement: re.Match[bytes]) -> bytes:
         return statement[0]
     targets = re.sub(rb"\[.*\]|[^\w.,]", b"", next(filter(None, statement.groups())))
     return b'%braftsimAt("%b"); ' % (statement[0], targets)
+
+
+def _record_pointee(statement: re.Match[bytes]) -> bytes:
+    """Record an atomic write through a local pointer as a write to the field that it points to."""
+    text, start = statement.string, statement.start()
+    function_start = max(text.rfind(b"\nfunc ", 0, start), 0)
+    field = dict(_FIELD_POINTER.findall(text, function_start, start)).get(statement[1])
+    if field is None or _continues_expression(statement):
+        return statement[0]
+    return b'%braftsimAt("%b"); ' % (statement[0], field)
 
 
 def _continues_expression(line: re.Match[bytes]) -> bool:
