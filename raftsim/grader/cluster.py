@@ -75,8 +75,11 @@ class UserCluster:
     running_server: str = ""  # the server whose code is currently running
     timeout_s: float = 1.0  # the election timeout, once it has been measured
     stall_s: float = 0.0  # maximum time that a program's thread can be stalled before it acquires a free lock
-    # The current rate-limiting period (a tenth of an election timeout), and the call count at its start.
+    # The current rate-limiting period (a tenth of an election timeout), and the call count at its last progress.
     _period: tuple[int, int] = -1, 0
+    _longest_log: int = 0
+    _backlog_end: int = 0  # the length of the longest log at the start of the period
+    _reached: set[tuple[str, int]] = field(default_factory=set)  # each server's log lengths during the period
 
     def __post_init__(self) -> None:
         self.limit = CallLimit(self.user.limit_s)
@@ -85,11 +88,20 @@ class UserCluster:
         """Return the number of entries between a server's snapshots, or 0 if it takes none."""
         return self.snapshot_entries * (LAZY_SNAPSHOT_FACTOR if server in self.lazy_snapshots else 1)
 
-    def count_call(self) -> None:
-        """Count a call into the user's code. Raises Livelock if the calls trigger each other endlessly."""
+    def count_call(self, server: str, last_index: int) -> None:
+        """Count a call into the user's code. Raises Livelock if the calls trigger each other endlessly.
+
+        A pipelining leader can resend its whole backlog after each reordered message. That's slow but finite, so the
+        count restarts whenever a server catches up by an entry. Newer entries don't count, as a loop could create them.
+        """
         self.calls += 1
         period = int(self.timeline.now * 10 / self.timeout_s)
+        self._longest_log = max(self._longest_log, last_index)
         if period != self._period[0]:
+            self._backlog_end = self._longest_log
+            self._reached.clear()
+        if last_index <= self._backlog_end and (server, last_index) not in self._reached:
+            self._reached.add((server, last_index))
             self._period = period, self.calls
         # Each command can start its own chain of requests and replies between the leader and every follower.
         chains = len(self.commands) * (len(self.members.voters) + len(self.spares))

@@ -288,7 +288,7 @@ class UserHost:
         """Call the implementation and process its outputs. An exception crashes the server."""
         cluster = self._cluster
         api = self._api
-        cluster.count_call()
+        cluster.count_call(self.name, self._state.last_index)
         api.now = self.clock.now()
         api.stall_s = self._stall_s or cluster.stall_s
         api.write_s = self._write_s

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.grader.cluster import MAX_CALLS, Livelock
 from raftsim.grader.faults import Fault, Plan
 from raftsim.grader.implementation import implementation
 from raftsim.grader.run import Run
@@ -84,3 +85,22 @@ def test_every_leader_must_accept_commands() -> None:
 def test_endless_messages_without_progress_end_the_run_early(monkeypatch) -> None:
     monkeypatch.setattr("raftsim.grader.liveness.MAX_IDLE_MESSAGES", 500)
     assert "is being called nonstop" in violation_of(OnlyLeadersApply).sentence
+
+
+def call_repeatedly(log_lengths):
+    """Count many calls into n2 for each of its log lengths, while time stands still and n1 has 10 entries."""
+    cluster = Run(implementation(Raft), 0).cluster
+    cluster.count_call("n1", 10)
+    for length in log_lengths:
+        for _ in range(MAX_CALLS // 2):
+            cluster.count_call("n2", length)
+
+
+def test_a_burst_of_messages_is_no_livelock_while_a_server_catches_up() -> None:
+    call_repeatedly(range(10))
+
+
+@pytest.mark.parametrize("log_lengths", [[3] * 10, [3, 4] * 5, range(10, 20)], ids=["stuck", "truncating", "appending"])
+def test_a_burst_of_messages_is_a_livelock_if_no_server_catches_up(log_lengths) -> None:
+    with pytest.raises(Livelock):
+        call_repeatedly(log_lengths)
