@@ -51,3 +51,27 @@ def test_switching_on_append_violates_the_declaration() -> None:
     violation = run(full_raft.Raft, FEATURES).violation
     assert violation is not None
     assert violation.invariant == "commit quorum"
+
+
+class SlowRemoval(full_raft.Raft):
+    """Turns the first request into a removal, which stays in the joint configuration until after the faults."""
+
+    def change_membership(self, changes):
+        if self.config_index == 0:
+            changes = [["remove", self.peers()[0]]]
+        super().change_membership(changes)
+
+    def finish_change(self):
+        if self.node.now > 15:
+            super().finish_change()
+
+
+def test_server_that_is_being_removed_for_good_is_not_added_again() -> None:
+    settings = {"batch": [64], "heartbeat": [0.08], "always_joint": [True]}
+    seen: list = []
+    ending = run(SlowRemoval, {"membership": True, "permanent_removal": True, "settings": settings}, [seen.append])
+    assert ending.violation is None
+    configs = [event.subject.config for event in seen if event.kind == events.CONFIG]
+    removed = {name for config in configs for name in config.outgoing if name not in config.voters}
+    assert removed
+    assert removed.isdisjoint(configs[-1].voters)

@@ -12,7 +12,7 @@ from typing import Final
 from raftsim.check.expected_state import ExpectedState
 from raftsim.grader.client_commands import PROBE_WRITE
 from raftsim.grader.cluster import UserCluster
-from raftsim.grader.feature_declaration import MEMBERSHIP, ON_APPLY, READS, TRANSFER
+from raftsim.grader.feature_declaration import MEMBERSHIP, ON_APPLY, PERMANENT_REMOVAL, READS, TRANSFER
 from raftsim.grader.feature_invariants import configurations_from
 from raftsim.grader.features.configurations import ADD_VOTER, PROMOTE, REMOVE, Change, eligible_servers, is_nonvoter
 from raftsim.grader.features.feature_host import FeatureHost
@@ -45,6 +45,8 @@ class FeatureRecovery(Recovery):
 
     def check_operations(self) -> frozenset[str]:
         checked = set()
+        if {MEMBERSHIP, PERMANENT_REMOVAL} <= self._features:
+            self._finish_pending_changes()
         if MEMBERSHIP in self._features and len(eligible_servers(self._cluster, self._committed())) > 1:
             self._change_membership()
             checked.add(CHANGES_COMPLETE)
@@ -90,6 +92,13 @@ class FeatureRecovery(Recovery):
         config = self._committed()
         voters = [self._expected.node(name) for name in (*config.voters, *config.outgoing)]
         return {name for voter in voters for name in voter.config.members()} - self._stopped
+
+    def _finish_pending_changes(self) -> None:
+        """Wait for the changes that are under way, so that the next one doesn't add a server that they remove.
+
+        `_retry` first commits a command, which also commits every change before it.
+        """
+        self._retry(lambda _: None, lambda: not self._committed().joint, CHANGES_COMPLETE, "leave a joint configuration")
 
     def _change_membership(self) -> None:
         """Make one more server a voter. If they all are, remove one."""
