@@ -98,7 +98,9 @@ class FeatureRecovery(Recovery):
 
         `_retry` first commits a command, which also commits every change before it.
         """
-        self._retry(lambda _: None, lambda: not self._committed().joint, CHANGES_COMPLETE, "leave a joint configuration")
+        self._retry(
+            lambda _: None, lambda: not self._committed().joint, CHANGES_COMPLETE, "leave a joint configuration"
+        )
 
     def _change_membership(self) -> None:
         """Make one more server a voter. If they all are, remove one."""
