@@ -50,3 +50,10 @@ def late_append_of_a_deposed_leader(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.role("n1", FOLLOWER, 2)
     story.send(Append(1, "n1", "n2", 2, 1))
+
+
+def test_a_follower_that_accepts_a_request_without_adopting_its_term_is_told_so() -> None:
+    story = Story()
+    story.send(AppendReply(3, "n2", "n1", ok=True, index=1))
+    (violation,) = story.judges.violations
+    assert "n2 accepted a request from the leader of term 3, but stayed in term" in str(violation)
