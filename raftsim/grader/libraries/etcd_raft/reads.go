@@ -49,6 +49,7 @@ func (s *server) answerReads() {
 	isAnswerable := func(pending *read) bool { return pending.isConfirmed && pending.index <= s.machine.applied }
 	for _, pending := range s.reads {
 		if isAnswerable(pending) {
+			logf("answering read %s at index %d", pending.id, s.machine.applied)
 			s.do("answer_read", pending.id)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 // server is one incarnation of a server.
 type server struct {
+	id       uint64
 	node     *libraryNode
 	storage  *libraryStorage
 	settings settings
@@ -22,6 +23,7 @@ type server struct {
 	machine        stateMachine
 	configurations configurations
 	reads          []*read
+	confirmedReads map[string]bool
 	transfers      []snapshotTransfer
 
 	// What the current call has done so far.
@@ -40,7 +42,14 @@ func startServer(start call) *server {
 	check(err)
 	id := idOf(decode[string](start.ID))
 	config, chosen := configure(id, start.Settings)
-	s := &server{storage: newLibraryStorage(), settings: chosen, random: rand.New(rand.NewSource(seed)), role: "follower"}
+	s := &server{
+		id:             id,
+		storage:        newLibraryStorage(),
+		settings:       chosen,
+		random:         rand.New(rand.NewSource(seed)),
+		role:           "follower",
+		confirmedReads: map[string]bool{},
+	}
 	seedLibrary(s.random)
 	s.load(start)
 	config.Storage = applicationStorage{s.storage, s}
@@ -78,7 +87,7 @@ func (s *server) handle(next call) response {
 		s.node.TransferLeader(idOf(next.Target))
 	}
 	for s.node.HasReady() {
-		s.process(s.node.Ready())
+		s.process(s.node.Ready(), next)
 	}
 	result.Do, result.State = s.actions, s.changedState()
 	s.actions, s.logUpdate = nil, nil
@@ -86,12 +95,14 @@ func (s *server) handle(next call) response {
 }
 
 // process follows the four steps in the library's documentation: save, send, apply, and advance.
-func (s *server) process(ready libraryReady) {
+func (s *server) process(ready libraryReady, cause call) {
 	if ready.SoftState != nil {
 		s.role, s.hasLeader = roles[ready.RaftState.String()], ready.Lead != 0
 	}
 	s.persist(ready)
-	for _, outgoing := range inSendOrder(ready.Messages) {
+	messages := inSendOrder(ready.Messages)
+	s.logConfirmedReads(ready, messages, cause)
+	for _, outgoing := range messages {
 		s.send(outgoing)
 	}
 	for _, committed := range convert[[]entry](ready.CommittedEntries) {
