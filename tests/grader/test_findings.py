@@ -83,3 +83,18 @@ def test_ctrl_c_leaves_no_canceled_job_for_the_pool_to_trip_over(monkeypatch) ->
         with pytest.raises(KeyboardInterrupt):
             spread(Swarm(), seeds(), pool, 1, lambda _: None)
     assert [future.cancelled() for future in futures] == [False]
+
+
+@pytest.mark.slow
+def test_a_dask_cluster_reports_the_same_findings(tmp_path, capsys) -> None:
+    distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
+    file = tmp_path / "buggy.py"
+    file.write_text(FULL_RAFT.read_text() + TWO_BUGS)
+    arguments = ["test", str(file), "-keep-going", "-no-shrink", "-seeds=12", "-json", f"-dir={tmp_path}", "-j=1"]
+    assert main(arguments) == 1
+    expected = json.loads(capsys.readouterr().out)
+    with distributed.LocalCluster(
+        n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None, host="127.0.0.1", protocol="tcp"
+    ) as cluster:
+        assert main([*arguments, f"-executor={cluster.scheduler_address.replace('tcp://', 'dask://')}"]) == 1
+    assert json.loads(capsys.readouterr().out) == expected

@@ -78,5 +78,5 @@ def _unknown_library(value: str) -> str:
     names = ", ".join(library.name for library in libraries())
     return (
         f"-library: unknown library {value.partition('@')[0]!r}. Use one of {names}, or the directory of a fork.\n"
-        "To write an adapter for another library, run:\n    raftsim guide write-your-own-raft"
+        "To write an adapter for another library, run:\n    raftsim guide test-a-raft-library"
     )
