@@ -138,7 +138,12 @@ def test_a_bad_value_is_rejected(value, message, capsys, tools) -> None:
         ("gt", "build", "# example.com/raft/v2\nraft.go:1: oops", "can't build go/toy@v2.1.0: raft.go:1: oops"),
         ("gt", "build", "# raftsim/adapter\nmain.go:1: oops", "adapter doesn't compile against go/toy@v2.1.0: main.go"),
         ("gt", "build", "# runtime\nproc.go:1: oops", "doesn't support the go1.25.0 runtime"),
-        ("pytoy", "pip", "error: Failed to fetch", "needs a network connection. Check your connection and your package"),
+        (
+            "pytoy",
+            "pip",
+            "error: Failed to fetch",
+            "needs a network connection. Check your connection and your package",
+        ),
         ("pytoy@9", "pip", "No solution found", "version '9' of PyToy not found"),
         ("pytoy", "pip", "disk full", "can't install PyToy@latest: disk full"),
     ],
