@@ -16,6 +16,7 @@ Simulating one seed:
 - `run.py`: the phases of a run
 - `faults.py`: the faults, which `fault_schedules.py` draws, and `fault_injector.py` and `stale_messages.py` inject
 - `liveness.py`: checks that the cluster recovers after the faults
+- `message_storms.py`: ends a run early if the servers keep exchanging messages without making progress
 - `host.py`: a simulated machine that runs the implementation, with shared state in `cluster.py`
 - `client_commands.py`: the client commands and the state machine
 - `state_events.py`: turns the implementation's state changes into trace events

@@ -106,8 +106,9 @@ class UserCluster:
         # Each command can start its own chain of requests and replies between the leader and every follower.
         chains = len(self.commands) * (len(self.members.voters) + len(self.spares))
         if self.calls - self._period[1] > MAX_CALLS + CALLS_PER_CHAIN * chains:
-            raise Livelock
+            cause = "either because of a 0-second timer or because each message triggers more messages"
+            raise Livelock(f"{self.running_server} is being called nonstop, {cause}")
 
 
 class Livelock(Exception):
-    """Raised when the servers keep triggering calls in an endless loop."""
+    """Raised when the servers keep triggering calls in an endless loop. The message describes the loop."""

@@ -8,22 +8,21 @@ check sends a command only to a leader that hasn't committed anything in its ter
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final
+from typing import Any, Final
 
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.grader.client_commands import PROBE_WRITE
-from raftsim.grader.cluster import Livelock, UserCluster
+from raftsim.grader.cluster import UserCluster
 from raftsim.grader.feature_declaration import READS
 from raftsim.grader.host import UserHost
+from raftsim.grader.message_storms import MessageStorms
 from raftsim.grader.rules import CATCH_UP, SERVICE
 from raftsim.grader.state_facts import ROLE, TERM
+from raftsim.raft.messages import AppendReply
 from raftsim.server.requests import OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.simulation import Simulation
 from raftsim.trace import events
 from raftsim.trace.events import Event
-
-# A leader that retries a hopeless request after every rejection would take minutes to simulate until the deadline.
-MAX_IDLE_MESSAGES: Final = 100_000
 
 # The following durations are in election timeouts.
 RECOVERY_DEADLINE: Final = 60.0
@@ -40,6 +39,10 @@ def current_leader(world: Simulation[UserHost]) -> UserHost | None:
     return max(leaders, key=lambda host: (host.leader_term, host.name), default=None)
 
 
+def _progress(host: UserHost) -> str:
+    return f"{host.name} stopped at index {host.applied}" if host.applied else f"{host.name} applied nothing"
+
+
 class Recovery:
     """The fault-free phase of a run. Each public method raises InvariantViolated if its deadline passes."""
 
@@ -49,8 +52,9 @@ class Recovery:
         self._unit_s = cluster.timeout_s
         longest_log = len(cluster.applied) + cluster.unanswered
         self._allowance = RECOVERY_DEADLINE + TIME_PER_ENTRY * longest_log
-        self._idle_messages = 0  # messages delivered since any server applied an entry
-        if cluster.applied:
+        applied = {name: host.applied for name, host in world.hosts.items()}
+        self._storms = MessageStorms(applied, RECOVERY_DEADLINE * self._unit_s)
+        if cluster.commands:  # otherwise, there's nothing to apply
             world.listeners[events.DELIVER].append(self._on_deliver)
             world.listeners[events.APPLY].append(self._on_apply)
 
@@ -72,8 +76,7 @@ class Recovery:
         while not self._all_apply(target, deadline):
             if self._world.now >= deadline:
                 laggard = min(self._members(), key=lambda host: host.applied)
-                progress = f"stopped at index {laggard.applied}" if laggard.applied else "applied nothing"
-                problem = f"{laggard.name} {progress} and didn't reach committed index {target}"
+                problem = f"{_progress(laggard)} and didn't reach committed index {target}"
                 raise self._missed_deadline(CATCH_UP, laggard.name, problem)
             self._commit_in_current_term()
 
@@ -109,13 +112,26 @@ class Recovery:
         """Return the servers that have to catch up."""
         return [*self._world.hosts.values()]
 
-    def _on_deliver(self, _: Event) -> None:
-        self._idle_messages += 1
-        if self._idle_messages > MAX_IDLE_MESSAGES:
-            raise Livelock
+    def _on_deliver(self, event: Event) -> None:
+        self._storms.count_message()
+        reply = event.subject
+        if isinstance(reply, AppendReply) and self._storms.is_rejection_storm(event.time, reply):
+            follower = self._world.hosts[reply.src]
+            if follower in self._members():
+                raise self._storm_violation(follower, reply.dst)
 
-    def _on_apply(self, _: Event) -> None:
-        self._idle_messages = 0
+    def _on_apply(self, event: Event) -> None:
+        subject: Any = event.subject
+        index, _ = subject
+        self._storms.note_apply(event.node, index)
+
+    def _storm_violation(self, follower: UserHost, leader: str) -> InvariantViolated:
+        invariant = CATCH_UP if follower.applied < len(self._cluster.applied) else SERVICE
+        sentence = (
+            f"{_progress(follower)} in a message storm, rejecting {leader}'s requests for at least "
+            f"{RECOVERY_DEADLINE:g} election timeouts after the last fault ended"
+        )
+        return InvariantViolated(Violation(invariant, self._world.now, follower.name, sentence))
 
     def _commit_in_current_term(self) -> None:
         leader = current_leader(self._world)

@@ -183,12 +183,9 @@ class Run:
                 self._play()
         except InvariantViolated as error:
             violation = error.violation
-        except Livelock:
+        except Livelock as livelock:
             self.is_livelocked = True
-            cause = "either because of a 0-second timer or because each message triggers more messages"
-            violation = self._service_violation(
-                f"{self.cluster.running_server} is being called nonstop, {cause}"
-            ).violation
+            violation = self._service_violation(str(livelock)).violation
         return Ending(
             violation=violation,
             plan=replace(self.plan, faults=tuple(self._injector.started)),

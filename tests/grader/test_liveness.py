@@ -7,7 +7,9 @@ import pytest
 from raftsim.grader.cluster import MAX_CALLS, Livelock
 from raftsim.grader.faults import Fault, Plan
 from raftsim.grader.implementation import implementation
+from raftsim.grader.message_storms import MAX_REPEATED_REJECTIONS, MessageStorms
 from raftsim.grader.run import Run
+from raftsim.raft.messages import AppendReply
 from tests.grader.my_raft import Raft
 
 
@@ -83,8 +85,37 @@ def test_every_leader_must_accept_commands() -> None:
 
 
 def test_endless_messages_without_progress_end_the_run_early(monkeypatch) -> None:
-    monkeypatch.setattr("raftsim.grader.liveness.MAX_IDLE_MESSAGES", 500)
-    assert "is being called nonstop" in violation_of(OnlyLeadersApply).sentence
+    monkeypatch.setattr("raftsim.grader.message_storms.MAX_IDLE_MESSAGES", 500)
+    assert "exchanged more than 500 messages" in violation_of(OnlyLeadersApply).sentence
+
+
+class NeverStepsBack(Raft):
+    def on_AppendEntriesReply(self, sender, message):  # noqa: N802
+        if message["success"]:
+            super().on_AppendEntriesReply(sender, message)
+
+
+def test_endless_rejections_are_reported_as_a_storm(monkeypatch) -> None:
+    monkeypatch.setattr("raftsim.grader.message_storms.MAX_REPEATED_REJECTIONS", 50)
+    follower_is_down = Fault("crash", 5, 100, "n1", "n1", at_leader=False, fraction=0)
+    leader_restarts = Fault("crash", 15, 3, "n2", "n2", at_leader=True, fraction=0)
+    violation = violation_of(NeverStepsBack, follower_is_down, leader_restarts)
+    assert (violation.invariant, violation.node) == ("catch-up", "n1")
+    assert "in a message storm, rejecting" in violation.sentence
+
+
+def test_a_storm_needs_many_rejections_and_a_long_time_without_progress() -> None:
+    def is_storm(rejected_indexes, interval_s):
+        storms = MessageStorms({"n1": 0, "n2": 0}, patience_s=60.0)
+        replies = (AppendReply(1, "n2", "n1", False, index) for index in rejected_indexes)
+        return any(storms.is_rejection_storm(number * interval_s, reply) for number, reply in enumerate(replies))
+
+    many = 2 * MAX_REPEATED_REJECTIONS
+    assert is_storm([7] * many, 1.0)
+    assert is_storm(range(many), 1.0)  # the leader sends new entries, but never the missing ones
+    assert not is_storm(range(many, 0, -1), 1.0)  # the leader is stepping back
+    assert not is_storm([7] * many, 0.0)  # a backlog arrives
+    assert not is_storm([7] * 100, 1.0)
 
 
 def call_repeatedly(log_lengths):
