@@ -10,7 +10,7 @@ from raftsim.raft.messages import AppendReply, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.server.requests import Command, Outcome
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST
-from tests.check.story import TALES, Story, Tale, breaks, command, judge, keeps
+from tests.check.story import TALES, Story, Tale, breaks, command, judge, keeps, meta
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
@@ -43,6 +43,21 @@ def committed_entries_written_again(story: Story) -> None:
     story.replicate("n1", "n2", 1, 2)
     story.commit("n1", 3, LEADER)
     story.replicate("n1", "n2", 1, 2)
+
+
+@keeps
+def snapshot_replaces_a_conflicting_log_below_the_commit_index(story: Story) -> None:
+    """n1 advances its commit index too early, but it applies nothing, and the snapshot is durable before its reply."""
+    story.elect("n1", 1, "n2")
+    story.elect("n2", 2, "n3")
+    story.replicate("n2", "n3", 2, 2)
+    story.commit("n2", 2, LEADER, 2)
+    story.role("n1", FOLLOWER, 2)
+    story.write("n1", (2, None))
+    story.commit("n1", 2, FOLLOWER, 2)
+    story.receive("n1", meta(2, 2))
+    story.sync("n1")
+    story.send(AppendReply(2, "n1", "n2", ok=True, index=2))
 
 
 @keeps
