@@ -64,7 +64,10 @@ class CallJournal(SourceLocator):
 
     def __init__(self, user: Implementation) -> None:
         self.files = SourceFiles([Path(directory) for directory in user.directories])
-        self.user = replace(user, make=self._instrumented(user.make)) if isinstance(user.make, type) else user
+        # An adapter reads a library's state after each call, so the last lines that ran are only getters.
+        self._is_adapter = isinstance(user.make, type) and bool(user.library_source)
+        self._follows_lines = isinstance(user.make, type) and not self._is_adapter
+        self.user = replace(user, make=self._instrumented(user.make)) if self._follows_lines else user
         self.last_call: dict[str, Call] = {}  # keyed by server
         self.calls: dict[tuple[str, str, str], Call] = {}  # the last call for each (server, method, sender)
         self.sent: dict[tuple[str, str], SentMessage] = {}  # the last message for each (server, peer)
@@ -79,7 +82,7 @@ class CallJournal(SourceLocator):
     def watching(self) -> Iterator[None]:
         """Track the last line that each call runs. This slows down all Python code inside the block."""
         previous_profiler = sys.getprofile()
-        if isinstance(self.user.make, type):
+        if self._follows_lines:
             sys.setprofile(self._note_return)
         try:
             yield
@@ -96,7 +99,8 @@ class CallJournal(SourceLocator):
     def end_call(self, outputs: Sequence[Output]) -> None:
         call = self._call
         for output in outputs:
-            call.place = output.place or call.place
+            if output.place and not self._is_adapter:
+                call.place = output.place
             if output.kind == SEND:
                 self.sent.pop((call.server, output.target), None)  # keeps the dict in order of time
                 self.sent[call.server, output.target] = SentMessage(call, output)

@@ -16,7 +16,7 @@ from raftsim.grader.call_journal import Call, CallJournal
 from raftsim.grader.contract import RECEIVE, REQUEST, SNAPSHOT, START, TIMEOUT
 from raftsim.grader.host import UserHost
 from raftsim.grader.liveness import current_leader
-from raftsim.grader.rules import CATCH_UP, CHANGES_COMPLETE, TRANSFERS_COMPLETE
+from raftsim.grader.rules import CATCH_UP, CHANGES_COMPLETE, COMMIT_RISES, INDEXES_RISE, TRANSFERS_COMPLETE
 from raftsim.grader.source_files import Excerpt
 from raftsim.grader.state_facts import COMMIT
 from raftsim.sim.simulation import Simulation
@@ -59,10 +59,19 @@ class Clues:
             return []
         return self._with_source([Clue(f"{server} was handling {_input(call)}", call, place or call.place)])
 
+    def for_falling_index(self, violation: Violation) -> list[Clue]:
+        """Return the clue for an index that fell in the server's last call. Changes to match indexes aren't located."""
+        call = self._journal.last_call[violation.node]
+        raft = self._world.hosts[violation.node].node
+        place = self._journal.last_change(raft, COMMIT) if violation.invariant == COMMIT_RISES else ""
+        return self._with_source([Clue(f"{violation.node} was handling {_input(call)}", call, place)])
+
     def for_ending(self, violation: Violation) -> list[Clue]:
         """Return the clues for a violation that no single event caused."""
         hosts = self._world.hosts
         leader = current_leader(self._world)
+        if violation.invariant in INDEXES_RISE:
+            return self.for_falling_index(violation)
         if violation.invariant in HISTORY_RULES:
             clues = [self._last_apply(name) for name in hosts if name in self._journal.applied][:1]
         elif violation.invariant in _OPERATIONS:

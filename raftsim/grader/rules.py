@@ -28,6 +28,7 @@ CHANGES_COMPLETE: Final = "changes complete"
 TRANSFERS_COMPLETE: Final = "transfers complete"
 COMMIT_RISES: Final = "commit index rises"
 MATCH_RISES: Final = "match index rises"
+INDEXES_RISE: Final = (COMMIT_RISES, MATCH_RISES)
 OPERATION_LIVENESS: Final = {MEMBERSHIP: CHANGES_COMPLETE, TRANSFER: TRANSFERS_COMPLETE}  # keyed by feature
 
 MESSAGES: Final = "messages"

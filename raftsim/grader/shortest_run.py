@@ -24,7 +24,7 @@ from raftsim.grader.faults import Fault, Plan
 from raftsim.grader.implementation import Implementation
 from raftsim.grader.next_steps import Missing, missing_part
 from raftsim.grader.program_process import MAX_PRINTED
-from raftsim.grader.rules import invariants
+from raftsim.grader.rules import INDEXES_RISE, invariants
 from raftsim.grader.run import Ending, Options, Run
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import ERROR, FAULT, PAUSE, RESUME, Event
@@ -208,10 +208,13 @@ class _FailureObserver:
         if event.kind in (FAULT, PAUSE, RESUME):
             fields = plain(event.subject)
             self.faults.append(Record(event.time, self.events, event.node, event.kind, None, fields))
-        if self.run.judges.violations:
+        if violations := self.run.judges.violations:
             self.event = self.events
-            if event.node:
-                self._event_clues = Clues(self._journal, self.run.world).for_event(event.node, self._place(event))
+            clues = Clues(self._journal, self.run.world)
+            if violations[0].invariant in INDEXES_RISE:  # found between two events, so this one is unrelated
+                self._event_clues = clues.for_falling_index(violations[0])
+            elif event.node:
+                self._event_clues = clues.for_event(event.node, self._place(event))
 
     def clues(self, violation: Violation) -> tuple[Clue, ...]:
         """Return the clues for the violation that ended the run."""

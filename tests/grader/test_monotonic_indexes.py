@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from pathlib import Path
+
 import pytest
 
 from raftsim.grader.fault_schedules import CRASH_FAULTS
 from raftsim.grader.faults import Fault, Plan
 from raftsim.grader.implementation import implementation
 from raftsim.grader.rules import COMMIT_RISES, MATCH_RISES
-from raftsim.grader.run import Run
+from raftsim.grader.run import Options, Run
+from raftsim.grader.shortest_run import record
 from tests.grader import my_raft
 
 
@@ -43,6 +47,28 @@ def test_falling_index_is_only_reported_on_request(raft, invariant) -> None:
     assert violation is not None
     assert violation.invariant == invariant
     assert invariant not in Run(declaring(raft, freezes=True), 0, plan=Plan((crash,))).play().judged
+
+
+@pytest.mark.parametrize(("raft", "code"), [(ForgetsCommit, "self.commitIndex = 0"), (ForgetsMatches, "")])
+def test_clue_is_the_line_that_lowered_the_index_or_no_line(raft, code, tmp_path) -> None:
+    crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
+    user = replace(declaring(raft, monotonic=True), file=__file__)
+    (clue,) = record(user, 0, Options(), Plan((crash,)), str(tmp_path / "trace.jsonl")).clues
+    assert clue.action.endswith("was handling a command")
+    assert clue.excerpt.code == code
+
+
+class CommitsAlone(my_raft.Raft):
+    def is_majority(self, count):
+        return self.role == "leader" or super().is_majority(count)
+
+
+@pytest.mark.parametrize("raft", [ForgetsCommit, CommitsAlone])
+def test_no_line_of_a_library_is_blamed_for_state_that_its_adapter_copied(raft, tmp_path) -> None:
+    crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
+    user = replace(declaring(raft, monotonic=True), library_source=str(Path(my_raft.__file__).parent))
+    (clue,) = record(user, 0, Options(), Plan((crash,)), str(tmp_path / "trace.jsonl")).clues
+    assert clue.place == ""
 
 
 def test_indexes_may_start_over_after_a_stop() -> None:
