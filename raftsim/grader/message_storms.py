@@ -66,7 +66,7 @@ class MessageStorms:
             )
 
     def is_rejection_storm(self, now: float, reply: AppendReply) -> bool:
-        """Note a delivered reply, and return whether its sender has been rejecting requests in vain for too long."""
+        """Note a delivered reply, and return whether its sender has rejected too many requests without progress."""
         replication = self._replications[reply.src, reply.dst, reply.term]
         replication.add(now, reply, self._applied[reply.src])
         has_lasted = now - replication.progressed_at >= self._patience_s

@@ -107,7 +107,7 @@ def test_endless_rejections_are_reported_as_a_storm(monkeypatch) -> None:
 def test_a_storm_needs_many_rejections_and_a_long_time_without_progress() -> None:
     def is_storm(rejected_indexes, interval_s):
         storms = MessageStorms({"n1": 0, "n2": 0}, patience_s=60.0)
-        replies = (AppendReply(1, "n2", "n1", False, index) for index in rejected_indexes)
+        replies = (AppendReply(1, "n2", "n1", ok=False, index=index) for index in rejected_indexes)
         return any(storms.is_rejection_storm(number * interval_s, reply) for number, reply in enumerate(replies))
 
     many = 2 * MAX_REPEATED_REJECTIONS
