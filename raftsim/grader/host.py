@@ -416,13 +416,14 @@ class UserHost:
             state.received(output.target)
         next_save = next((later for later in pending if later.kind == contract.SAVE), None)
         is_leader = facts.role == LEADER
+        revealed = output.target if output.kind == contract.APPLY else getattr(output.facts, "commit", 0)
         if not pending or (is_leader and not state.has_unsaved_writes):
             self._report_progress(facts)
+            state.revealed_commit(revealed)
             writes_ahead = True
         else:
             if is_leader:
                 self._report_role(facts)
-            revealed = output.target if output.kind == contract.APPLY else getattr(output.facts, "commit", 0)
             self.place = self._cluster.places.last_change(self.node, COMMIT)
             state.committed(facts, at_most=revealed)
             writes_ahead = is_leader or revealed > state.last_index

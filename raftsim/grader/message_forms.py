@@ -73,6 +73,8 @@ class MessageForms:
         say how far the logs match, so that has to be inferred from the request.
         """
         kind = _kind(message) if self._has_role and isinstance(message, dict) else None
+        if kind and _is_late_reply(message):
+            received = None
         try:
             match kind:
                 case "Vote":
@@ -165,6 +167,12 @@ def _reply_term(reply: Mapping[str, Any], request: Sent | None, requester: str, 
     """
     grants_request = ok and isinstance(request, Vote | Append) and request.src == requester
     return max(_int(reply, _TERM), getattr(request, TERM) if grants_request else 0)
+
+
+def _is_late_reply(message: Mapping[str, Any]) -> bool:
+    """Return whether a lab solution's handler is answering an earlier request than the one being delivered."""
+    envelope = message.get(HIDDEN)
+    return isinstance(envelope, dict) and bool(envelope.get("IsLate"))
 
 
 def _is_pre(message: Mapping[str, Any]) -> bool:

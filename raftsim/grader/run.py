@@ -31,6 +31,7 @@ from raftsim.grader.features.feature_liveness import FeatureRecovery
 from raftsim.grader.features.operations import FeatureInjector, with_features
 from raftsim.grader.host import UserHost
 from raftsim.grader.implementation import Implementation
+from raftsim.grader.lab_commits import with_lab_commits
 from raftsim.grader.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
 from raftsim.grader.rules import invariants
 from raftsim.grader.stale_messages import StaleMessages
@@ -135,7 +136,8 @@ class Run:
             draw(Random(f"{seed}/faults"), names, crashes=crashes, is_lab=user.is_lab), seed, names, user.facts
         )
         run_seed = seed + (self.plan.variant << 64)  # seeds everything except the faults
-        self.judges = Checkers(invariants=invariants(user.facts))
+        checked = invariants(user.facts)
+        self.judges = Checkers(invariants=with_lab_commits(checked) if user.is_lab else checked)
         self.world: Simulation[UserHost] = Simulation(
             names, seed=run_seed, network=None, judges=self.judges, strict=True, observers=observers
         )

@@ -9,6 +9,9 @@ message or applied entry, since either can depend on them. As a result, a server
 reported as having become leader or reached that commit index. All other ROLE events precede the WRITE, because a leader
 that steps down may truncate its log. A follower's COMMIT waits for the call's last save, unless an output reveals it.
 
+A lab solution's commit index is a private field, so it's only reported once it can have an effect. A follower's stops
+at the end of its log. If a leader's includes unsaved entries, it waits until they're saved or an output reveals it.
+
 When a log's first index increases, the earlier entries must be covered by a snapshot. If the server didn't already have
 the same entries, it must have received the snapshot, which is reported as a WRITE with a chunk.
 """
@@ -46,6 +49,7 @@ class StateEvents:
         self._commands = cluster.commands
         self._emit = emit
         self._commit = 0
+        self._unsaved_commit: Committed | None = None  # a lab leader's commit that hasn't been reported yet
         self._seq = 0  # sequence number of the last write
         self._hard = HardState()
         self._applied = cluster.applied
@@ -60,6 +64,7 @@ class StateEvents:
         base = self._base
         self._seq = self.durable_seq = 0
         self._commit = base
+        self._unsaved_commit = None
         self.role = FOLLOWER
         self.term = self._hard.term
         snapshot = self._snapshot(base) if base else None
@@ -96,9 +101,39 @@ class StateEvents:
         """Report the commit index after a call, if it has advanced, and then any new configuration."""
         if facts.commit is not None:
             index = facts.commit + self._user.numbering.commit
-            self._commit_up_to(index if at_most is None else min(index, at_most))
+            if self._user.is_lab:
+                self._commit_in_lab(index, facts, at_most)
+            else:
+                self._commit_up_to(index if at_most is None else min(index, at_most))
         if MEMBERSHIP in self._user.facts and not self._changes_on_apply:
             self._use_configuration_at(self.last_index)
+
+    def _commit_in_lab(self, index: int, facts: Facts, revealed: int | None) -> None:
+        _, _, saved_entries, _ = self._durable
+        if self._unsaved_commit and self._unsaved_commit.index <= len(saved_entries):
+            self.revealed_commit(self._unsaved_commit.index)
+        if revealed is not None:
+            self.revealed_commit(revealed)
+            index = min(index, revealed)
+        elif self.role != LEADER:
+            index = min(index, self.last_index)
+        elif self._is_new_and_unsaved(index, facts):
+            self._unsaved_commit = Committed(index, self.role, self.term)
+        if self._unsaved_commit is None:
+            self._commit_up_to(index)
+
+    def _is_new_and_unsaved(self, index: int, facts: Facts) -> bool:
+        if index <= self._commit or not {COMMIT, LOG, TERM} <= self._user.facts:
+            return False
+        _, _, saved_entries, _ = self._durable
+        return len(saved_entries) < index <= self.last_index + len(self._unreported_items(facts))
+
+    def revealed_commit(self, index: int) -> None:
+        """Report a leader's unsaved commit if an output that treats `index` as committed depends on it."""
+        if self._unsaved_commit and index > self._commit:
+            commit, self._unsaved_commit = self._unsaved_commit, None
+            self._commit = commit.index
+            self._emit(events.COMMIT, commit)
 
     def applied_configuration(self, index: int) -> None:
         """Report the configuration at `index`, which the server has just applied, if it takes effect only now."""
@@ -173,6 +208,7 @@ class StateEvents:
     def restored(self, index: int, digest: str) -> None:
         """Report that the state machine was restored from the snapshot at `index`."""
         self.received(index)
+        self.revealed_commit(index)
         self._commit_up_to(index)  # Figure 13 doesn't advance the commit index
         self._emit(events.RESTORE, self._snapshot(index))
         self.applied_configuration(index)

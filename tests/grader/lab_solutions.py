@@ -128,6 +128,46 @@ FORMS = {
     ),
 }
 
+# Right solutions that depart from Figure 2 without breaking a promise
+DEPARTURES = {
+    "a leader commits unsaved entries, and saves them before it applies or announces them": (
+        *SENDS_BEFORE_SAVING,
+        *("\t\trf.committed.Signal()", "time.AfterFunc(20*time.Millisecond, rf.committed.Signal)"),
+        *("\t\tmessage := ApplyMsg{Snap", "rf.persist()\nmessage := ApplyMsg{Snap"),
+        *("\tprevious := rf.next", "if rf.commitIndex > rf.lastApplied {\nrf.persist()\n}\nprevious := rf.next"),
+    ),
+    "a follower's commit index is past the end of its log": (
+        "\tindex := args.PrevLogIndex",
+        "index := args.PrevLogIndex\nif rf.termAt(rf.lastIndex()) == args.Term {\nrf.commit(args.LeaderCommit)\n}",
+        *("args := &AppendEntriesArgs{", "entries = entries[:min(len(entries), 4)]\nargs := &AppendEntriesArgs{"),
+        *("rf.lastApplied >= rf.commitIndex", "rf.lastApplied >= min(rf.commitIndex, rf.lastIndex())"),
+        *("args.LastIncludedIndex > rf.commitIndex", "args.LastIncludedIndex > min(rf.commitIndex, rf.lastIndex())"),
+        *("\t\trf.commit(rf.base)", "rf.commit(rf.base)\nrf.committed.Signal()"),
+        *("\treply.Success = true", "rf.committed.Signal()\nreply.Success = true"),
+    ),
+    "a leader commits an entry of an older term that every server has": (
+        "&& rf.termAt(index) == rf.currentTerm",
+        "&& (rf.termAt(index) == rf.currentTerm || holders == len(rf.peers))",
+    ),
+    "a candidate clears its own vote when it's rejected": (
+        "\tif rf.role != candidate ||",
+        (
+            "if rf.role == candidate && rf.currentTerm == args.Term && !reply.VoteGranted && peer < rf.me {\n"
+            "rf.role, rf.votedFor = follower, -1\nrf.persist()\n}\nif rf.role != candidate ||"
+        ),
+        *("300+rand.Intn(300)", "300+rand.Intn(50)"),
+    ),
+    "a handler returns when the next request arrives": (
+        "reply *AppendEntriesReply) {\n\trf.mu.Lock()\n\tdefer rf.mu.Unlock()\n\tif !rf.follows",
+        "reply *AppendEntriesReply) {\ndefer awaitNext()\nrf.mu.Lock()\ndefer rf.mu.Unlock()\nif !rf.follows",
+        "// Elections",
+        (
+            "var next chan bool\nfunc awaitNext() {\nif next != nil {\nclose(next)\n}\nnext = make(chan bool)\n"
+            "select {\ncase <-next:\ncase <-time.After(20 * time.Millisecond):\n}\n}"
+        ),
+    ),
+}
+
 # A right solution that truncates by lowering a field, and leaves the old entries in the slice
 DEAD_TAIL = (
     *(

@@ -21,6 +21,7 @@ from raftsim.grader.sweep_subject import UserRaft
 from tests.docs.pages import DOCS, blocks
 from tests.grader.lab_solutions import (
     DEAD_TAIL,
+    DEPARTURES,
     FORMS,
     FROM_0,
     HIDDEN_DEAD_TAIL,
@@ -80,6 +81,15 @@ def test_correct_solution_passes_in_every_style(tmp_path, form) -> None:
     user = loaded(solution(tmp_path, *FORMS[form]))
     assert user.facts == ALL_FACTS
     assert first_violation(user, 4) is None
+
+
+@needs_go
+@pytest.mark.parametrize("departure", DEPARTURES)
+def test_harmless_departure_from_figure_2_passes(tmp_path, departure) -> None:
+    user = loaded(solution(tmp_path, *DEPARTURES[departure]))
+    assert user.facts == ALL_FACTS
+    ending = first_violation(user, 8)
+    assert ending is None, ending.violation.sentence
 
 
 @needs_go

@@ -16,11 +16,13 @@ type envelope struct {
 	Gob      []byte
 	Indexes  map[string]int
 	IsCustom bool   // whether the request has the solution's own format
+	IsLate   bool   // whether the server has received another message since the request that this answers
 	Missing  string // the field that keeps the message from being recognized
 }
 
 var (
 	calls    int
+	received int // the number of messages so far
 	waiting  = map[int]chan []byte{}
 	handling []*handlerCall // the handlers that haven't returned yet
 )
@@ -70,6 +72,7 @@ func receive(sender string, text json.RawMessage) {
 	}
 	json.Unmarshal(text, &message)
 	incoming := message.Envelope
+	received++
 	if incoming.Method == "" {
 		select {
 		case waiting[incoming.Call] <- incoming.Gob:
@@ -80,10 +83,10 @@ func receive(sender string, text json.RawMessage) {
 	for id, index := range incoming.Indexes {
 		indexes[id] = index
 	}
-	go handle(sender, incoming)
+	go handle(sender, incoming, received)
 }
 
-func handle(sender string, incoming envelope) {
+func handle(sender string, incoming envelope, number int) {
 	call := newHandlerCall(rf, incoming.Method, incoming.Gob)
 	request := form{}
 	if !incoming.IsCustom {
@@ -104,6 +107,6 @@ func handle(sender string, incoming envelope) {
 	} else if reply["voteGranted"] == true {
 		noteVote(request["term"].(int), sender, replyPlace)
 	}
-	reply["_"] = envelope{Call: incoming.Call, Gob: content, Missing: missing}
+	reply["_"] = envelope{Call: incoming.Call, Gob: content, IsLate: number != received, Missing: missing}
 	act("send", sender, reply, replyPlace)
 }
