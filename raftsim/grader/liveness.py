@@ -51,7 +51,7 @@ class Recovery:
         self._cluster = cluster
         self._unit_s = cluster.timeout_s
         longest_log = len(cluster.applied) + cluster.unanswered
-        self._allowance = RECOVERY_DEADLINE + TIME_PER_ENTRY * longest_log
+        self._allowance = RECOVERY_DEADLINE + (0.0 if cluster.is_impatient else TIME_PER_ENTRY * longest_log)
         applied = {name: host.applied for name, host in world.hosts.items()}
         self._storms = MessageStorms(applied, RECOVERY_DEADLINE * self._unit_s)
         if cluster.commands:  # otherwise, there's nothing to apply

@@ -30,7 +30,7 @@ from raftsim.trace.event_json import plain
 from raftsim.trace.events import ERROR, FAULT, PAUSE, RESUME, Event
 from raftsim.trace.file import Header, Record, TraceWriter
 from raftsim.trace.highlights import highlights
-from raftsim.trace.sentences import sentence
+from raftsim.grader.link_faults import fault_steps
 from raftsim.trace.server_names import Names
 
 MAX_CALLS: Final = 200_000  # maximum calls into the user's code per search; a typical run makes fewer than 1,000
@@ -160,7 +160,7 @@ def record(
         writer.end(verdict, reason, run.judges.first_checked)
     if printed.error:
         raise printed.error
-    steps = [(record.time, sentence(record, Names(ids))) for record in highlights(observer.faults)]
+    steps = [*fault_steps(highlights(observer.faults), Names(ids))]
     steps += [(burst.time, _describe_burst(burst)) for burst in ending.bursts]
     steps.sort(key=lambda step: step[0])
     steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]

@@ -32,6 +32,7 @@ UNDECIDED: Final = 3
 MAX_SEEDS: Final = 1_000_000
 MAX_SERVERS: Final = 9
 SEEDS: Final = 200
+LIBRARY_SEEDS: Final = 300  # the remaining bugs in a production library are rarer
 INTERIM_RESULT_SEEDS: Final = 10  # number of passing seeds after which an open-ended test prints an interim result
 PARTS: Final = ("elections", "replication", "persistence", "snapshots")
 # The Raft lab was lab 2 through 2023, and has been lab 3 since then.
@@ -78,8 +79,8 @@ class _Seeds(click.IntRange):
     value="N",
     type=_Seeds(),
     help=(
-        "Run seeds 0 to N-1, or the inclusive range A..B, stopping at the first failure. "
-        f"Default: {SEEDS}, or until Ctrl-C with -lab."
+        "Run seeds 0 to N-1, or the inclusive range A..B. Without -keep-going, stop at the first failure. "
+        f"Default: {SEEDS}, {LIBRARY_SEEDS} with -library, or until Ctrl-C with -lab."
     ),
 )
 @option(
@@ -189,7 +190,8 @@ def test(
     part = only or ""
     options = Options(servers or default_servers, LAB_PARTS.get(part, part))
     is_endless = lab is not None and seeds is None and seed is None and not keep_going
-    default_seeds = MAX_SEEDS if is_endless else SEEDS
+    finite_seeds = SEEDS if library is None else LIBRARY_SEEDS
+    default_seeds = MAX_SEEDS if is_endless else finite_seeds
     seed_range = (seeds or range(default_seeds)) if seed is None else range(seed, seed + 1)
     streams_output = seed is not None and not as_json
     with failing(BadImplementation, code=BAD_INPUT), Progress() as progress:

@@ -72,6 +72,9 @@ def _fault_lines(details: Details) -> list[str]:
         return [f"{_INDENT}This happens even without any faults."]
     if not details.is_shrunk:
         return []
+    if details.is_cut_short and len(steps) > LISTED_STEPS + 1:
+        kept = f"{len(details.result.plan.faults)} of {details.drawn_faults} faults"
+        return [f"{_INDENT}Shrinking stopped at its limit, with {kept} left. See the report."]
     listed = steps if len(steps) <= LISTED_STEPS + 1 else steps[:LISTED_STEPS]
     lines = [wrapped(printable(f"{_INDENT}{time:9.3f}s  {step}"), hanging=" " * 16) for time, step in listed]
     rest = [f"{' ' * 16}({len(steps) - len(listed):,} more steps in the report)"] if listed != steps else []

@@ -13,20 +13,17 @@ from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.check.violation import Violation
 from raftsim.grader import failure_page
 from raftsim.grader.failure_page import ReportedRun
-from raftsim.grader.faults import Plan
+from raftsim.grader.findings.shrinking import Shrinker
 from raftsim.grader.findings.sweep import Group
 from raftsim.grader.findings.symptoms import Observation, observe
 from raftsim.grader.grading import GraderResult
 from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.rules import LAB_CHECKS
-from raftsim.grader.run import Ending, Run
-from raftsim.grader.shortest_run import Search
+from raftsim.grader.run import Run
 from raftsim.grader.sweep_subject import UserRaft
 
 MAX_FINDINGS: Final = 30  # number of groups that get a report
 MAX_SHRUNK: Final = 12  # number of groups whose run is shrunk
-# Calls into the implementation for shrinking one run. A time limit would make the result depend on the machine.
-MAX_SHRINK_CALLS: Final = 150_000
 _PAGE: Final = ".html"
 _TRACE: Final = ".jsonl.gz"
 
@@ -35,7 +32,7 @@ _TRACE: Final = ".jsonl.gz"
 class Details:
     """The run that demonstrates a finding. `drawn_faults` is the number of faults that it had before shrinking.
 
-    The finding's files have the path `base`, plus a suffix.
+    `is_cut_short` is true if shrinking ran out of budget. The finding's files have the path `base`, plus a suffix.
     """
 
     result: GraderResult
@@ -43,6 +40,7 @@ class Details:
     observation: Observation
     drawn_faults: int
     is_shrunk: bool
+    is_cut_short: bool
     base: Path
 
     @property
@@ -114,27 +112,17 @@ class Investigation:
 
     def _details(self, group: Group, *, shrinks: bool) -> Details:
         example = group.example
-        drawn = self._run(group, None).plan
+        run = Run(self.subject.load(), example.seed, self.subject.options)
         is_simulated = example.judge != LAB_CHECKS
         is_shrunk = shrinks and is_simulated
-        plan = self._shortest(group, drawn) if is_shrunk else drawn
+        shrinker = Shrinker(self.subject, example.seed, group.symptom)
+        plan, observation = shrinker.shrink(run.plan) if is_shrunk else (run.plan, observe(run, self.subject.library))
         result = GraderResult(self.subject, [example], example, example.seed, plan)
         base = self.directory / f"seed-{example.seed}"
         trace = str(base.with_suffix(_TRACE))
         recorded = result.record(trace, sys.stdout if self.streams_output else None)
         page = failure_page.write_report(base.with_suffix(_PAGE), result, recorded, trace, is_shrunk=shrinks)
-        observation = self._observe(group, plan) if is_simulated else Observation(recorded.ending)
-        return Details(result, ReportedRun(recorded, page), observation, len(drawn.faults), is_shrunk, base)
-
-    def _shortest(self, group: Group, plan: Plan) -> Plan:
-        def attempt(candidate: Plan) -> tuple[Ending, bool]:
-            observation = self._observe(group, candidate)
-            return observation.ending, observation.symptom == group.symptom
-
-        return Search(attempt, MAX_SHRINK_CALLS).shortest(plan)
-
-    def _observe(self, group: Group, plan: Plan) -> Observation:
-        return observe(self._run(group, plan), self.subject.library)
-
-    def _run(self, group: Group, plan: Plan | None) -> Run:
-        return Run(self.subject.load(), group.example.seed, self.subject.options, plan)
+        if not is_simulated:
+            observation = Observation(recorded.ending)
+        reported = ReportedRun(recorded, page)
+        return Details(result, reported, observation, len(run.plan.faults), is_shrunk, shrinker.is_exhausted, base)

@@ -103,6 +103,8 @@ def _faults(details: Details) -> list[str]:
     if details.is_shrunk:
         kept = len(details.result.plan.faults)
         introduction = f"This is the shortest run found. It has {kept} of the seed's {details.drawn_faults} faults."
+    if details.is_cut_short:
+        introduction += " The search stopped at its limit, so many of them may still be irrelevant."
     schedule = _block_of_last([f"{time:9.3f}s  {step}" for time, step in steps], 2 * MAX_BLOCK_LENGTH)
     return ["## Faults", f"{introduction} Times are in seconds of virtual time.", schedule]
 

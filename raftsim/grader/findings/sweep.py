@@ -25,7 +25,7 @@ class Group:
     """The results of the seeds that failed with `symptom`, in order of seed."""
 
     symptom: Symptom
-    results: tuple[Result, ...]
+    results: tuple[_FailedResult, ...]
 
     @property
     def seeds(self) -> list[int]:
@@ -33,8 +33,8 @@ class Group:
 
     @property
     def example(self) -> Result:
-        """The seed with the fewest events, which is the cheapest to shrink and the easiest to read."""
-        return min(self.results, key=lambda result: result.events)
+        """The seed with the fewest faults and then events, which is the cheapest to shrink and the easiest to read."""
+        return min(self.results, key=lambda result: (result.fault_count, result.events))
 
 
 class Sweep:
@@ -45,7 +45,7 @@ class Sweep:
         self.seeds = seeds
         self.results: list[Result] = []
         self.failure_count = 0
-        self._failures: dict[Symptom, list[Result]] = {}
+        self._failures: dict[Symptom, list[_FailedResult]] = {}
         self._checked: dict[frozenset[str], Mapping[str, int]] = {}
 
     @property
@@ -93,6 +93,7 @@ class Sweep:
 @dataclass(frozen=True, slots=True)
 class _FailedResult(Result):
     symptom: Symptom | None = None
+    fault_count: int = 0  # the faults that started before the violation
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +112,8 @@ class _ObservedRaft:
         if result.verdict != FAILED:
             return result
         values: dict[str, Any] = {name: getattr(result, name) for name in Result.__dataclass_fields__}
-        return _FailedResult(**values, symptom=observation.symptom or described_symptom(result.judge, result.text))
+        symptom = observation.symptom or described_symptom(result.judge, result.text)
+        return _FailedResult(**values, symptom=symptom, fault_count=len(observation.ending.plan.faults))
 
 
 def _seed_of(result: Result) -> int:

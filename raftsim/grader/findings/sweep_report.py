@@ -76,6 +76,7 @@ def _details_document(details: Details) -> dict[str, Any]:
     return {
         "failure": details.result.document(*details.reported)["failure"],
         "shrunk": details.is_shrunk,
+        "shrinking_cut_short": details.is_cut_short,
         "stuck": stuck,
         "repeating": [{"server": line.server, "text": line.text} for line in observation.repeating],
         "markdown": str(details.markdown),

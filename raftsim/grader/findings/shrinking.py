@@ -1,0 +1,71 @@
+"""Shrink a finding's run on a budget that leaves time for the other findings.
+
+A liveness failure is expensive to shrink. The run continues until a distant deadline, and the time of the violation
+doesn't show which faults came too late to matter. So the search uses an earlier deadline, starts by dropping the last
+faults, and confirms its result with the real deadline.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from raftsim.grader.faults import Plan
+from raftsim.grader.findings.symptoms import LIVENESS_INVARIANTS, Observation, Symptom, observe
+from raftsim.grader.run import Ending, Run
+from raftsim.grader.shortest_run import Search
+from raftsim.grader.sweep_subject import UserRaft
+
+# Calls into the implementation for shrinking one run. A time limit would make the result depend on the machine.
+MAX_SHRINK_CALLS: Final = 40_000
+CONFIRMATIONS: Final = 3  # number of plans to try with the real deadline
+
+
+class Shrinker:
+    """A search for a smaller plan with which `seed` still has `symptom`."""
+
+    def __init__(self, subject: UserRaft, seed: int, symptom: Symptom) -> None:
+        self._subject = subject
+        self._seed = seed
+        self._symptom = symptom
+        self._calls_left = MAX_SHRINK_CALLS
+        self._failing: list[Plan] = []  # from largest to smallest
+
+    @property
+    def is_exhausted(self) -> bool:
+        """Whether the search stopped because it had used up its budget."""
+        return self._calls_left <= 0
+
+    def shrink(self, plan: Plan) -> tuple[Plan, Observation]:
+        """Return the smallest plan found, and the observation of its run."""
+        start = self._shortest_prefix(plan) if self._symptom.invariant in LIVENESS_INVARIANTS else plan
+        Search(self._attempt, self._calls_left).shortest(start)
+        for candidate in [*dict.fromkeys(reversed(self._failing))][:CONFIRMATIONS]:
+            observation = observe(self._run(candidate), self._subject.library)
+            if observation.symptom == self._symptom:
+                return candidate, observation
+        return plan, observe(self._run(plan), self._subject.library)
+
+    def _shortest_prefix(self, plan: Plan) -> Plan:
+        """Bisect for the last fault that's needed. Unlike other removals, this leaves the start of the run unchanged."""
+        faults = tuple(sorted(plan.faults, key=lambda fault: fault.at))
+        too_few, enough = 0, len(faults)
+        while enough - too_few > 1 and self._calls_left > 0:
+            count = (too_few + enough) // 2
+            candidate = replace(plan, faults=faults[:count])
+            _, fails = self._attempt(candidate)
+            too_few, enough = (too_few, count) if fails else (count, enough)
+        return self._failing[-1] if self._failing else plan
+
+    def _attempt(self, plan: Plan) -> tuple[Ending, bool]:
+        run = self._run(plan)
+        run.cluster.is_impatient = True
+        observation = observe(run, self._subject.library)
+        self._calls_left -= observation.ending.calls
+        fails = observation.symptom == self._symptom
+        if fails:
+            self._failing.append(observation.ending.plan)
+        return observation.ending, fails
+
+    def _run(self, plan: Plan) -> Run:
+        return Run(self._subject.load(), self._seed, self._subject.options, plan)

@@ -1,0 +1,57 @@
+"""A finding's fault schedule is short, readable, and still fails with the real deadline."""
+
+from __future__ import annotations
+
+from raftsim.grader.findings import shrinking
+from raftsim.grader.findings.shrinking import Shrinker
+from raftsim.grader.findings.symptoms import Kind, Observation, Symptom
+from raftsim.grader.link_faults import fault_steps
+from raftsim.grader.run import Ending, Options, Run
+from raftsim.grader.sweep_subject import UserRaft
+from raftsim.trace.events import FAULT
+from raftsim.trace.file import Record
+from raftsim.trace.server_names import Names
+from tests.grader.feature_bugs import FULL_RAFT
+
+STUCK = Symptom("service", Kind.STUCK)
+
+
+def shrink(monkeypatch, fails):
+    """Shrink a plan whose runs fail if `fails(run)`. Return the faults before and after."""
+
+    def observe(run, _):
+        ending = Ending(None, run.plan, frozenset(), (), shrinking.MAX_SHRINK_CALLS // 10, 0, 0.0, "")
+        return Observation(ending, STUCK if fails(run) else None)
+
+    monkeypatch.setattr(shrinking, "observe", observe)
+    subject = UserRaft(str(FULL_RAFT), Options())
+    drawn = Run(subject.load(), 0).plan
+    shrinker = Shrinker(subject, 0, STUCK)
+    plan, observation = shrinker.shrink(drawn)
+    assert observation.symptom == STUCK
+    assert shrinker.is_exhausted
+    return drawn.faults, plan.faults
+
+
+def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
+    drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
+    needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[:3]}
+    before, after = shrink(monkeypatch, lambda run: needed <= {*run.plan.faults})
+    assert {*after} == needed != {*before}
+
+
+def test_a_run_that_only_misses_the_early_deadline_is_not_reported(monkeypatch) -> None:
+    drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
+    before, after = shrink(monkeypatch, lambda run: run.cluster.is_impatient or run.plan == drawn)
+    assert after == before
+
+
+def test_simultaneous_link_changes_are_one_step() -> None:
+    changes = [(1.0, "n2", "loss 5%"), (1.0, "n3", "loss 5%")]
+    changes += [(2.0, "n2", "None"), (2.0, "n3", "None"), (3.0, "n3", "None")]
+    records = [Record(time, 0, "", FAULT, None, ["link", "n1", peer, settings]) for time, peer, settings in changes]
+    assert [*fault_steps(records, Names({}))] == [
+        (1.0, "the links from n1 to n2, n1 to n3 have new settings: loss 5%"),
+        (2.0, "the links from n1 to n2, n1 to n3 are back to normal"),
+        (3.0, "the link from n1 to n3 is back to normal"),
+    ]
