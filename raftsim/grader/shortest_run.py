@@ -22,6 +22,7 @@ from raftsim.grader.clues import Clue, Clues
 from raftsim.grader.fault_injector import Burst
 from raftsim.grader.faults import Fault, Plan
 from raftsim.grader.implementation import Implementation
+from raftsim.grader.link_faults import fault_steps
 from raftsim.grader.next_steps import Missing, missing_part
 from raftsim.grader.program_process import MAX_PRINTED
 from raftsim.grader.rules import INDEXES_RISE, invariants
@@ -30,7 +31,6 @@ from raftsim.trace.event_json import plain
 from raftsim.trace.events import ERROR, FAULT, PAUSE, RESUME, Event
 from raftsim.trace.file import Header, Record, TraceWriter
 from raftsim.trace.highlights import highlights
-from raftsim.grader.link_faults import fault_steps
 from raftsim.trace.server_names import Names
 
 MAX_CALLS: Final = 200_000  # maximum calls into the user's code per search; a typical run makes fewer than 1,000

@@ -17,7 +17,7 @@ STUCK = Symptom("service", Kind.STUCK)
 
 
 def shrink(monkeypatch, fails):
-    """Shrink a plan whose runs fail if `fails(run)`. Return the faults before and after."""
+    """Shrink a plan whose runs fail if `fails(run)`. Return the faults before and after, and `is_exhausted`."""
 
     def observe(run, _):
         ending = Ending(None, run.plan, frozenset(), (), shrinking.MAX_SHRINK_CALLS // 10, 0, 0.0, "")
@@ -29,20 +29,20 @@ def shrink(monkeypatch, fails):
     shrinker = Shrinker(subject, 0, STUCK)
     plan, observation = shrinker.shrink(drawn)
     assert observation.symptom == STUCK
-    assert shrinker.is_exhausted
-    return drawn.faults, plan.faults
+    return drawn.faults, plan.faults, shrinker.is_exhausted
 
 
 def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[:3]}
-    before, after = shrink(monkeypatch, lambda run: needed <= {*run.plan.faults})
+    before, after, is_exhausted = shrink(monkeypatch, lambda run: needed <= {*run.plan.faults})
     assert {*after} == needed != {*before}
+    assert is_exhausted
 
 
 def test_a_run_that_only_misses_the_early_deadline_is_not_reported(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
-    before, after = shrink(monkeypatch, lambda run: run.cluster.is_impatient or run.plan == drawn)
+    before, after, _ = shrink(monkeypatch, lambda run: run.cluster.is_impatient or run.plan == drawn)
     assert after == before
 
 

@@ -47,7 +47,7 @@ class Shrinker:
         return plan, observe(self._run(plan), self._subject.library)
 
     def _shortest_prefix(self, plan: Plan) -> Plan:
-        """Bisect for the last fault that's needed. Unlike other removals, this leaves the start of the run unchanged."""
+        """Bisect for the last fault that's needed. Unlike other removals, this doesn't change the run's start."""
         faults = tuple(sorted(plan.faults, key=lambda fault: fault.at))
         too_few, enough = 0, len(faults)
         while enough - too_few > 1 and self._calls_left > 0:
