@@ -74,7 +74,7 @@ class UserCluster:
     unanswered: int = 0  # number of commands that a server accepted but hasn't applied
     running_server: str = ""  # the server whose code is currently running
     timeout_s: float = 1.0  # the election timeout, once it has been measured
-    is_impatient: bool = False  # allow no extra recovery time for a long log, which can fail a correct server
+    is_impatient: bool = False  # see `Plan`
     stall_s: float = 0.0  # maximum time that a program's thread can be stalled before it acquires a free lock
     # The current rate-limiting period (a tenth of an election timeout), and the call count at its last progress.
     _period: tuple[int, int] = -1, 0

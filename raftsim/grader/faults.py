@@ -65,7 +65,8 @@ class Plan:
     The servers in `lazy_snapshots` take snapshots less often than the others. A server receives each snapshot
     `snapshot_time` after it was taken, and may apply more entries in the meantime.
 
-    Changing `variant` produces a different run with the same faults.
+    Changing `variant` produces a different run with the same faults. If `is_impatient` is true, a long log doesn't
+    extend the deadline for recovery. That shortens a stuck run, but it can also fail a correct implementation.
     """
 
     faults: tuple[Fault, ...]
@@ -77,6 +78,7 @@ class Plan:
     stall: float = 0.0
     lazy_snapshots: tuple[str, ...] = ()
     snapshot_time: float = 0.0
+    is_impatient: bool = False
 
     def conditions(self, unit_s: float) -> list[str]:
         """Describe the faults that apply to the entire run. `unit_s` is the election timeout."""

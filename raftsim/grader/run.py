@@ -153,6 +153,7 @@ class Run:
             places=places or SourceLocator(),
             persists=crashes,
             lazy_snapshots=self.plan.lazy_snapshots,
+            is_impatient=self.plan.is_impatient,
             spares=spares,
             settings=user.declaration.draw_settings(seed),
             commands=MembershipCommands(names) if MEMBERSHIP in user.facts else ClientCommands(),

@@ -378,6 +378,8 @@ def test_every_rule_of_clients_is_listed():
     names = re.findall(r'^\w+: Final = "(.+)"', getsource(client_guarantees), re.MULTILINE)
     assert {*names} == HISTORY_RULES.keys()
     optional = {"configuration safety", CHANGES_COMPLETE, TRANSFERS_COMPLETE}  # tests/grader/test_features.py has these
+    optional |= {"applied configuration safety"}  # tests/grader/test_applied_membership.py
+    optional |= {"commit index rises", "match index rises"}  # tests/grader/test_monotonic_indexes.py
     assert SAYS.keys() == {*OF_USERS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS, *optional}
 
 

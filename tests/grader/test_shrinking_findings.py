@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import json
+
+from raftsim.cli.main import main
 from raftsim.grader.findings import shrinking
 from raftsim.grader.findings.shrinking import Shrinker
 from raftsim.grader.findings.symptoms import Kind, Observation, Symptom
 from raftsim.grader.link_faults import fault_steps
+from raftsim.grader.liveness import RECOVERY_DEADLINE
 from raftsim.grader.run import Ending, Options, Run
 from raftsim.grader.sweep_subject import UserRaft
 from raftsim.trace.events import FAULT
@@ -14,6 +18,20 @@ from raftsim.trace.server_names import Names
 from tests.grader.feature_bugs import FULL_RAFT
 
 STUCK = Symptom("service", Kind.STUCK)
+NEVER_APPLIES = """
+class Raft:
+    def __init__(self, node, saved):
+        node.set_timer(0.2)
+
+    def receive(self, sender, message):
+        pass
+
+    def timeout(self):
+        pass
+
+    def request(self, command):
+        return True
+"""
 
 
 def shrink(monkeypatch, fails):
@@ -55,3 +73,13 @@ def test_simultaneous_link_changes_are_one_step() -> None:
         (2.0, "the links from n1 to n2, n1 to n3 are back to normal"),
         (3.0, "the link from n1 to n3 is back to normal"),
     ]
+
+
+def test_a_stuck_run_is_recorded_briefly_but_reported_with_the_real_deadline(tmp_path, capsys) -> None:
+    file = tmp_path / "stuck.py"
+    file.write_text(NEVER_APPLIES)
+    assert main(["test", str(file), "-servers=1", "-keep-going", "-seed=0", "-json", f"-dir={tmp_path}"]) == 1
+    (finding,) = json.loads(capsys.readouterr().out)["findings"]
+    early_deadline = f"within {RECOVERY_DEADLINE:g} election timeouts"
+    assert early_deadline in finding["failure"]["text"]
+    assert early_deadline not in finding["text"]

@@ -45,7 +45,7 @@ class Details:
 
     @property
     def violation(self) -> Violation:
-        violation = self.reported.run.ending.violation
+        violation = self.observation.ending.violation
         assert violation is not None
         return violation
 

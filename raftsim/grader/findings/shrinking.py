@@ -37,14 +37,17 @@ class Shrinker:
         return self._calls_left <= 0
 
     def shrink(self, plan: Plan) -> tuple[Plan, Observation]:
-        """Return the smallest plan found, and the observation of its run."""
+        """Return the smallest plan found, and the observation of its run with the real deadline.
+
+        The plan keeps the earlier deadline, because recording the rest of a stuck run would be slow and add nothing.
+        """
         start = self._shortest_prefix(plan) if self._symptom.invariant in LIVENESS_INVARIANTS else plan
         Search(self._attempt, self._calls_left).shortest(start)
         for candidate in [*dict.fromkeys(reversed(self._failing))][:CONFIRMATIONS]:
-            observation = observe(self._run(candidate), self._subject.library)
+            observation = self._observe(replace(candidate, is_impatient=False))
             if observation.symptom == self._symptom:
                 return candidate, observation
-        return plan, observe(self._run(plan), self._subject.library)
+        return plan, self._observe(plan)
 
     def _shortest_prefix(self, plan: Plan) -> Plan:
         """Bisect for the last fault that's needed. Unlike other removals, this doesn't change the run's start."""
@@ -58,14 +61,13 @@ class Shrinker:
         return self._failing[-1] if self._failing else plan
 
     def _attempt(self, plan: Plan) -> tuple[Ending, bool]:
-        run = self._run(plan)
-        run.cluster.is_impatient = True
-        observation = observe(run, self._subject.library)
+        observation = self._observe(replace(plan, is_impatient=True))
         self._calls_left -= observation.ending.calls
         fails = observation.symptom == self._symptom
         if fails:
             self._failing.append(observation.ending.plan)
         return observation.ending, fails
 
-    def _run(self, plan: Plan) -> Run:
-        return Run(self._subject.load(), self._seed, self._subject.options, plan)
+    def _observe(self, plan: Plan) -> Observation:
+        subject = self._subject
+        return observe(Run(subject.load(), self._seed, subject.options, plan), subject.library)
