@@ -50,19 +50,28 @@ class _Replication:
     def __init__(self) -> None:
         self._offered: dict[tuple[int, int], _End] = {}  # keyed by the request's term and last index
         self._accepted: dict[str, tuple[int, int]] = {}  # each server's highest key, as either leader or follower
-        self._delivered: dict[str, _End] = {}  # the run may have ended before the server replied to this request
+        self._unanswered: dict[str, Append] = {}  # the run may have ended while the server was handling this request
 
     def observe(self, event: Event) -> None:
         message = event.subject
         if isinstance(message, Append) and message.entries:
-            end = _End(message.prev_index + len(message.entries), message.entries[-1].term)
+            end = _end_of(message)
             self._offered[message.term, end.last_index] = end
             if event.kind == DELIVER:
-                self._delivered[event.node] = end
+                self._unanswered[event.node] = message
             elif event.kind == SEND:
+                self._unanswered.pop(event.node, None)
                 self._accept(event.node, (message.term, end.last_index))
-        elif event.kind == SEND and isinstance(message, AppendReply) and message.ok:
-            self._accept(event.node, (message.term, message.index))
+        elif event.kind == SEND and isinstance(message, AppendReply):
+            self._note_reply(event.node, message)
+
+    def _note_reply(self, server: str, reply: AppendReply) -> None:
+        """Once a request has been answered, it only counts if it's the furthest one that the server has accepted."""
+        request = self._unanswered.get(server)
+        if request and reply.index == (_end_of(request).last_index if reply.ok else request.prev_index):
+            del self._unanswered[server]
+        if reply.ok:
+            self._accept(server, (reply.term, reply.index))
 
     def _accept(self, server: str, key: tuple[int, int]) -> None:
         if key in self._offered:
@@ -71,7 +80,13 @@ class _Replication:
     def ends(self, server: str) -> set[_End]:
         """Return the ends that the server's log could have, according to the requests."""
         accepted = self._offered.get(self._accepted.get(server, (0, 0)))
-        return {end for end in (accepted, self._delivered.get(server)) if end is not None}
+        request = self._unanswered.get(server)
+        unanswered = _end_of(request) if request else None
+        return {end for end in (accepted, unanswered) if end is not None}
+
+
+def _end_of(request: Append) -> _End:
+    return _End(request.prev_index + len(request.entries), request.entries[-1].term)
 
 
 def _contradicts(user: Implementation, host: UserHost, expected: set[_End]) -> bool:

@@ -195,6 +195,18 @@ DEAD_TAIL = (
 # The same, with a field whose name doesn't tell raftsim where the log ends
 HIDDEN_DEAD_TAIL = (*DEAD_TAIL, "lastLogIndex", "top")
 
+# A wrong solution whose elections use a copy of the log's end, which Start doesn't update
+STALE_LOG_END = (
+    *("\tsnapshot              []byte", "snapshot []byte\ntop, topTerm int"),
+    *("&rf.base}", "&rf.base, &rf.top, &rf.topTerm}"),
+    *("rf.me, rf.lastIndex(), rf.termAt(rf.lastIndex())}", "rf.me, rf.top, rf.topTerm}"),
+    *("lastTerm := rf.termAt(rf.lastIndex())", "lastTerm := rf.topTerm"),
+    *("args.LastLogIndex >= rf.lastIndex()", "args.LastLogIndex >= rf.top"),
+    *("\tif len(args.Entries) > 0 {", "if len(args.Entries) > 0 {\nrf.copyEnd()"),
+    *("= kept, index, snapshot", "= kept, index, snapshot\nrf.copyEnd()"),
+    *("// Elections", "func (rf *Raft) copyEnd() { rf.top, rf.topTerm = rf.lastIndex(), rf.termAt(rf.lastIndex()) }"),
+)
+
 # Right solutions of an early part
 UNSAVED = {
     "-1 for an empty log": (

@@ -27,6 +27,7 @@ from tests.grader.lab_solutions import (
     HIDDEN_DEAD_TAIL,
     MISTAKES,
     SENDS_BEFORE_SAVING,
+    STALE_LOG_END,
     UNSAVED,
     solution,
 )
@@ -131,6 +132,14 @@ def test_real_bug_is_not_mistaken_for_a_misread_log(tmp_path, edits) -> None:
     result = subject.result(seed, ending)
     assert result.judge == ending.violation.invariant
     assert MISREAD_LOG not in result.facts
+
+
+@needs_go
+def test_request_from_before_a_server_led_does_not_excuse_its_stale_log_end(tmp_path) -> None:
+    subject = subject_in(solution(tmp_path, *STALE_LOG_END))
+    results = [subject.run(seed) for seed in range(8) if not subject.lab_checks(seed)]
+    assert any(result.judge for result in results)
+    assert [result.seed for result in results if MISREAD_LOG in result.facts] == []
 
 
 def test_atomic_write_through_a_local_pointer_is_recorded_as_its_field() -> None:
