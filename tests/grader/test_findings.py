@@ -13,6 +13,7 @@ from raftsim.bughunt.sweep.process_pool import BATCH, processes, spread
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.cli.main import main
 from raftsim.grader.findings.stack_traces import Crash, read_crash, read_stacks
+from raftsim.grader.state_facts import LOG
 from tests.grader.feature_bugs import FULL_RAFT
 
 GOROUTINE = """goroutine 7 [chan send (durable), synctest bubble 1]:
@@ -32,6 +33,26 @@ class Raft(Raft):
         if self.bug:
             raise KeyError(self.node.now)
         raise ValueError(f"bad time {self.node.now}")
+"""
+MISREAD_AND_BUGGY = """
+class Raft:
+    def __init__(self, node, saved):
+        self.node = node
+        self.term, self.role, self.log, self.commit = 0, "follower", [], 0
+        node.set_timer(0.2)
+
+    def receive(self, sender, message):
+        pass
+
+    def request(self, command):
+        return False
+
+    def timeout(self):
+        if self.term:
+            raise KeyError("real bug")
+        self.term, self.role, self.commit = 1, "leader", 1  # raftsim reads an empty log
+        self.node.save({"term": 1, "log": []})
+        self.node.set_timer(0.2)
 """
 
 
@@ -65,6 +86,17 @@ def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) ->
         assert finding["replay"] in markdown
         assert finding["symptom"]["message"].partition(":")[0] in finding["failure"]["text"]
         assert "````text" in markdown  # the log line can't close its code block
+
+
+def test_a_seed_that_is_rerun_without_its_log_is_reported_as_that_rerun(tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.setattr("raftsim.grader.sweep_subject.is_log_misread", lambda user, *_: LOG in user.facts)
+    file = tmp_path / "buggy.py"
+    file.write_text(MISREAD_AND_BUGGY)
+    flags = ["-servers=1", "-keep-going", "-no-shrink", "-seed=0", "-j=1", "-json", f"-dir={tmp_path}"]
+    assert main(["test", str(file), *flags]) == 1
+    (finding,) = json.loads(capsys.readouterr().out)["findings"]
+    assert finding["symptom"]["message"].startswith("KeyError")
+    assert "KeyError" in finding["failure"]["text"]
 
 
 def test_ctrl_c_leaves_no_canceled_job_for_the_pool_to_trip_over(monkeypatch) -> None:

@@ -112,12 +112,13 @@ class Investigation:
 
     def _details(self, group: Group, *, shrinks: bool) -> Details:
         example = group.example
-        run = Run(self.subject.load(), example.seed, self.subject.options)
+        subject = self.subject.as_in(example)
+        run = Run(subject.load(), example.seed, subject.options)
         is_simulated = example.judge != LAB_CHECKS
         is_shrunk = shrinks and is_simulated
-        shrinker = Shrinker(self.subject, example.seed, group.symptom)
-        plan, observation = shrinker.shrink(run.plan) if is_shrunk else (run.plan, observe(run, self.subject.library))
-        result = GraderResult(self.subject, [example], example, example.seed, plan)
+        shrinker = Shrinker(subject, example.seed, group.symptom)
+        plan, observation = shrinker.shrink(run.plan) if is_shrunk else (run.plan, observe(run, subject.library))
+        result = GraderResult(subject, [example], example, example.seed, plan)
         base = self.directory / f"seed-{example.seed}"
         trace = str(base.with_suffix(_TRACE))
         recorded = result.record(trace, sys.stdout if self.streams_output else None)

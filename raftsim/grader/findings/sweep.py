@@ -111,6 +111,8 @@ class _ObservedRaft:
         result = self.subject.result(seed, observation.ending)
         if result.verdict != FAILED:
             return result
+        if (subject := self.subject.as_in(result)) != self.subject:  # the failure is from a rerun without the log
+            observation = observe(Run(subject.load(), seed, subject.options), subject.library)
         values: dict[str, Any] = {name: getattr(result, name) for name in Result.__dataclass_fields__}
         symptom = observation.symptom or described_symptom(result.judge, result.text)
         return _FailedResult(**values, symptom=symptom, fault_count=len(observation.ending.plan.faults))
