@@ -1,7 +1,7 @@
 """Decide what to do about the fields that a Jepsen test adds to its operations.
 
 Clients often add details to a completion, such as a version, and Jepsen's checkers ignore them. But a field that varies
-between invocations may name the register, and a false one may contradict `:ok`.
+between invocations may name the register, and a flag may contradict `:ok`.
 """
 
 from __future__ import annotations
@@ -50,9 +50,9 @@ class CustomFields:
                 self._possible_key = name
 
     def check_success(self, line: int, fields: Mapping[str, Form]) -> None:
-        """Raise BadHistory for a field such as `:applied? false`."""
+        """Raise BadHistory for a flag such as `:applied? false` or `:aborted? true`."""
         for name, value in fields.items():
-            if value == "false":
+            if value in ("true", "false"):
                 raise unknown_field(line, name)
 
     def finish(self) -> None:

@@ -53,8 +53,9 @@ def test_two_possible_keys_are_rejected():
     assert verdict(text).startswith("3: unknown field 'table'")
 
 
-def test_a_false_field_in_a_success_is_rejected():
-    assert verdict(op("write", "1", more=":applied? false")).startswith("2: unknown field 'applied?'")
+@pytest.mark.parametrize(("name", "value"), [("applied?", "false"), ("aborted?", "true")])
+def test_a_flag_in_a_success_is_rejected(name, value):
+    assert verdict(op("write", "1", more=f":{name} {value}")).startswith(f"2: unknown field '{name}'")
 
 
 def test_the_number_of_unknown_fields_is_limited():
