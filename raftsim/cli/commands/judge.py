@@ -81,8 +81,8 @@ def judge(
     for any earlier write, and only invariants that don't depend on earlier events are checked.
 
     FILE can also be a register or key-value history from Jepsen, Knossos, Maelstrom, or Porcupine, in EDN, JSON, or
-    Jepsen's text format. Unknown operations, and unknown fields that could be keys, are rejected. Use - to read from
-    stdin.
+    Jepsen's text format. Unknown operations are rejected. An unknown field is rejected or causes a warning, unless you
+    pass -ignore. Use - to read from stdin.
 
     The exit code is 0 if the history is linearizable and all invariants hold, 1 if either check fails, 2 if the file is
     incomplete or corrupt, and 3 if the history is too complex to decide or an invariant couldn't be fully checked.
