@@ -76,6 +76,7 @@ class Call:
     """An operation that took effect, or that may have if `returned` is None.
 
     `value` is the value that was read, written, or appended. A check-and-set also has `expected` and `swapped`.
+    `found` is true if a read explicitly reported that its key exists.
     """
 
     line: int
@@ -87,6 +88,7 @@ class Call:
     returned: float | None
     expected: Form = NIL
     swapped: bool = True
+    found: bool = False
 
 
 class History(NamedTuple):
@@ -108,6 +110,7 @@ def history_of(calls: Sequence[Call], times: Mapping[float, float], reading: Rea
     """Convert calls to operations. An initial value becomes a write that precedes them all. Raises BadHistory."""
     absent = {NIL, EMPTY_STRING} if _is_string_store(calls) else {NIL}
     _check_keys(calls)
+    _check_found(calls, absent)
     _check_appends(calls, reading.initial)
     if reading.skips_nil_reads:
         calls = [call for call in calls if call.function not in READS or call.value != NIL]
@@ -124,7 +127,7 @@ def _is_string_store(calls: Sequence[Call]) -> bool:
     """Return whether a missing key reads as "", as in Porcupine's key-value model."""
     if any(call.function == APPEND for call in calls):
         return True
-    results = [call.value for call in calls if call.function == GET and call.returned is not None]
+    results = [call.value for call in calls if call.function == GET and call.returned is not None and not call.found]
     return EMPTY_STRING in results and NIL not in results
 
 
@@ -133,6 +136,13 @@ def _check_keys(calls: Sequence[Call]) -> None:
     unkeyed = next((call for call in calls if call.key == REGISTER), None)
     if keyed and unkeyed:
         raise BadHistory(unkeyed.line, f"the operation has no key, but the one on line {keyed.line} does")
+
+
+def _check_found(calls: Sequence[Call], absent: set[str]) -> None:
+    for call in calls:
+        if call.found and (value := shown(call.value)) in absent:
+            problem = f"the read reports that the key exists, but {value} means a missing key in this history"
+            raise BadHistory(call.line, f"{problem}. To check only the values, pass -ignore=Exists,Found")
 
 
 def _check_appends(calls: Sequence[Call], initial: Form) -> None:

@@ -192,7 +192,7 @@ def _completed(call: Call, output: Form, reading: Reading) -> Call:
             raise BadHistory(call.line, "the output has no 'Value'")
         if exists is False and value not in _UNSET:
             raise BadHistory(call.line, f"the output has a value for a key that doesn't exist: {shown(output):.60}")
-        return replace(call, value=NIL if value is None or exists is False else value)
+        return replace(call, value=NIL if value is None or exists is False else value, found=bool(exists))
     if exists or value not in (*_UNSET, call.value if call.function == WRITE else None):
         raise BadHistory(call.line, f"{call.function} returns a result that can't be checked: {shown(output):.60}")
     if call.function == CAS and is_ok is None:

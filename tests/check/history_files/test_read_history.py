@@ -80,6 +80,8 @@ CAS = {"Op": "cas", "Expected": None, "New": 1}
         (porcupine(PUT, {"Value": ""}) + porcupine(GET, {"Value": ""}, 2, 3), VIOLATED),
         (porcupine({**PUT, "Op": 2}, {}) + porcupine(GET, "a", 2, 3), OK),
         (porcupine(GET, {"Value": 0, "Exists": False}), OK),
+        (porcupine(GET, {"Value": "", "Exists": True}), VIOLATED),
+        (porcupine({**PUT, "Value": ""}, {}) + porcupine(GET, {"Value": "", "Exists": True}, 2, 3), OK),
         (porcupine(CAS, {"Ok": False}), VIOLATED),
     ],
 )
@@ -156,6 +158,8 @@ def test_an_option_settles_what_the_file_leaves_open(text: str, reading: dict[st
         (porcupine(GET, {"Value": "a", "Exists": False}), "1: the output has a value for a key that doesn't exist"),
         (op("add", "1", kind="info").replace(":process 0", ":process :ann"), "1: :f must be :read"),
         (porcupine(GET, {}), "1: the output has no 'Value'"),
+        (porcupine(GET, {"Value": None, "Exists": True}), "1: the read reports that the key exists"),
+        (porcupine(GET, {"Value": "", "Found": True}) + porcupine({**PUT, "Op": 2}, {}), "1: the read reports that"),
         (porcupine(CAS, {}), "1: the output has no 'Ok'"),
         (porcupine(PUT, {}, 5), "1: Return 1 is before Call 5"),
         (porcupine(PUT, {}, 10**400), "1: 'Call' must be a 64-bit number"),
