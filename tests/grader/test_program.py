@@ -75,9 +75,11 @@ def test_unresponsive_program_is_killed() -> None:
 
 
 def test_endless_stderr_output_still_times_out() -> None:
-    process = Process([sys.executable, "-c", "import sys\nwhile True: print('x' * 999, file=sys.stderr)"], first_s=0.5)
+    code = "import sys\nprint('{}', flush=True)\nwhile True: print('x' * 999, file=sys.stderr)"
+    process = Process([sys.executable, "-c", code], call_s=0.5)
+    process.ask({"call": "start"})  # on a busy machine, starting Python can take longer than the limit
     with pytest.raises(ProgramFailed, match="no response") as failed:
-        process.ask({"call": "start"})
+        process.ask({"call": "timeout"})
     assert "xxx" in failed.value.printed
 
 
