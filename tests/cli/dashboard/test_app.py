@@ -96,7 +96,9 @@ def test_every_key(home: Path, columns: int, rows: int, protocol: int) -> None:
         killed = press(terminal, "k", r"✓ ok  Killed (n\d)")[1]
         terminal.wait_for(rf"{killed} +✗ down .* still a voter")
         terminal.wait_for(rf"won the election\. Press \[d\] to remove {killed}")
+        terminal.resize(columns, 100)  # a contested election has more events than a small window shows
         terminal.wait_for(r"DOWN(.*\n)+.* CANDIDATE(.*\n)+.* LEADER")
+        terminal.resize(columns, rows)
         press(terminal, "d", rf"✓ ok  Removed {killed} .*\n +curl -X DELETE")
         terminal.wait_for(r"Healthy: leader n\d, 2/2 servers up")
 
