@@ -36,9 +36,10 @@ class FindingsSweep:
         self._progress = progress
         self._streams_output = streams_output
         self._investigated: dict[int, Finding] = {}  # keyed by the example's seed
+        self._announced_count = 0
         self._stop_code = 0  # the exit code, if the sweep stopped early
 
-    def run(self, workers: int, executor: str, directory: str, *, shrinks: bool) -> None:
+    def run(self, workers: int, executor: str, directory: str, *, shrink_effort: int) -> None:
         """Run the seeds and investigate the failures, until that's done or interrupted. Raises BadImplementation."""
         sweep = self._sweep
         self._show_seeds()
@@ -46,8 +47,8 @@ class FindingsSweep:
         path = findings_directory(directory, sweep.subject.name, sweep.seeds)
         try:
             with interruptible():
-                sweep.run(workers, executor, self._show_seeds)
-                self._investigate(Investigation(sweep.subject, path, shrinks, self._streams_output), workers)
+                sweep.run(workers, executor, self._on_result)
+                self._investigate(Investigation(sweep.subject, path, shrink_effort, self._streams_output), workers)
         except KeyboardInterrupt:
             self._stop_code = INTERRUPTED
         except BrokenExecutor as error:
@@ -100,6 +101,14 @@ class FindingsSweep:
         if groups:
             show_progress()
             investigation.run(groups, workers, collect)
+
+    def _on_result(self) -> None:
+        """Announce any new symptom, because the full report can be many minutes away."""
+        if len(self._sweep.seeds) > 1:
+            for symptom, result in [*self._sweep.first_failures.items()][self._announced_count : MAX_FINDINGS]:
+                self._progress.note(findings_output.announcement(symptom, result))
+                self._announced_count += 1
+        self._show_seeds()
 
     def _show_seeds(self) -> None:
         sweep = self._sweep

@@ -88,6 +88,17 @@ def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) ->
         assert "````text" in markdown  # the log line can't close its code block
 
 
+def test_each_symptom_is_announced_once_on_stderr(tmp_path, capsys) -> None:
+    file = tmp_path / "buggy.py"
+    file.write_text(FULL_RAFT.read_text() + TWO_BUGS)
+    assert main(["test", str(file), "-keep-going", "-no-shrink", "-seeds=8", "-j=1", "-json", f"-dir={tmp_path}"]) == 1
+    output = capsys.readouterr()
+    findings = sorted(json.loads(output.out)["findings"], key=lambda finding: finding["seeds"])
+    assert len(findings) == 2
+    for line, finding in zip(output.err.splitlines(), findings, strict=True):
+        assert line.startswith(f"Seed {finding['seeds'][0]} failed: {finding['symptom']['message']}")
+
+
 def test_a_seed_that_is_rerun_without_its_log_is_reported_as_that_rerun(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.setattr("raftsim.grader.sweep_subject.is_log_misread", lambda user, *_: LOG in user.facts)
     file = tmp_path / "buggy.py"

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from raftsim.cli.main import main
 from raftsim.grader.findings import shrinking
 from raftsim.grader.findings.shrinking import Shrinker
@@ -83,3 +85,25 @@ def test_a_stuck_run_is_recorded_briefly_but_reported_with_the_real_deadline(tmp
     early_deadline = f"within {RECOVERY_DEADLINE:g} election timeouts"
     assert early_deadline in finding["failure"]["text"]
     assert early_deadline not in finding["text"]
+
+
+def test_more_effort_finishes_a_search_that_was_cut_short(tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.setattr(shrinking, "MAX_SHRINK_CALLS", 10)
+    file = tmp_path / "stuck.py"
+    file.write_text(NEVER_APPLIES)
+
+    def is_cut_short(*flags):
+        main(["test", str(file), "-servers=1", "-keep-going", "-seed=0", "-json", f"-dir={tmp_path}", *flags])
+        (finding,) = json.loads(capsys.readouterr().out)["findings"]
+        return finding["shrinking_cut_short"]
+
+    assert is_cut_short()
+    assert not is_cut_short("-shrink-effort=1000")
+
+
+@pytest.mark.parametrize(
+    ("flags", "error"), [((), "requires -keep-going"), (("-keep-going", "-no-shrink"), "can't be combined")]
+)
+def test_effort_is_rejected_where_it_has_no_effect(flags, error, capsys) -> None:
+    assert main(["test", str(FULL_RAFT), "-shrink-effort=2", *flags]) == 2
+    assert f"-shrink-effort {error}" in capsys.readouterr().err

@@ -31,6 +31,7 @@ VIOLATED: Final = 1
 UNDECIDED: Final = 3
 MAX_SEEDS: Final = 1_000_000
 MAX_SERVERS: Final = 9
+MAX_SHRINK_EFFORT: Final = 1000
 SEEDS: Final = 200
 LIBRARY_SEEDS: Final = 300  # the remaining bugs in a production library are rarer
 INTERIM_RESULT_SEEDS: Final = 10  # number of passing seeds after which an open-ended test prints an interim result
@@ -107,6 +108,12 @@ class _Seeds(click.IntRange):
 @option("keep-going", help="Run every seed, group the failures by symptom, and write a Markdown report for each group.")
 @option("no-shrink", help="With -keep-going, skip the search for the shortest failing runs.")
 @option(
+    "shrink-effort",
+    value="N",
+    type=click.IntRange(1, MAX_SHRINK_EFFORT),
+    help="With -keep-going, search up to N times as long for the shortest failing runs. Default: 1.",
+)
+@option(
     "dir",
     dest="directory",
     value="DIR",
@@ -141,6 +148,7 @@ def test(
     only: str | None,
     keep_going: bool,
     no_shrink: bool,
+    shrink_effort: int | None,
     directory: str,
     executor: str,
     trace: str,
@@ -178,7 +186,10 @@ def test(
         return _write_template(source)
     replay_flags = ("-keep-going",) if library is None else ()
     keep_going = keep_going or library is not None
-    for flag, value in (("no-shrink", no_shrink), ("dir", directory), ("executor", executor)):
+    if no_shrink and shrink_effort:
+        context.fail("-shrink-effort can't be combined with -no-shrink")
+    sweep_flags = {"no-shrink": no_shrink, "shrink-effort": shrink_effort, "dir": directory, "executor": executor}
+    for flag, value in sweep_flags.items():
         if value and not keep_going:
             context.fail(f"-{flag} requires -keep-going")
     reject_input_as_output([source], {"trace": trace, "junit": junit})
@@ -209,7 +220,7 @@ def test(
         workers = j or os.cpu_count() or 1
         if keep_going:
             sweep = FindingsSweep(replace(subject, flags=replay_flags), seed_range, progress, streams_output)
-            sweep.run(workers, executor, directory, shrinks=not no_shrink)
+            sweep.run(workers, executor, directory, shrink_effort=0 if no_shrink else shrink_effort or 1)
             return sweep.report(trace=trace, junit=junit, as_json=as_json)
         on_passed = partial(_show_passed, progress) if is_endless else None
         result = grade(subject, seed_range, progress.show, workers, on_passed)

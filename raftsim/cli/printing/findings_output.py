@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from raftsim.bughunt.sweep.seed_result import Result
 from raftsim.cli.printing import grader_output
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.grader_output import prose, verdict_paragraph
@@ -12,7 +13,7 @@ from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.grader.findings.investigation import MAX_FINDINGS, Details, Finding
 from raftsim.grader.findings.issue_text import NO_MATCH, describe_symptom, listed_seeds
 from raftsim.grader.findings.sweep_report import SweepReport
-from raftsim.grader.findings.symptoms import Kind
+from raftsim.grader.findings.symptoms import Kind, Symptom
 from raftsim.grader.rules import SAYS
 from raftsim.trace.sentences import printable
 
@@ -29,6 +30,12 @@ def show(report: SweepReport) -> None:
     for number, finding in enumerate(report.findings[:MAX_FINDINGS], start=1):
         print("\n".join(_finding_lines(report, number, finding)), end="\n\n")
     print("\n".join(_summary_lines(report)))
+
+
+def announcement(symptom: Symptom, result: Result) -> str:
+    """Describe the first seed with a symptom in one line, while the sweep is still running."""
+    label = f" (looks like {', '.join(symptom.issues)})" if symptom.issues else ""
+    return printable(f"Seed {result.seed} failed: {describe_symptom(symptom) or result.text}{label}")
 
 
 def _finding_lines(report: SweepReport, number: int, finding: Finding) -> list[str]:
@@ -74,7 +81,7 @@ def _fault_lines(details: Details) -> list[str]:
         return []
     if details.is_cut_short and len(steps) > LISTED_STEPS + 1:
         kept = f"{len(details.result.plan.faults)} of {details.drawn_faults} faults"
-        return [f"{_INDENT}Shrinking stopped at its limit, with {kept} left. See the report."]
+        return [prose(f"Shrinking stopped at its limit, with {kept} left. Raise it with -shrink-effort.", _INDENT)]
     listed = steps if len(steps) <= LISTED_STEPS + 1 else steps[:LISTED_STEPS]
     lines = [wrapped(printable(f"{_INDENT}{time:9.3f}s  {step}"), hanging=" " * 16) for time, step in listed]
     rest = [f"{' ' * 16}({len(steps) - len(listed):,} more steps in the report)"] if listed != steps else []

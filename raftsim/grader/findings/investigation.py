@@ -84,13 +84,18 @@ class Finding:
 class Investigation:
     """How to investigate the failures of `subject`. Reports and traces are written to `directory`.
 
-    If `streams_output` is true, the recorded run prints the implementation's output.
+    `shrink_effort` multiplies the budget for shrinking each run, and 0 skips shrinking. If `streams_output` is true,
+    the recorded run prints the implementation's output.
     """
 
     subject: UserRaft
     directory: Path
-    shrinks: bool = True
+    shrink_effort: int = 1
     streams_output: bool = False
+
+    @property
+    def shrinks(self) -> bool:
+        return self.shrink_effort > 0
 
     def run(self, groups: Sequence[Group], workers: int, on_finding: Callable[[Finding], None]) -> None:
         """Investigate the first groups in `workers` processes, and call `on_finding` as each one is done."""
@@ -116,7 +121,7 @@ class Investigation:
         run = Run(subject.load(), example.seed, subject.options)
         is_simulated = example.judge != LAB_CHECKS
         is_shrunk = shrinks and is_simulated
-        shrinker = Shrinker(subject, example.seed, group.symptom)
+        shrinker = Shrinker(subject, example.seed, group.symptom, self.shrink_effort)
         plan, observation = shrinker.shrink(run.plan) if is_shrunk else (run.plan, observe(run, subject.library))
         result = GraderResult(subject, [example], example, example.seed, plan)
         base = self.directory / f"seed-{example.seed}"

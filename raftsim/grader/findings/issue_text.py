@@ -105,6 +105,7 @@ def _faults(details: Details) -> list[str]:
         introduction = f"This is the shortest run found. It has {kept} of the seed's {details.drawn_faults} faults."
     if details.is_cut_short:
         introduction += " The search stopped at its limit, so many of them may still be irrelevant."
+        introduction += " To search longer, replay with a higher `-shrink-effort`."
     schedule = _block_of_last([f"{time:9.3f}s  {step}" for time, step in steps], 2 * MAX_BLOCK_LENGTH)
     return ["## Faults", f"{introduction} Times are in seconds of virtual time.", schedule]
 

@@ -22,13 +22,13 @@ CONFIRMATIONS: Final = 3  # number of plans to try with the real deadline
 
 
 class Shrinker:
-    """A search for a smaller plan with which `seed` still has `symptom`."""
+    """A search for a smaller plan with which `seed` still has `symptom`. `effort` multiplies its budget."""
 
-    def __init__(self, subject: UserRaft, seed: int, symptom: Symptom) -> None:
+    def __init__(self, subject: UserRaft, seed: int, symptom: Symptom, effort: int = 1) -> None:
         self._subject = subject
         self._seed = seed
         self._symptom = symptom
-        self._calls_left = MAX_SHRINK_CALLS
+        self._calls_left = effort * MAX_SHRINK_CALLS
         self._failing: list[Plan] = []  # from largest to smallest
 
     @property

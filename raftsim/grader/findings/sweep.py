@@ -52,6 +52,11 @@ class Sweep:
     def symptom_count(self) -> int:
         return len(self._failures)
 
+    @property
+    def first_failures(self) -> dict[Symptom, Result]:
+        """The first result that arrived with each symptom, in order of arrival."""
+        return {symptom: results[0] for symptom, results in self._failures.items()}
+
     def run(self, workers: int, executor: str, on_result: Callable[[], None]) -> None:
         """Run the seeds in `workers` processes, or on the named executor, and call `on_result` after each one.
 
