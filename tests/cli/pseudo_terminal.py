@@ -37,6 +37,8 @@ CTRL_Z = "\x1a"
 SHELL = ("bash", "--norc", "--noprofile", "--noediting", "-i")
 
 _ALTERNATE_SCREEN = 1049
+_START_FRAME = b"\x1b[?2026h"  # synchronized output
+_END_FRAME = b"\x1b[?2026l"
 _POLL_S = 0.02
 _OUTPUT_SETTINGS = ("NO_COLOR", "FORCE_COLOR", "COLORTERM", "COLUMNS", "LINES", "LC_ALL", "LC_CTYPE")
 _ADOPT_TERMINAL = """
@@ -101,6 +103,7 @@ class PseudoTerminal:
         self.output = b""  # everything that the program wrote, including escape sequences
         self.lock = threading.RLock()  # hold this to read `screen` directly
         self._stream = pyte.ByteStream(self.screen)
+        self._shown_bytes = 0  # how much of the output has reached the screen
         self._master, self._slave = pty.openpty()
         termios.tcsetwinsize(self._master, (rows, columns))
         self._initial_modes = termios.tcgetattr(self._master)
@@ -208,4 +211,12 @@ class PseudoTerminal:
                 if not chunk:
                     break
                 self.output += chunk
-                self._stream.feed(chunk)
+                self._show_output()
+
+    def _show_output(self) -> None:
+        """Update the screen, but hold back an unfinished frame, so that a test never reads a mix of two frames."""
+        frame_start = self.output.rfind(_START_FRAME)
+        end = frame_start if frame_start > self.output.rfind(_END_FRAME) else len(self.output)
+        if end > self._shown_bytes:
+            self._stream.feed(self.output[self._shown_bytes : end])
+            self._shown_bytes = end

@@ -23,6 +23,8 @@ else:
     import signal as unix_signal
     import termios
 
+_START_FRAME: Final = "\x1b[?2026h"  # synchronized output, so that the terminal never shows a half-drawn frame
+_END_FRAME: Final = "\x1b[?2026l"
 _ENTER: Final = "\x1b[?1049h\x1b[?25l\x1b[?2004h"  # alternate screen, hidden cursor, and marked pastes
 _LEAVE: Final = "\x1b[0m\x1b[?2004l\x1b[?25h\x1b[?1049l"
 _CLEAR_SCREEN: Final = "\x1b[2J"
@@ -119,7 +121,7 @@ class FullScreen:
                 output += [f"\x1b[{number};1H{_CLEAR_ROW}" for number in reversed(range(row, row + line.rows))]
                 output.append(line.text)
             row += line.rows
-        _write("".join(output))
+        _write("".join([_START_FRAME, *output, _END_FRAME]))
 
     def _handle_signals(self) -> None:
         received, self._signals = self._signals, set()
@@ -158,7 +160,7 @@ class FullScreen:
     def _release(self) -> None:
         saved_modes, self._saved_modes = self._saved_modes, None
         if saved_modes is not None:
-            _write(_LEAVE)
+            _write(_END_FRAME + _LEAVE)  # Ctrl-C can discard the end of the last frame
             if _is_foreground():  # otherwise, the shell has already set its own modes
                 with suppress(termios.error):
                     self._set_modes(saved_modes)
