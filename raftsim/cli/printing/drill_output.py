@@ -59,8 +59,8 @@ def progress_display(limit_s: float) -> Iterator[Callable[[Progress], None]]:
     checklist = _Checklist(limit_s)
 
     def report(progress: Progress) -> None:
-        checklist.progress = progress
         with footer.erased():
+            checklist.progress = progress
             style = Style.GOOD if progress.is_complete else Style.WARNING
             say(f"{clock(checklist.elapsed_s)}  {describe_progress(progress)}", style=style)
 

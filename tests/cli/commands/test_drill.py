@@ -56,8 +56,8 @@ def test_a_drill_reports_each_stage_of_the_repair(tmp_path):
         terminal.wait_for("ALERT: The outage has started")
         terminal.wait_for(r"\[ \] A leader is elected")
         terminal.type("raftsim why\n\n")  # in the wrong terminal
-        first_clock = terminal.wait_for(r"Time \d\d:\d\d of 15:00")[0]
-        terminal.wait_until(lambda: first_clock not in terminal.text, "the clock advanced")
+        first_clock = terminal.wait_for(r"Time (\d\d:\d\d) of 15:00")[1]
+        terminal.wait_for(rf"Time (?!{first_clock})\d\d:\d\d of 15:00")
         assert "raftsim guide recover-from-quorum-loss" in terminal.transcript
 
         servers = json.loads(run("cluster", "status", "-json", **home).out)
