@@ -38,7 +38,7 @@ class Scene(NamedTuple):
 SCENES = (
     Scene("Press w to write a value", "w", r"✓ ok  Wrote", 2.6),
     Scene("Press k to kill the leader", "k", r"✓ ok  Killed", 0.6),
-    Scene("The other two servers elect a new leader", "", r"LEADER +term [2-9]", 3.0),
+    Scene("The other two servers elect a new leader", "", r"won the election", 3.0),
     Scene("Press d to remove the dead peer", "d", r"✓ ok  Removed", 4.0),
 )
 

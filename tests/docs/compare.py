@@ -17,6 +17,7 @@ _COUNTED = rf"(?<![\w-])(?:{_ROLES}|true|false)(?![\w-])"
 _UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _HTTP_DATE = r"\b[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT\b"
 _DATE = r"\b\d{4}[-/]\d{2}[-/]\d{2}(?!\d)|(?<!\d)\d{2}:\d{2}:\d{2}(?:\.\d+)?|\b\d{8}T\d{6}Z"
+_CLOCK = r"(?<![\w:.+-])\d{2}:\d{2}(?![\w:])"  # the minutes and seconds since a drill's outage started
 _STAMP = r"\b\d{13,}\b"  # milliseconds or nanoseconds since 1970, and serial numbers
 _NUMBER = r"\d+(?:[.,]\d+)*"
 _TIME = rf'(?<![\w.]){_NUMBER}(?= ?(?:us|ms|s|m|states/s|steps/s)\b)|(?<=_[mn]s": ){_NUMBER}|(?<=_s": ){_NUMBER}'
@@ -27,7 +28,7 @@ _BEFORE = [
     for sign in (" ", ": ", " = ", '":', '": ', '": "')
 ]
 _COUNTER = rf"(?:{'|'.join(_BEFORE)})\d+"
-_KINDS = (_COUNTED, _HTTP_DATE, _DATE, _UUID, _STAMP, r"\b[0-9a-f]{16}\b", r"\bn\d\b", _TIME, _PORT, _COUNTER)
+_KINDS = (_COUNTED, _HTTP_DATE, _DATE, _CLOCK, _UUID, _STAMP, r"\b[0-9a-f]{16}\b", r"\bn\d\b", _TIME, _PORT, _COUNTER)
 _TOKEN = re.compile("|".join(f"({kind})" for kind in _KINDS))
 
 

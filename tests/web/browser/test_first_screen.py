@@ -68,7 +68,7 @@ async def test_the_main_panels_still_fit_after_writes_and_faults(visit: Visit, s
             await expect(page.locator(".server.leader")).to_be_visible()
             await asyncio.wrap_future(history.do({"put": 40}))
             await page.get_by_label("Value").fill("a value that's far too long for a log cell or for the diagram")
-            await page.get_by_role("button", name="Write").click()
+            await page.get_by_role("button", name="Write", exact=True).click()
             await expect(page.locator("#done")).to_contain_text("a majority committed it")
             await page.get_by_role("button", name="Kill the leader").click()
             await expect(page.locator("#result")).to_contain_text("no leader for")

@@ -87,14 +87,17 @@ async def test_a_paused_server_is_not_shown_with_its_old_status(visit: Visit, cl
     await expect(page.locator("#servers .leader")).to_be_visible()
 
 
-async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, cluster: LocalCluster) -> None:
-    address = f"http://{cluster.plan.nodes[0].http_address}"
-    put(address, "/v1/var/kept", {"Items": {"a": "b"}})
-    cluster.kill("n2")
-    cluster.kill("n3")
-    page = await visit(f"{address}/ui/")
-    await expect(page.get_by_role("status")).to_have_text(re.compile("n1.global has no leader"))
-    await expect(page.get_by_role("cell", name="kept", exact=True)).to_be_visible()
+async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, tmp_path) -> None:
+    # The shared cluster may still be changing leaders after an earlier test's fault, which would fail the write.
+    with running(tmp_path, ClusterSpec(3, 0, 0)) as cluster:
+        address = f"http://{cluster.plan.nodes[0].http_address}"
+        put(address, "/v1/var/kept", {"Items": {"a": "b"}})
+        cluster.kill("n2")
+        cluster.kill("n3")
+        page = await visit(f"{address}/ui/")
+        await expect(page.get_by_role("status")).to_have_text(re.compile("n1.global has no leader"))
+        await expect(page.get_by_role("cell", name="kept", exact=True)).to_be_visible()
+        await visit.leave()
 
 
 async def test_a_token_shows_the_variables_that_it_may_list(visit: Visit, tmp_path) -> None:
