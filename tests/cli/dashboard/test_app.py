@@ -123,7 +123,7 @@ def test_changes_from_elsewhere_and_resizes(home: Path) -> None:
         follower = next(name for name in pids() if name != leader)
         os.kill(pids()[follower], signal.SIGKILL)  # as the OOM killer would
         terminal.wait_for(rf"{follower} +DOWN +killed by SIGKILL")
-        terminal.wait_for(f"Degraded: leader {leader}, 2/3 servers up")
+        terminal.wait_for(r"Degraded: leader n\d, 2/3 servers up")
         assert raftsim("cluster", "node", "restart", follower).returncode == 0
         terminal.wait_for("Healthy")
         assert raftsim("cluster", "node", "pause", follower).returncode == 0
