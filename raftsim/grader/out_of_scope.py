@@ -40,6 +40,8 @@ def out_of_scope(subject: UserRaft, seeds: Sequence[int]) -> list[str]:
     omissions.append(f"cluster sizes other than {' or '.join(map(str, sizes))} ({advice})")
     if subject.lab:
         return [*omissions, *_NEVER_TESTED_IN_LABS]
+    if subject.library and (parts := subject.library.library.untested):
+        omissions.append(f"these parts of the library: {', '.join(parts)}")
     return [*omissions, "speed and message counts", *_untested_features(subject)]
 
 

@@ -71,7 +71,7 @@ class _Seeds(click.IntRange):
     value="NAME",
     help=(
         "Test hashicorp/raft, etcd-io/raft, or PySyncObj. Use NAME for the latest release, NAME@VERSION for another "
-        "one, or the directory of a fork. The Go libraries require Go 1.25. Implies -keep-going."
+        "one, or the directory of a fork. The Go libraries require a recent Go toolchain. Implies -keep-going."
     ),
 )
 @option("new", help="Create FILE from a .py, .js, or .go template for you to fill in.")

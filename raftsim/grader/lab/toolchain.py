@@ -14,9 +14,11 @@ from typing import Final
 from raftsim.grader.implementation import BadImplementation
 
 GO: Final = (1, 25)
-GET_GO: Final = (
-    "Install Go 1.25 from go.dev/dl or with 'conda install -c conda-forge go=1.25', and put it first on your PATH."
+GO_VERSION: Final = ".".join(map(str, GO))
+INSTALL_GO: Final = (
+    "Install Go {0} from go.dev/dl or with 'conda install -c conda-forge go={0}', and put it first on your PATH."
 )
+GET_GO: Final = INSTALL_GO.format(GO_VERSION)
 
 GO_SOURCES: Final = Path(__file__).parents[1] / "go"
 # `go/*.go` replaces this standard library package, so that the code doesn't need a module and can import

@@ -35,7 +35,7 @@ _NEWER_GO: Final = re.compile(r"requires go >= ([\d.]+)")
 
 def resolve(library: Library, adapter: GoAdapter, version: str) -> PinnedLibrary:
     """Return the exact version and the module for a release, a commit, a branch, or `LATEST`."""
-    _find_go(library)
+    _find_go(library, adapter)
     query = f"v{version}" if release_order(version) and not version.startswith("v") else version
     modules = [module for module in adapter.modules if module.releases.may_include(query)]
     errors = []
@@ -55,7 +55,7 @@ def resolve(library: Library, adapter: GoAdapter, version: str) -> PinnedLibrary
 
 def build(pinned: PinnedLibrary, adapter: GoAdapter, output: Path) -> Path:
     """Build the adapter as `PROGRAM` in `output`, and return the directory of the library's code."""
-    goroot, go_version = _find_go(pinned.library)
+    goroot, go_version = _find_go(pinned.library, adapter)
     module = next(module for module in adapter.modules if module.path == pinned.module)
     with scratch_directory() as scratch:
         flags = [f"-overlay={_seeded_runtime(goroot, go_version, scratch)}"] if adapter.has_goroutines else []
@@ -76,13 +76,15 @@ class _GoFailed(Exception):
     """Raised with the error output of a `go` command."""
 
 
-def _find_go(library: Library) -> tuple[Path, str]:
-    needs = f"-library needs Go {'.'.join(map(str, toolchain.GO))} or later to build {library.name}"
+def _find_go(library: Library, adapter: GoAdapter) -> tuple[Path, str]:
+    wanted = adapter.recommended_go or toolchain.GO_VERSION
+    needs = f"-library needs Go {wanted} or later to build {library.name}"
+    advice = toolchain.INSTALL_GO.format(wanted)
     if shutil.which("go") is None:
-        raise ToolUnavailable(f"{needs}, but the 'go' command wasn't found. {toolchain.GET_GO}")
+        raise ToolUnavailable(f"{needs}, but the 'go' command wasn't found. {advice}")
     goroot, version = toolchain.installed_go()
     if not toolchain.is_new_enough(version):
-        raise ToolUnavailable(f"{needs}, but found {version}. {toolchain.GET_GO}")
+        raise ToolUnavailable(f"{needs}, but found {version}. {advice}")
     return goroot, version
 
 
@@ -136,7 +138,7 @@ def _copy_adapter(directory: Path, workspace: Path, current: GoModule, module: G
 def _go_mod(pinned: PinnedLibrary, module: GoModule) -> str:
     major = re.search(r"/(v\d+)$", module.path)
     version = pinned.version or f"{major[1] if major else 'v0'}.0.0"
-    lines = ["module raftsim/adapter", f"go {'.'.join(map(str, toolchain.GO))}", f"require {module.path} {version}"]
+    lines = ["module raftsim/adapter", f"go {toolchain.GO_VERSION}", f"require {module.path} {version}"]
     lines += [f"require {requirement.replace('@', ' ')}" for requirement in module.requires]
     if pinned.fork:
         # This also keeps a dependency that requires a later release from displacing the fork.

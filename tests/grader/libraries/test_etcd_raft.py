@@ -48,6 +48,7 @@ def simulate(user, library, seed):
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)  # may include compiling Go's standard library
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_removed_leaders_stale_read_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
@@ -65,3 +66,10 @@ def test_removed_leaders_stale_read_is_found_and_replays_exactly(tmp_path, monke
             assert simulate(user, library, seed) == (symptom, *recording)
             return
     pytest.fail("no seed found the bug")
+
+
+def test_the_advice_without_go_fits_the_latest_release(tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(ToolUnavailable, match=r"needs Go 1\.26 .* go=1\.26"):
+        pin("etcd-io/raft", print)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 from dataclasses import replace
 from io import StringIO
+from pathlib import Path
 
 import pytest
 
+from raftsim.grader.lab.toolchain import run_go
 from raftsim.grader.libraries.hashicorp_raft.library import LIBRARY
 from raftsim.grader.libraries.known_issues import matching_issues
 from raftsim.grader.libraries.loading import load_library
@@ -15,6 +18,7 @@ from raftsim.grader.libraries.pinned import ToolUnavailable
 from raftsim.grader.libraries.pinning import pin
 from raftsim.grader.rules import MESSAGES
 from raftsim.grader.run import Run
+from tests.grader.libraries.stand_ins import write_files
 
 REJECTS = "n1 is the leader but didn't accept a command\nn1 [DEBUG] leadership transfer in progress\n"
 STUCK = "goroutine [chan send]: raft.go:1003 in leadershipTransfer\n"
@@ -52,6 +56,7 @@ def simulate(user, seed):
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)  # may include compiling Go's standard library
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_failed_transfer_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
@@ -68,3 +73,20 @@ def test_failed_transfer_is_found_and_replays_exactly(tmp_path, monkeypatch) -> 
                 assert simulate(user, seed)[1:] == (events, printed)
                 return
     pytest.fail("no seed found the bug")
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
+def test_a_fork_that_applies_entries_twice_fails(tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    download = run_go(["mod", "download", "-json", "github.com/hashicorp/raft@v1.8.0"], tmp_path, {})
+    if download.returncode:
+        pytest.skip(f"can't download hashicorp/raft: {download.stdout}{download.stderr}")
+    source = Path(json.loads(download.stdout)["Dir"])
+    files = {file.name: file.read_text() for file in [*source.glob("*.go"), source / "go.mod"]}
+    apply = "resp = r.fsm.Apply(req.log)\n"
+    files["fsm.go"] = files["fsm.go"].replace(apply, 2 * apply)
+    fork = write_files(tmp_path / "fork", files)
+    ending = Run(load_library(pin(str(fork), print)), 0).play()
+    assert ending.violation.invariant == "apply order"

@@ -77,4 +77,5 @@ LIBRARY: Final = Library(
     ),
     aliases=("hashicorp", f"github.com/{_NAME}"),
     known_issues=_KNOWN_ISSUES,
+    untested=("pipelined replication", "MonotonicLogStore", "BatchingFSM", "Restore", "the TCP transport"),
 )

@@ -21,6 +21,7 @@ type storedValue struct {
 
 type stateMachine struct {
 	values        map[string]storedValue
+	appliedIndex  uint64 // unlike reportedIndex, this goes back with a late snapshot
 	reportedIndex uint64
 }
 
@@ -37,7 +38,9 @@ func (m *stateMachine) Apply(entry *raft.Log) any {
 		m.values[command.Key] = storedValue{command.Value, entry.Index}
 	}
 	m.reportInternalEntries()
-	if entry.Index > m.reportedIndex {
+	isOutOfOrder := entry.Index <= m.appliedIndex
+	m.appliedIndex = entry.Index
+	if entry.Index > m.reportedIndex || isOutOfOrder {
 		m.report(entry.Index, entry.Data)
 	}
 	return nil
@@ -62,7 +65,7 @@ func (m *stateMachine) Restore(source io.ReadCloser) error {
 	maybeStall()
 	var snapshot machineSnapshot
 	must(json.NewDecoder(source).Decode(&snapshot))
-	m.values = snapshot.Values
+	m.values, m.appliedIndex = snapshot.Values, snapshot.Index
 	if snapshot.Index < m.reportedIndex {
 		note("the state machine goes back from index %d to a snapshot at index %d", m.reportedIndex, snapshot.Index)
 	}

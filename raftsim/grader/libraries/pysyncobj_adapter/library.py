@@ -23,6 +23,7 @@ LIBRARY: Final = Library(
     directory=Path(__file__).parent,
     adapter=PythonAdapter(project="pysyncobj", package="pysyncobj"),
     aliases=("bakwc/PySyncObj",),
+    untested=("the background thread", "snapshots in a forked process", "the TCP transport"),
     known_issues=(
         _fixed_issue(166, "The commit index decreases", Symptom(("commit index rises",)), "0.3.12"),
         _fixed_issue(167, "The match index decreases", Symptom(("match index rises",)), "0.3.12"),
