@@ -187,16 +187,24 @@ def _distributions_in(text: str) -> list[str]:
 
 def _installations(origin: Origin) -> set[str]:
     """Return the distributions that an origin runs in. A mention in a message or a host name isn't enough."""
-    names = " ".join((origin.program, PurePath(origin.file).name.partition(".")[0]))
-    named = {name for name in _DISTRIBUTIONS if name in re.split("[ _-]", names)}
-    return origin.installations | named | {*_matching(_INSTALLATIONS, origin.file)}
+    return origin.installations | _installations_named(origin.program, origin.file)
+
+
+@lru_cache(maxsize=1024)
+def _installations_named(program: str, file: str) -> frozenset[str]:
+    names = " ".join((program, PurePath(file).name.partition(".")[0]))
+    named = [name for name in _DISTRIBUTIONS if name in re.split("[ _-]", names)]
+    return frozenset((*named, *_matching(_INSTALLATIONS, file)))
 
 
 def _label(origin: Origin) -> str:
     """Return the names that can hint at an origin's product. The directory that raftsim runs in isn't one of them."""
-    return " ".join(
-        (origin.program, origin.host, PurePath(origin.file).name, *re.findall("kube-system_.*", origin.file))
-    )
+    return " ".join((origin.program, origin.host, _file_label(origin.file)))
+
+
+@lru_cache(maxsize=1024)
+def _file_label(file: str) -> str:
+    return " ".join((PurePath(file).name, *re.findall("kube-system_.*", file)))
 
 
 @lru_cache(maxsize=1024)
