@@ -25,7 +25,7 @@ _BOX: Final = str.maketrans(
 )
 _TIME: Final = r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d[\d.:Z+-]*+"
 # A CI log's timestamp, then the quoting marks of an email, an issue, or a guide
-_MARGIN: Final = re.compile(rf"(?:{_TIME}[ \t])?(?: *+(?:=>(?=\s)|>)[ \t]?)*+")
+_MARGIN: Final = re.compile(rf"(?:{_TIME}[ \t])?(?>(?: *+(?:=>(?=\s)|>)[ \t]?)*)")
 
 _ROW_VALUE: Final = re.compile(
     r"(?:^|[\s,|])(?:true|false|(?:un)?started,|(?:alive|leaving|left|failed)\s++(?:server|client))(?:$|[\s,|])"

@@ -38,7 +38,7 @@ _NAME_IN_CONTEXT: Final = re.compile(
     re.VERBOSE,
 )
 _LIST_FIELD: Final = re.compile(r"=\[([\w. -]{1,1000}+)\]")
-_CERTIFICATE_NAMES: Final = re.compile(r"valid for ((?:[\w.*:-]++, )++)not ")
+_CERTIFICATE_NAMES: Final = re.compile(r"valid for ((?>(?:[\w.*:-]++, )+))not ")
 _TOKEN: Final = re.compile(
     rf"""
       (?P<time>(?-x:{TIMESTAMP.pattern}))
@@ -51,12 +51,12 @@ _TOKEN: Final = re.compile(
     | (?P<token>\b(?:hv[sbr]|[sbr])\.[\w-]{{20,}}+|\beyJ[\w.-]{{20,}}+|\bK10\w{{20,}}+::\S++
         |(?<![\w+/])(?=[a-z0-9+/]{{0,40}}[A-Z])[A-Za-z0-9+/]{{20,}}+={{1,2}}(?![\w"]\w)
         |(?<![\w+/])(?=[A-Za-z0-9/]{{0,43}}\+)[A-Za-z0-9+/]{{44}}(?![\w+/]))
-    | (?P<encoded>(?<=\[)(?:\d{{1,3}}\ ){{8,}}+\d*)
+    | (?P<encoded>(?<=\[)(?>(?:\d{{1,3}}\ ){{8,}})\d*)
     | (?P<source>(?<![\w@./+-])[\w@./+-]{{1,300}}\.go\b)
     | (?P<email>(?<![\w.+-])[\w.+-]{{1,64}}+@[A-Za-z][\w-]{{0,60}}+\.[\w.-]++)
     | (?P<ipv6>(?<![\w:])(?:[0-9A-Fa-f]{{0,4}}:){{2,7}}[0-9A-Fa-f.]{{0,15}}+(?:%\w+)?(?!\w))
     | (?P<path>(?<!/)(?<!github\.com)(?<!etcd\.io)(?<!k8s\.io)/[^\s/"':,;)\]][^\s"':,;)\]]*+
-        |\b[A-Z]:\\[^"':,;)\]]*+|(?<![\w/-])[\w-]++(?:/[\w.-]++)++)
+        |\b[A-Z]:\\[^"':,;)\]]*+|(?<![\w/-])[\w-]++(?>(?:/[\w.-]++)+))
     | (?P<word>{_WORD})
     """,
     re.VERBOSE,

@@ -14,7 +14,7 @@ Item = dict[str, Any]
 
 _FLAGS: Final = ("true", "false")
 _ID: Final = re.compile(r"[0-9a-f]{1,16}")
-_URLS: Final = re.compile(r"(?:[a-z]++://[^\s,]++(?:,[a-z]++://[^\s,]++)*+)?")
+_URLS: Final = re.compile(r"(?:[a-z]++://[^\s,]++(?>(?:,[a-z]++://[^\s,]++)*))?")
 _BORDER: Final = re.compile(r"[+|][-+|: ]*-[+|]")
 _TABLE_ROW: Final = re.compile(r"\|.*\|")
 _SIMPLE_ROW: Final = re.compile(r"[^\s,|]++, .*")

@@ -11,7 +11,7 @@ from raftsim.products.observed_cluster import UNKNOWN, Observed, Server
 from raftsim.products.output_reader import readers
 from raftsim.products.registry import FALLBACK
 
-RULE: Final = re.compile(r"-++(?:\s++-++)++")  # Vault underlines the column titles
+RULE: Final = re.compile(r"-++(?>(?:\s++-++)+)")  # Vault underlines the column titles
 _HEADER: Final = re.compile(r"Node\s++(?P<id>ID\s++)?Address\s++State\s++Voter(?:\s[A-Za-z\s]*+)?")
 _STATE: Final = r"(?P<address>\S++)\s++(?P<state>leader|follower)\s++(?P<voter>true|false)"
 # The optional columns are the Raft protocol, and Consul's commit index and lag.

@@ -14,7 +14,7 @@ STACK_RECORDS: Final = 80
 CRASH_PREFIXES: Final = ("panic: ", "fatal error: ", "SIGSEGV: ", "SIGBUS: ", "SIGABRT: ", "SIGILL: ")
 
 _FRAME: Final = re.compile(
-    r"(?:created by )?(?P<function>(?P<package>[\w.-]{1,100}+(?:/[\w.%-]{1,100}(?=/)){0,15}+/[\w%-]{1,100}+)"
+    r"(?:created by )?(?P<function>(?P<package>[\w.-]{1,100}+(?>(?:/[\w.%-]{1,100}(?=/)){0,15})/[\w%-]{1,100}+)"
     r"\.(?:\(\*?\w{1,100}+\)\.)?[\w.]{1,200}+)(?:[(\[]| in goroutine|$)"
 )
 _GOROUTINE: Final = re.compile(r"goroutine \d+ ")
