@@ -77,9 +77,7 @@ def _displayed_operation(operation: Operation, times: Mapping[float, float] | No
     value_text = (
         " \N{RIGHTWARDS ARROW} ".join(map(_value_text, value)) if operation.function == "cas" else _value_text(value)
     )
-    is_rejected_swap = operation.function == "cas" and operation.output is False
-    function = "failed cas" if is_rejected_swap else operation.function
-    return report_model.Operation(operation.process, function, operation.key, value_text, called, returned)
+    return report_model.Operation(operation.process, operation.function, operation.key, value_text, called, returned)
 
 
 def _value_text(value: object) -> str:

@@ -17,7 +17,6 @@ _TEMPLATES: Final = {
     "get": "{0.client} reads {0.key}: {0.value}",
     "put": "{0.client} writes {0.key}: {0.value}",
     "cas": "{0.client} changes {0.key}: {0.value}",
-    "failed cas": "{0.client} fails to change {0.key}: {0.value}",
     "append": "{0.client} appends to {0.key}: {0.value}",
     "delete": "{0.client} deletes {0.key}",
 }

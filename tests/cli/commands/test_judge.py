@@ -170,11 +170,3 @@ def test_durability_is_not_listed_as_held_if_the_run_lost_a_write(crash, tmp_pat
     (tmp_path / "run.jsonl").write_text("\n".join([*lines, json.dumps(failed)]))
     assert main(["judge", str(tmp_path / "run.jsonl")]) == 3
     assert capsys.readouterr().out.endswith("'x' was lost.\nUnchecked: durability.\n")
-
-
-def test_a_failed_swap_is_not_described_as_a_change(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    swap = {"Op": "cas", "Expected": None, "New": 1}
-    file = tmp_path / "history.json"
-    file.write_text(json.dumps([{"ClientId": 0, "Input": swap, "Output": {"Ok": False}, "Call": 0, "Return": 1}]))
-    assert main(["judge", str(file)]) == 1
-    assert "client 0 fails to change the register" in capsys.readouterr().out
