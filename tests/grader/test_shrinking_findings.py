@@ -36,11 +36,11 @@ class Raft:
 """
 
 
-def shrink(monkeypatch, fails):
+def shrink(monkeypatch, fails, runs=10):
     """Shrink a plan whose runs fail if `fails(run)`. Return the faults before and after, and `is_exhausted`."""
 
     def observe(run, _):
-        ending = Ending(None, run.plan, frozenset(), (), shrinking.MAX_SHRINK_CALLS // 10, 0, 0.0, "")
+        ending = Ending(None, run.plan, frozenset(), (), shrinking.MAX_SHRINK_CALLS // runs, 0, 0.0, "")
         return Observation(ending, STUCK if fails(run) else None)
 
     monkeypatch.setattr(shrinking, "observe", observe)
@@ -58,6 +58,17 @@ def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     before, after, is_exhausted = shrink(monkeypatch, lambda run: needed <= {*run.plan.faults})
     assert {*after} == needed != {*before}
     assert is_exhausted
+
+
+def test_a_race_is_minimized_with_about_one_run_per_fault(monkeypatch) -> None:
+    drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
+    needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[::-5]}
+
+    def fails(run):
+        return run.plan.variant == 0 and needed <= {*run.plan.faults}
+
+    before, after, _ = shrink(monkeypatch, fails, runs=2 * len(drawn.faults))
+    assert {*after} == needed != {*before}
 
 
 def test_a_run_that_only_misses_the_early_deadline_is_not_reported(monkeypatch) -> None:

@@ -3,6 +3,9 @@
 A liveness failure is expensive to shrink. The run continues until a distant deadline, and the time of the violation
 doesn't show which faults came too late to matter. So the search uses an earlier deadline, starts by dropping the last
 faults, and confirms its result with the real deadline.
+
+Most findings are races, which rarely survive the removal of half the faults. So the search first removes a few faults
+at a time, starting with the last ones, because that leaves everything before them unchanged.
 """
 
 from __future__ import annotations
@@ -41,7 +44,13 @@ class Shrinker:
 
         The plan keeps the earlier deadline, because recording the rest of a stuck run would be slow and add nothing.
         """
-        start = self._shortest_prefix(plan) if self._symptom.invariant in LIVENESS_INVARIANTS else plan
+        if self._symptom.invariant in LIVENESS_INVARIANTS:
+            start = self._shortest_prefix(plan)
+        else:
+            ending, _ = self._attempt(plan)
+            start = ending.plan  # without the faults that come after the violation
+        while self._calls_left > 0 and (smaller := self._remove_backward(start)) != start:
+            start = smaller
         Search(self._attempt, self._calls_left).shortest(start)
         for candidate in [*dict.fromkeys(reversed(self._failing))][:CONFIRMATIONS]:
             observation = self._observe(replace(candidate, is_impatient=False))
@@ -59,6 +68,22 @@ class Shrinker:
             _, fails = self._attempt(candidate)
             too_few, enough = (too_few, count) if fails else (count, enough)
         return self._failing[-1] if self._failing else plan
+
+    def _remove_backward(self, plan: Plan) -> Plan:
+        """Try removing each fault once, from last to first. Each success doubles the number to remove next."""
+        faults = sorted(plan.faults, key=lambda fault: fault.at)
+        end, count = len(faults), 1
+        while end > 0 and self._calls_left > 0:
+            first = max(0, end - count)
+            candidate = replace(plan, faults=(*faults[:first], *faults[end:]))
+            _, fails = self._attempt(candidate)
+            if fails:
+                plan = candidate
+                del faults[first:end]
+            if fails or end - first == 1:
+                end = first
+            count = 2 * count if fails else 1
+        return plan
 
     def _attempt(self, plan: Plan) -> tuple[Ending, bool]:
         observation = self._observe(replace(plan, is_impatient=True))
