@@ -1,8 +1,8 @@
 """Cut and slow down the links between a product's servers, without needing root or a firewall.
 
-Each server listens for peers on BEHIND but advertises the same ports on 127.0.0.1, where its relay listens. The relay
-identifies a connection's sender as the process that owns the source port, and a gossip packet's sender by its source
-port alone. While a link is cut, TCP data is held back, since TCP would retransmit it, and UDP packets are dropped.
+Each server listens for peers on BACKEND_HOST but advertises the same ports on 127.0.0.1, where its relay listens. The
+relay identifies a connection's sender as the process that owns the source port, and a gossip packet's sender by its
+source port alone. While a link is cut, TCP data is held back, since TCP would retransmit it, and UDP is dropped.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from functools import partial
 from math import inf
 from random import Random
 from threading import Lock, Thread
-from typing import Any, Final
+from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD
 from raftsim.local_cluster.cluster_spec import BACKEND_HOST
@@ -35,6 +35,17 @@ _SOCK_DIAG_BY_FAMILY: Final = 20
 _CONNECT_S: Final = 15.0  # longer than any supported product's connection timeout
 _CHUNK_BYTES: Final = 1 << 16
 _QUEUE_CHUNKS: Final = 64  # maximum number of chunks in flight in each direction of a connection
+
+
+class _Hold(NamedTuple):
+    effect: str
+    until: float
+
+
+class _Chunk(NamedTuple):
+    data: bytes  # empty at the end of the stream
+    arrival: float
+    counted: _Hold | None  # the fault that held the link when the chunk was sent
 
 
 class Relay(Thread):
@@ -103,7 +114,7 @@ class Relay(Thread):
             for sender in self._nodes():
                 link = sender.plan.id, self._node.plan.id
                 if sender.plan.gossip_port == port and (relay := getattr(sender, "relay", None)):
-                    if self._is_held(link):
+                    if self._count_hold(link):
                         return
                     send = partial(_send, relay.packets, data, (BACKEND_HOST, self._node.plan.gossip_port))
                     asyncio.get_running_loop().call_at(self._arrival(link, len(data)), send)
@@ -120,47 +131,50 @@ class Relay(Thread):
         with suppress(OSError, ExceptionGroup):  # one side reset or abandoned the connection
             forward = await asyncio.to_thread(self._sender, source, target), self._node.plan.id
             reverse = forward[1], forward[0]
-            await asyncio.wait_for(self._await_open(forward, reverse), _CONNECT_S)
+            await asyncio.wait_for(self._await_open({forward: None, reverse: None}), _CONNECT_S)
             server_reader, server_writer = await asyncio.open_connection(BACKEND_HOST, target[1])
             with closing(server_writer):
                 async with asyncio.TaskGroup() as tasks:
                     for stream, sink, link in (reader, server_writer, forward), (server_reader, writer, reverse):
-                        chunks: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(_QUEUE_CHUNKS)
+                        chunks: asyncio.Queue[_Chunk] = asyncio.Queue(_QUEUE_CHUNKS)
                         tasks.create_task(self._receive(stream, chunks, link))
                         tasks.create_task(self._deliver(chunks, sink, link))
 
-    async def _receive(self, source: asyncio.StreamReader, chunks: asyncio.Queue[Any], link: Link) -> None:
+    async def _receive(self, source: asyncio.StreamReader, chunks: asyncio.Queue[_Chunk], link: Link) -> None:
         while data := await source.read(_CHUNK_BYTES):
-            await chunks.put((self._arrival(link, len(data)), data))
-        await chunks.put((0.0, b""))
+            await chunks.put(_Chunk(data, self._arrival(link, len(data)), self._count_hold(link)))
+        await chunks.put(_Chunk(b"", 0.0, None))
 
-    async def _deliver(self, chunks: asyncio.Queue[Any], sink: asyncio.StreamWriter, link: Link) -> None:
+    async def _deliver(self, chunks: asyncio.Queue[_Chunk], sink: asyncio.StreamWriter, link: Link) -> None:
         while True:
-            arrival, data = await chunks.get()
+            data, arrival, counted = await chunks.get()
             if arrival > (now := time.monotonic()):
                 await asyncio.sleep(arrival - now)
-            await self._await_open(link)
+            await self._await_open({link: counted})
             if not data:
                 return sink.write_eof()
             sink.write(data)
             await sink.drain()
 
-    async def _await_open(self, *links: Link) -> None:
-        counts = True
-        while [link for link in links if self._is_held(link, counts=counts)]:
-            counts = False
+    async def _await_open(self, holds: dict[Link, _Hold | None]) -> None:
+        """Wait until all these links are open. Each link maps to the hold that has already been counted, if any."""
+        while True:
+            holds = {link: self._count_hold(link, counted) for link, counted in holds.items()}
+            if not any(holds.values()):
+                return
             await asyncio.sleep(_POLL_S)
 
-    def _is_held(self, link: Link, *, counts: bool = True) -> bool:
+    def _count_hold(self, link: Link, counted: _Hold | None = None) -> _Hold | None:
+        """Return the fault that holds back a link's data, or None. Count it as an effect unless it's `counted`."""
         if link in self._cuts:
-            effect = CUT
-        elif self._clogs.get(link, 0.0) > time.monotonic():
-            effect = CLOG
+            hold = _Hold(CUT, inf)
+        elif (until := self._clogs.get(link, 0.0)) > time.monotonic():
+            hold = _Hold(CLOG, until)
         else:
-            return False
-        if counts:
-            self.effects[*link, effect] += 1
-        return True
+            return None
+        if hold != counted:
+            self.effects[*link, hold.effect] += 1
+        return hold
 
     def _arrival(self, link: Link, size: int) -> float:
         now = time.monotonic()

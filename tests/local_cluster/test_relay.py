@@ -130,3 +130,23 @@ def test_the_port_of_a_dead_server_refuses(link):
     link.end()
     with pytest.raises(ConnectionRefusedError):
         link.dial()
+
+
+def test_bytes_behind_held_bytes_are_counted(link):
+    near, _ = link.dial(), link.accept()
+    link.set(clogs=[["n1", "n2", time.monotonic() + 1000]])
+    for count in (1, 2):
+        near.sendall(b"x")
+        wait_until(lambda count=count: link.relay.effects["n1", "n2", "clog"] == count)
+    assert link.relay.effects.total() == 2
+
+
+def test_a_clog_that_extends_another_is_counted_without_new_bytes(link):
+    near, far = link.dial(), link.accept()
+    link.set(clogs=[["n1", "n2", time.monotonic() + 1000]])
+    near.sendall(b"x")
+    wait_until(lambda: link.relay.effects["n1", "n2", "clog"] == 1)
+    link.set(clogs=[["n1", "n2", time.monotonic() + 2000]])
+    wait_until(lambda: link.relay.effects["n1", "n2", "clog"] == 2)
+    link.set()
+    assert far.recv(9) == b"x"
