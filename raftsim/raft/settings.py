@@ -21,6 +21,9 @@ class Settings:
     fast_failover: bool = True  # start an election soon after the leader's process exits (requires pre_vote)
     failover_delay_max_s: float = 0.05
     stickiness: bool = True  # reject vote requests while in contact with the leader (dissertation 4.2.3)
+    # As in hashicorp/raft, heartbeats don't restart a follower's timer, and it rejects votes until that has expired.
+    own_timeout: bool = False
+    leader_lease: bool = False  # step down after half an election timeout without a quorum, as in hashicorp/raft
     lease_reads: bool = False  # serve reads without a heartbeat round while holding a lease (leases.py)
     max_clock_drift: float = 0.01  # maximum fraction by which one server's clock may run faster than another's
     max_append_entries: int = 1024
@@ -68,6 +71,13 @@ class Settings:
         Even on the slowest clock, a lease expires before an election timeout can elapse on the fastest clock.
         """
         return self.election_timeout_min_s / (1 + self.max_clock_drift)
+
+    @property
+    def quorum_timeout_s(self) -> float:
+        """How long ago the last heartbeat that a quorum acknowledged may have been sent, under check-quorum."""
+        if self.leader_lease:
+            return self.election_timeout_min_s / 2 + self.heartbeat_interval_s
+        return self.election_timeout_max_s
 
     def scaled(self, factor: float) -> Settings:
         """Return a copy with every duration multiplied by `factor`, like Nomad's `raft_multiplier`."""

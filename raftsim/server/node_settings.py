@@ -12,6 +12,9 @@ from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 class NodeSettings:
     leader_wait_s: float = 5.0  # how long a request waits for a leader before failing with `No cluster leader`
     request_timeout_s: float = 15.0  # timeout for a request once there's a leader (reads use leader_wait_s)
+    # These two model products whose new leaders have work to do before they serve reads and writes.
+    leader_setup_s: float = 0.0  # the time that this always takes
+    member_wait_s: float = 0.0  # the time that it takes if a member doesn't respond
     apply_batch_entries: int = 1000  # entries applied per turn, so that a long log doesn't block the server
     snapshot_threshold_entries: int = 8192  # number of applied entries that triggers a snapshot
     snapshot_threshold_bytes: int = 64 << 20  # total size of applied entries that triggers a snapshot
