@@ -8,6 +8,7 @@ about: >
 paper: "hashicorp/consul issues 1580 and 10678: every server in a cluster gets a new address"
 
 cluster: {nodes: 3, raft_protocol: 3}
+needs: [moved_server_keeps_vote]
 
 steps:
   - until: {leader: one, voters: 3}

@@ -9,6 +9,7 @@ about: >
 paper: "hashicorp/nomad issues 2076, 11349 and 12926; hashicorp/consul issue 457"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], raft_protocol: 3}
+needs: [moved_server_keeps_vote]
 
 steps:
   - until: {leader: one, voters: 3}

@@ -11,6 +11,7 @@ about: >
 paper: "Raft dissertation section 6.2 (check quorum); openraft issue 2079; Howard and Abraham 2020, Raft does not guarantee liveness"
 
 cluster: {nodes: 5, election: [500ms, 1s], prevote: true, check_quorum: true}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

@@ -9,6 +9,7 @@ about: >
 paper: "Raft section 5.1 (terms detect obsolete information); FoundationDB's clogging of simulated networks"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

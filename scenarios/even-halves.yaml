@@ -9,6 +9,7 @@ about: >
 paper: "Raft sections 5.2 (elections need a majority) and 5.3 (commits need a majority); Nomad's server deployment table"
 
 cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], check_quorum: true}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

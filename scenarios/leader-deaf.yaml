@@ -9,6 +9,7 @@ about: >
 paper: "Raft dissertation section 6.2 (a leader steps down if an election timeout passes without a majority)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], check_quorum: true}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

@@ -7,6 +7,7 @@ about: >
 paper: "Raft section 5.2 (leader election) and section 8 (client interaction); dissertation section 6.2"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true, check_quorum: true}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

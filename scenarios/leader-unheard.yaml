@@ -8,7 +8,8 @@ about: >
   so it learns about the new term while its own messages are still being lost.
 paper: "Raft section 5.1 (a server that sees a higher term becomes a follower)"
 
-cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
+cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

@@ -10,6 +10,7 @@ about: >
 paper: "Raft dissertation section 3.10 (leadership transfer extension)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
+needs: [writes_wait_for_transfer]
 
 steps:
   - until: {leader: one}

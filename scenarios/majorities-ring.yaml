@@ -9,6 +9,7 @@ about: >
 paper: "Jepsen's majorities-ring; Raft dissertation section 4.2.3 (a server in contact with a leader doesn't vote)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

@@ -9,6 +9,7 @@ paper: "Raft section 6 (membership changes); Nomad's autopilot, CleanupDeadServe
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 settings: {autopilot: true, dead_after: 10s}
+optional: [dead_after]
 
 steps:
   - until: {leader: one, voters: 5}

@@ -9,6 +9,7 @@ about: >
 paper: "Raft section 5.4 (a majority is enough); dissertation section 9.6 (pre-vote)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

@@ -9,6 +9,7 @@ about: >
 paper: "Raft section 6 (cluster membership changes); dissertation sections 4.1 and 4.2.3 (disruptive servers)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
+needs: [removed_server_keeps_running, removed_server_stays_removed]
 
 steps:
   - until: {leader: one, voters: 5}

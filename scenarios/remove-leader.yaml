@@ -8,6 +8,7 @@ about: >
 paper: "Raft section 6 (cluster membership changes); dissertation section 4.2.2 (removing the current leader)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
+needs: [removed_server_keeps_running, removed_server_stays_removed]
 
 steps:
   - until: {leader: one, voters: 3}

@@ -10,6 +10,7 @@ about: >
 paper: "Raft section 6 (removed servers can disrupt the cluster); dissertation section 4.2.3"
 
 cluster: {nodes: 4, heartbeat: 100ms, election: [500ms, 1s], prevote: false}
+needs: [removed_server_keeps_running, removed_server_stays_removed]
 
 steps:
   - until: {leader: one, voters: 4}

@@ -9,6 +9,7 @@ paper: "Raft section 7 (log compaction), Figure 13 (InstallSnapshot)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
 settings: {snapshot_threshold_entries: 30, trailing_entries: 5}
+needs: [snapshot_install]
 
 steps:
   - until: {leader: one}

@@ -9,6 +9,7 @@ about: >
 paper: "Raft dissertation section 4.1 (one change at a time); ArcadeData/arcadedb issue 4795 (a lost peer list update)"
 
 cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
+needs: [changes_are_queued, removed_server_stays_removed]
 
 steps:
   - until: {leader: one, voters: 5}

@@ -10,6 +10,7 @@ about: >
 paper: "Raft Figure 2 (persistent state); etcd issue 3504: an ID must be used only once"
 
 cluster: {nodes: 3, election: [500ms, 1s]}
+needs: [wiped_server_loses_vote]
 
 steps:
   - until: {leader: one, voters: 3}

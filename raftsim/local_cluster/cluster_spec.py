@@ -119,11 +119,7 @@ class Plan:
                 "autopilot": spec.autopilot,
             },
         }
-        for key, value in spec.config.items():
-            block, _, name = key.rpartition(".")
-            section = config.setdefault(block, {}) if block else config
-            section[name] = value
-        return config
+        return with_dotted_keys(config, spec.config)
 
     def with_added_node(self, directory: Path, name: str = "", *, ids_are_names: bool = False) -> Plan:
         """Return the plan with a new node, which is numbered unless `name` is given. Raises ClusterError."""
@@ -152,6 +148,17 @@ class Plan:
         temp_path = directory / f"{_FILE}.tmp"
         temp_path.write_text(json.dumps(asdict(self), indent=2) + "\n")
         temp_path.replace(directory / _FILE)
+
+
+def with_dotted_keys(config: dict[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
+    """Set values such as `{"server.raft_protocol": 3}` in a nested configuration, and return that configuration."""
+    for key, value in values.items():
+        *blocks, name = key.split(".")
+        section = config
+        for block in blocks:
+            section = section.setdefault(block, {})
+        section[name] = value
+    return config
 
 
 def make_plan(spec: ClusterSpec, directory: Path, *, ids_are_names: bool = False) -> Plan:

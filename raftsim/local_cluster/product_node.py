@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeVar
 
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
-from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePlan
+from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePlan, with_dotted_keys
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_atomically
@@ -41,6 +41,7 @@ PATIENCE_S: Final = 60.0  # how long a product may take to form its cluster or a
 REQUEST_S: Final = 15.0  # longer than any supported product waits for a leader
 PROBE_KEY: Final = "raftsim/probe"  # a key that raftsim deletes to check that a majority is responding
 _RETRY_S: Final = 0.1
+_SNAPSHOT_INTERVAL: Final = "100ms"  # By default, a product may not check its snapshot threshold for minutes.
 # Other variables could point to proxies, cloud accounts, or real clusters.
 _INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")
 _NO_TELEMETRY: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
@@ -63,6 +64,21 @@ class ApiRequest(NamedTuple):
     method: str
     path: str
     body: object = None
+
+
+class SnapshotKeys(NamedTuple):
+    """A product's dotted configuration keys for snapshots. `interval` is "" if it checks after every entry."""
+
+    threshold: str
+    trailing: str
+    interval: str = ""
+
+    def config(self, snapshot_threshold_entries: int = 0, trailing_entries: int = 0) -> dict[str, Any]:
+        """Return the configuration for these values. A value of 0 keeps the product's default."""
+        values: dict[str, Any] = {self.threshold: snapshot_threshold_entries, self.trailing: trailing_entries}
+        if snapshot_threshold_entries and self.interval:
+            values[self.interval] = _SNAPSHOT_INTERVAL
+        return {key: value for key, value in values.items() if value}
 
 
 class RaftState(NamedTuple):
@@ -95,6 +111,7 @@ class ProductNode(ClusterNode, ABC):
     name_suffix: ClassVar[str] = ""  # the CLI appends this to a server's name
     arguments: ClassVar[tuple[str, ...]]  # the arguments before the configuration filename
     raft_subdir: ClassVar[str]  # relative to the data directory
+    snapshot_installed: ClassVar[bytes]  # a pattern for the log line about installing the leader's snapshot
     paths: ClassVar[tuple[str, ...]] = ()  # the Nomad API path prefixes that the product serves
     lacks: ClassVar[tuple[str, ...]] = ()  # unsupported steps and conditions, as named in scenario/live/on_product.py
     # The product can be up to this many times slower than raftsim with the same election timeouts.
@@ -123,11 +140,11 @@ class ProductNode(ClusterNode, ABC):
     def raft_state(self, timeout_s: float) -> RaftState: ...
 
     @abstractmethod
-    def get(self, key: str) -> tuple[str | None, int]:
+    def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
         """Return a key's value and version using the product's strongest read, or (None, 0) if it doesn't exist."""
 
     @abstractmethod
-    def put(self, key: str, value: str, version: int | None) -> int:
+    def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         """Write a key if its version matches or `version` is None. Return the new version, or 0 on a mismatch."""
 
     @abstractmethod
@@ -169,6 +186,15 @@ class ProductNode(ClusterNode, ABC):
     def listed_id(self) -> str:
         """Return the ID that the product's CLI knows this server by. Raises LookupError if it doesn't have one yet."""
         return self.plan.id
+
+    @property
+    @abstractmethod
+    def uses_pre_vote(self) -> bool: ...
+
+    @classmethod
+    @abstractmethod
+    def snapshot_keys(cls, program: str) -> SnapshotKeys | None:
+        """Return the keys that configure snapshots, or None if this program's version doesn't have them."""
 
     @classmethod
     def accepts_id(cls, id: str) -> bool:
@@ -222,7 +248,7 @@ class ProductNode(ClusterNode, ABC):
         # Fail if the port is in use. Otherwise, requests could go to the user's own server.
         socket.create_server((LOOPBACK, self.plan.http_port)).close()
         Path(self.plan.data_dir).mkdir(mode=0o700, exist_ok=True)
-        self.write_config(self.configuration() | dict(self.spec.config))
+        self.write_config(with_dotted_keys(self.configuration(), self.spec.config))
         (self.directory / BLOCKED).unlink(missing_ok=True)
         self.wait(0)
         self._first_seen = {}
@@ -287,6 +313,11 @@ class ProductNode(ClusterNode, ABC):
     def wipe(self) -> None:
         shutil.rmtree(self.plan.data_dir, ignore_errors=True)
 
+    def snapshot_installs(self) -> int:
+        """Return how many times the server's log says that it installed a snapshot from a leader."""
+        with self.log_path.open("rb") as log:
+            return sum(1 for line in log if re.search(self.snapshot_installed, line))
+
     # The same interface that raftsim's own servers provide
 
     def status(self, credentials: Credentials, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, Any] | None:  # noqa: ARG002
@@ -299,8 +330,9 @@ class ProductNode(ClusterNode, ABC):
         has_committed = state.last_log_term == state.term and state.commit_index >= term_at
         if state.role != CANDIDATE:
             self._follower_term = state.term
+        is_pre_candidate = state.role == CANDIDATE and state.term == self._follower_term and self.uses_pre_vote
         return state._asdict() | {
-            "role": PRE_CANDIDATE if state.role == CANDIDATE and state.term == self._follower_term else state.role,
+            "role": PRE_CANDIDATE if is_pre_candidate else state.role,
             "id": self.plan.id,
             "cluster_id": self.product,
             "ready": state.role == LEADER and state.serves and has_committed,
@@ -355,7 +387,10 @@ class ProductNode(ClusterNode, ABC):
         return None if status == none else decoded(status, content)
 
     def retry(self, function: Callable[[], T], failure: str, within_s: float = PATIENCE_S) -> T:
-        """Call `function` until it stops raising FAILURES. Raises ClusterError on timeout or if the server exits."""
+        """Call `function` until it stops raising FAILURES. Raises ClusterError on timeout or if the server exits.
+
+        A failed request may still have taken effect, so `function` must be idempotent.
+        """
         deadline = time.monotonic() + within_s
         while True:
             try:

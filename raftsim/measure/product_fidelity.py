@@ -9,16 +9,17 @@ from typing import Final
 
 from raftsim.measure.fidelity import CLIENTS, GROUP, longest_outage
 from raftsim.scenario.language.load import resolve_vary
-from raftsim.scenario.live.on_product import as_simulated, slack_of
+from raftsim.scenario.live.on_product import as_simulated, on_product, slack_of
+from raftsim.scenario.live.premises import with_probes
 from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.scenario_model import Scenario, Step
+from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, Scenario, Step
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.runner import Tell, play_live, run
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.basic_actions import Until
 from raftsim.scenario.steps.final_checks import Durable
-from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Look
+from raftsim.scenario.steps.run_context import Look
 from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
 from raftsim.server.faults.message_match import Comparison as NumberComparison
 
@@ -38,6 +39,7 @@ class RunSummary:
     leaders: tuple[str, ...]
     pause_s: float
     lost: bool | None
+    checked_reads: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,8 +56,8 @@ class _AllCaughtUp:
 
 
 def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, RunSummary]:
-    """Run a scenario in the simulator and on its product, with clients writing continuously. Return both summaries."""
-    scenario = replace(resolve_vary(scenario, seed), varies={}, on=scenario.on)
+    """Run a scenario in the simulator and on its product, while clients read and write. Return both summaries."""
+    scenario = on_product(replace(resolve_vary(scenario, seed), varies={}), scenario.on)
     checks = [check for condition in scenario.expect for check in condition.final_checks]
     expect = scenario.expect
     if not any(isinstance(check, Durable) for check in checks):
@@ -72,7 +74,7 @@ def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, R
             *(replace(step, action=_replace_converged(step.action)) for step in scenario.steps),
             wait_for_responses,
         ),
-        clients=(*scenario.clients, FEW_CLIENTS),
+        clients=(*with_probes(scenario).clients, FEW_CLIENTS),
         expect=expect,
     )
     model = as_simulated(comparable)
@@ -102,7 +104,7 @@ def _summarize(play: Callable[[Tell, Look], Report]) -> RunSummary:
     elif report.verdict == PASS:
         lost = False
     pause_s = longest_outage(report.histories.get(GROUP, []))
-    return RunSummary(report.verdict, report.problem, tuple(leaders), pause_s, lost)
+    return RunSummary(report.verdict, report.problem, tuple(leaders), pause_s, lost, report.checked.linearizable_reads)
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from raftsim.products.needs import Need
 from raftsim.products.procedures import Operation, Procedure
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
@@ -38,6 +39,7 @@ class Product:
     version: str = ""  # empty if unknown
     program: str  # the name of the server executable
     download_url: str = ""  # only needed if conda-forge has no package with the product's key as its name
+    old_package: str = ""  # the version of that package, if it's much older than the supported releases
     fork_of: str = ""  # the key of the product whose output and logs are indistinguishable from this one's
     address_variable: str  # the environment variable that points its CLI at a server
 
@@ -51,10 +53,14 @@ class Product:
     # If true, a follower refuses to vote until its own election timeout expires, so failover waits for the slowest
     # follower in a majority. Heartbeats don't reset that timeout.
     own_timeout: bool = False
+    leader_lease: bool = False  # whether a leader steps down after half an election timeout without a quorum
+    leader_setup_s: float = 0.0  # how long a new leader typically takes before it serves clients
+    member_wait_s: float = 0.0  # how long a new leader waits for unresponsive members before it serves clients
+    waits_for_forwarded_requests: bool = False  # whether requests stuck at the old leader hold up the new one
     takeover_s: float = 0.5  # the maximum time from an election until clients can write again
     transfer_s: float = 1.0  # the maximum downtime during a leadership transfer
     transfers_on_stop: bool = False  # whether a leader transfers leadership on SIGTERM
-    transfers_on_removal: bool = False  # whether a leader transfers leadership when it loses its vote
+    transfers_before: tuple[str, ...] = ()  # the steps in which a leader transfers leadership before it loses its vote
 
     # Membership
     # Whether new servers are automatically promoted after 10 s. In raftsim, this is configurable.
@@ -64,11 +70,15 @@ class Product:
     accepts_quorum_loss: bool = False  # whether the leader starts a change that the new voters can't commit
     chooses_successor: bool = False  # whether the product, rather than the operator, picks the target of a transfer
     adds_before_start: bool = False  # whether a new voter counts toward quorum before its process starts
+    has_one_learner: bool = False  # whether a cluster can have only one non-voter at a time
     unnamed_until_started: bool = False  # whether a member is listed without a name until it first starts
     # Whether the leader re-adds a removed server that's still up, in which case only `leave` removes it for good.
     readds_running_servers: bool = False
     follows_moves: bool = False  # whether servers that move simultaneously can find each other again
     refuse_change: Callable[[Change, Membership], str] = accepts_any_change  # returns the reason for rejection, or ""
+
+    # The needs that the product doesn't meet. Each maps to what it does instead, as a phrase that follows its name.
+    differences: Mapping[Need, str] = field(default_factory=dict)
 
     # Maintenance. `plan` can't tell the effect of an operation that is in neither table.
     procedures: Mapping[Operation, Procedure]  # the operations that are verified to work
@@ -140,6 +150,10 @@ class Product:
                 rejections = {**product.rejections, **missing}
                 product = replace(product, procedures=procedures, rejections=rejections, **before.facts)
         return product
+
+    def runs_pre_vote(self, *, requested: bool) -> bool:
+        """Return whether the servers use pre-vote if raftsim is asked to turn it on or off."""
+        return requested if self.has_pre_vote_setting else self.pre_vote
 
     def election_pause_s(self, min_timeout_s: float, max_timeout_s: float) -> tuple[float, float]:
         """Return the minimum and maximum downtime after a leader crash, given the election timeout range.

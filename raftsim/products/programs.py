@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from raftsim.base import system
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.products.facts import Product
 from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS, load, program_names
 
 if TYPE_CHECKING:
@@ -35,13 +36,23 @@ def find_program(on: str) -> str:
     path = shutil.which(on)
     if path is None:
         problem = f"{on} {'is not an executable file' if os.sep in on else 'is not on the PATH'}"
-        if download_url := PRODUCTS[adapter.product].download_url:
-            raise ClusterError(f"{problem}. Download it from {download_url}")
-        raise ClusterError(
-            f"{problem}. To install it, run:\n"
-            f"  micromamba create -y -p ~/raft-products -c conda-forge {adapter.product}\n"
-            '  export PATH="$PATH:$HOME/raft-products/bin"'
-        )
+        raise ClusterError(f"{problem}. {_install_hint(PRODUCTS[adapter.product])}")
     path = os.path.abspath(path)
     adapter.version(path)  # Verify that the executable really is this product.
     return path
+
+
+def _install_hint(product: Product) -> str:
+    if product.download_url:
+        return f"Download it from {product.download_url}"
+    hint = (
+        "To install it, run:\n"
+        f"  micromamba create -y -p ~/raft-products -c conda-forge {product.key}\n"
+        '  export PATH="$PATH:$HOME/raft-products/bin"'
+    )
+    if product.old_package:
+        hint += (
+            f"\nThat installs {product.title} {product.old_package}, which is old and behaves differently from current"
+            " releases. To test the version that you run, pass its path to -on."
+        )
+    return hint

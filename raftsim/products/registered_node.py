@@ -6,11 +6,20 @@ import os
 
 from raftsim.agent.client_environment import reach_loopback
 from raftsim.local_cluster.product_node import ProductNode
+from raftsim.products.facts import Product
 from raftsim.products.registry import PRODUCTS
 
 
 class RegisteredNode(ProductNode):
     """A node whose `product` is a key in the registry."""
+
+    @property
+    def facts(self) -> Product:
+        return PRODUCTS[self.product].at(self.version(self.spec.program))
+
+    @property
+    def uses_pre_vote(self) -> bool:
+        return self.facts.runs_pre_vote(requested=self.spec.pre_vote)
 
     def client_environment(self) -> dict[str, str]:
         """Point the product's CLI at this server, and clear any variables that refer to other clusters.

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -36,17 +37,32 @@ def load_all(
             problems += error.lines()
             continue
         if on:
-            from raftsim.scenario.live.on_product import on_product, refusal
+            from raftsim.scenario.live.on_product import on_product
+            from raftsim.scenario.live.premises import skip_reason
 
             scenario = on_product(scenario, on)
-            if reason := refusal(scenario):
+            if reason := skip_reason(scenario):
                 problems.append(f"{scenario.file}: error: {reason}")
-        scenarios.append(scenario)
-        if live and (keys := only_simulated(scenario)):
+        elif live and (keys := only_simulated(scenario)):
             problems.append(f"{scenario.file}: error: -live doesn't support {', '.join(keys)} (virtual time only)")
+        scenarios.append(scenario)
     if problems:
         raise bad_input(problems, "nothing was run")
     return scenarios
+
+
+def skip_reasons(names: Iterable[str], on: str, settings: Sequence[str] = ()) -> dict[str, str]:
+    """Return the valid scenarios that can't run on the program `on`, each with the reason."""
+    from raftsim.scenario.language.problems import BadScenario
+    from raftsim.scenario.live.on_product import on_product
+    from raftsim.scenario.live.premises import skip_reason
+
+    reasons = {}
+    for name in names:
+        with suppress(BadScenario):
+            if reason := skip_reason(on_product(load_one(name, settings), on)):
+                reasons[name] = reason
+    return reasons
 
 
 def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scenario:

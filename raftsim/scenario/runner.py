@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from raftsim.check import UNKNOWN, Judgement
 from raftsim.check.violation import violation_message
+from raftsim.products.needs import Need
 from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.language.python_scenario import error_text, line_in
 from raftsim.scenario.model.scenario_model import Scenario
@@ -17,7 +18,16 @@ from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, Line, Look, RunContext
-from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, UNREACHABLE, VACUOUS, VIOLATED, Report
+from raftsim.scenario.steps.run_report import (
+    EXPECTATION,
+    INVALID,
+    LIVENESS,
+    PASS,
+    UNREACHABLE,
+    VACUOUS,
+    VIOLATED,
+    Report,
+)
 from raftsim.sim.server_config import Observer
 
 if TYPE_CHECKING:
@@ -165,6 +175,7 @@ def play_simulated(
     report = run(scenario, target, seed, tell, look, until_s)
     report.virtual_s = target.now()
     report.judged = target.judged
+    report.checked.invariants = len(report.judged)
     return report
 
 
@@ -184,17 +195,31 @@ def play_live(
     """
     from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.scenario.live.live_target import live_target
-    from raftsim.scenario.live.on_product import on_product, refusal
+    from raftsim.scenario.live.on_product import on_product
+    from raftsim.scenario.live.premises import skip_reason, with_probes
 
     scenario = on_product(resolve_vary(scenario, seed), scenario.on)
-    if reason := refusal(scenario):  # This seed may have chosen values that weren't checked earlier.
+    if reason := skip_reason(scenario):  # This seed may have chosen values that weren't checked earlier.
         return Report(scenario.name, scenario.file, seed, INVALID, reason)
+    needs = scenario.needs if scenario.on else ()
+    if Need.LINEARIZABLE_READS in needs:
+        scenario = with_probes(scenario)
     report = Report(scenario.name, scenario.file, seed)
     try:
         with DeferredSignals() as interrupts, live_target(scenario, seed, slack) as target:
+            initial_installs = target.snapshot_installs()  # A server may install one when the cluster forms.
             report = interrupts.during(lambda: run(scenario, target, seed, tell, look, until_s))
+            if Need.SNAPSHOT_INSTALL in needs:
+                _require_snapshot(report, target.snapshot_installs() - initial_installs)
             if at_end is not None:
                 at_end(target)
     except TargetError as error:
         return Report(scenario.name, scenario.file, seed, UNREACHABLE, str(error))
     return report
+
+
+def _require_snapshot(report: Report, installs: int) -> None:
+    report.checked.snapshot_installs = installs
+    if report.verdict == PASS and not installs:
+        report.verdict = VACUOUS
+        report.problem = f"the scenario needs {Need.SNAPSHOT_INSTALL}, but no server logged that it installed one"

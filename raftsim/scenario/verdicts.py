@@ -47,5 +47,27 @@ def statistics(report: Report) -> str:
     return ", ".join(parts)
 
 
+def evidence(report: Report) -> list[str]:
+    """Return one line about what a live run checked, and one about what it didn't."""
+    counts = report.checked
+    checked = [_plural(report.expectations, "expectation")]
+    unchecked = ["Raft's invariants (virtual time only)"]
+    if counts.keys_read_back:
+        writes = _plural(counts.acknowledged_writes, "acknowledged write")
+        checked.append(f"{writes}, by reading back {_plural(counts.keys_read_back, 'key')}")
+    else:
+        unchecked.append("lost writes (no 'acked: present')")
+    if counts.linearizable_reads or counts.linearizable_writes:
+        reads, writes = _plural(counts.linearizable_reads, "read"), _plural(counts.linearizable_writes, "write")
+        checked.append(f"linearizability of {reads} and {writes}")
+    if not counts.linearizable_reads:
+        unchecked.append("stale reads (0 reads in a checked client history)")
+    if counts.expected_reads:
+        checked.append(f"the value of {_plural(counts.expected_reads, 'read')}")
+    if counts.snapshot_installs:
+        checked.append(_plural(counts.snapshot_installs, "snapshot install"))
+    return [f"Checked: {'; '.join(checked)}", f"Not checked: {'; '.join(unchecked)}"]
+
+
 def _plural(number: int, noun: str) -> str:
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

@@ -10,6 +10,7 @@ about: >
 paper: "etcd issues 6103 and 6114; etcd's FAQ on replacing a member"
 
 cluster: {nodes: 3}
+needs: [join_while_degraded]
 
 steps:
   - until: {leader: one}

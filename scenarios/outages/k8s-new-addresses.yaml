@@ -11,6 +11,7 @@ about: >
 paper: "Consul issues 1580 and 10678"
 
 cluster: {nodes: 3, raft_protocol: 3, retry_join: false}
+needs: [join_finds_moved_servers]
 
 steps:
   - until: {leader: one}

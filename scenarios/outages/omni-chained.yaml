@@ -9,7 +9,7 @@ about: >
   but its neighbor can and refuses to vote.
 paper: "Omni-Paxos (EuroSys 2023), the chained scenario; Raft dissertation sections 4.2.3 and 9.6"
 
-cluster: {nodes: 3, pings: true}
+cluster: {nodes: 3, prevote: true, pings: true}
 
 steps:
   - until: {leader: one}

@@ -76,9 +76,9 @@ def test_a_scenario_with_clients_passes(product, tmp_path):
     assert [path.name for path in tmp_path.iterdir()] == ["x.yaml"]
 
 
-def test_a_server_joins_etcd_as_a_learner_and_gets_its_vote(tmp_path):
+def test_servers_join_etcd_one_learner_at_a_time(tmp_path):
     needs("etcd")
-    steps = "[{until: {leader: one}}, {put: 1}, {join: 1}, {until: {voters: 4}}]"
+    steps = "[{until: {leader: one}}, {put: 1}, {join: 2}, {until: {voters: 5}}]"
     (tmp_path / "x.yaml").write_text(f"name: x\ncluster: {{election: [3s, 6s]}}\nsteps: {steps}")
     done = apart(*COMMAND, "run", "x.yaml", "-live", "-on=etcd", "-slack=3", folder=tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
@@ -111,3 +111,13 @@ def test_nothing_is_left_after_kill_9(home):
         finally:
             demo.kill()
     wait_until(lambda: {server.state() for server in servers} == {DEAD} and not [*home.glob("clusters/*")])
+
+
+@pytest.mark.parametrize("product", REAL_PRODUCTS)
+@pytest.mark.parametrize(("threshold", "verdict"), [(30, "pass"), (100_000, "vacuous")])
+def test_a_snapshot_scenario_only_passes_with_a_snapshot(product, threshold, verdict, tmp_path):
+    needs(product)
+    settings = [f"-set=settings.snapshot_threshold_entries={threshold}", "-set=cluster.election=[3s, 6s]"]
+    done = apart(*COMMAND, "run", "snapshot-catch-up", "-live", f"-on={product}", *settings, "-json", folder=tmp_path)
+    report = json.loads(done.stdout)
+    assert (report["verdict"], report["checked"]["snapshot_installs"] > 0) == (verdict, verdict == "pass"), report

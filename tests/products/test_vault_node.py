@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import suppress
+from http.client import HTTPException
 
 import pytest
 
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.products.vault import endpoints
 from raftsim.products.vault.node import Vault
 
@@ -20,6 +23,7 @@ class JoiningVault(Vault):
         self.keys_received = 0
         self.incarnation = 1
         self.unseal_error = None
+        self.unseal_code = 200
 
     def process(self):
         return self.incarnation
@@ -27,16 +31,19 @@ class JoiningVault(Vault):
     def _keys(self):
         return {"keys_base64": ["key"]}
 
-    def ask(self, _method, path, *_):
+    def request(self, _method, path, *_):
         if path == endpoints.UNSEAL:
             self.keys_received += 1
             if self.unseal_error:
                 raise self.unseal_error
-        return self.seal_status
+            return self.unseal_code, b"{}"
+        if path == endpoints.INIT:
+            raise TimeoutError("timed out")
+        return 200, json.dumps(self.seal_status).encode()
 
     def retry_prepare(self):
         for _ in range(3):
-            with suppress(LookupError, OSError):
+            with suppress(LookupError, OSError, HTTPException):
                 self.prepare()
 
 
@@ -45,7 +52,7 @@ def server(tmp_path):
     return JoiningVault(tmp_path)
 
 
-@pytest.mark.parametrize("error", [None, TimeoutError()])
+@pytest.mark.parametrize("error", [None, TimeoutError(), ConnectionResetError()])
 def test_a_joining_server_gets_the_key_once(server, error):
     server.unseal_error = error
     server.retry_prepare()
@@ -73,3 +80,15 @@ def test_a_server_stays_sealed_without_auto_unseal(server):
     server.auto_unseal = False
     server.prepare()
     assert server.keys_received == 0
+
+
+def test_a_rejected_key_is_sent_again(server):
+    server.unseal_code = 500
+    server.retry_prepare()
+    assert server.keys_received == 3
+
+
+def test_initialization_is_not_retried(server):
+    server._keys = dict
+    with pytest.raises(ClusterError, match="can't initialize n2: timed out"):
+        server.retry_prepare()

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 from math import inf
+from typing import Any
 
 import click
 
@@ -42,13 +44,18 @@ def program_of(on: str) -> str:
         return find_program(on)
 
 
-on_option = option(
-    "on",
-    value="PRODUCT",
-    default="",
-    callback=lambda _context, _option, on: program_of(on),
-    help=f"Run real {any_program()} servers. Specify the program's path, or its name if it's on the PATH.",
-)
+def product_option(purpose: str) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+    """Return an -on option whose value is a program's path. `purpose` starts its help text."""
+    return option(
+        "on",
+        value="PRODUCT",
+        default="",
+        callback=lambda _context, _option, on: program_of(on),
+        help=f"{purpose} real {any_program()} servers. Specify the program's path, or its name if it's on the PATH.",
+    )
+
+
+on_option = product_option("Run")
 
 
 def check_machine(name: str) -> None:

@@ -2,27 +2,38 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.arguments.scenario_arguments import product_option
 from raftsim.cli.printing.results import INDENT
 from raftsim.cli.printing.terminal import Style, show, styled
-from raftsim.scenario.load_by_name import bad_input, load_one
+from raftsim.scenario.load_by_name import bad_input, load_one, skip_reasons
+
+if TYPE_CHECKING:
+    from raftsim.scenario.model.scenario_model import Scenario
 
 
-@command("check", ("Check that a file is a valid scenario", "raftsim check my.yaml"), usage_code=BAD_INPUT)
+@command(
+    "check",
+    ("Check that a file is a valid scenario", "raftsim check my.yaml"),
+    ("Check that it can run on real etcd servers", "raftsim check my.yaml -on=etcd"),
+    usage_code=BAD_INPUT,
+)
 @click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
-def check(*, file: tuple[str, ...]) -> None:
+@product_option("Also check that each scenario can run on")
+def check(*, file: tuple[str, ...], on: str) -> None:
     """Check scenario files for errors without running them.
 
     Each error is reported with its line and column.
 
-    The exit code is 0 if every file is valid and 2 otherwise.
+    The exit code is 0 if every file is valid and, with -on, can run on that product. Otherwise, it's 2.
     """
     from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.language.simulated_only import only_simulated
 
     problems = []
     for name in file:
@@ -31,11 +42,24 @@ def check(*, file: tuple[str, ...]) -> None:
         except BadScenario as error:
             problems += error.lines()
             continue
-        keys = only_simulated(scenario)
-        modes = f"runs only in virtual time (uses {', '.join(keys)})" if keys else "runs in virtual time or with -live"
+        if on and (reason := skip_reasons([name], on).get(name)):
+            problems.append(f"{scenario.file}: error: {reason}")
+            continue
         count = len(scenario.steps)
         noun = "step" if count == 1 else "steps"
         contents = f"{count} {noun}" if scenario.program is None else "Python program"
-        show(f"{scenario.file}: {styled('ok', Style.GOOD)}, {contents}, {modes}", hanging=INDENT)
+        show(f"{scenario.file}: {styled('ok', Style.GOOD)}, {contents}, {_modes(scenario, on)}", hanging=INDENT)
     if problems:
         raise bad_input(problems, "see 'raftsim guide scenario-language' for the syntax")
+
+
+def _modes(scenario: Scenario, on: str) -> str:
+    from raftsim.scenario.language.simulated_only import only_simulated
+
+    if on:
+        from raftsim.scenario.live.on_product import product_of
+
+        caveat = "" if scenario.program is None else " (its steps are only checked when they run)"
+        return f"runs on {product_of(on).name}{caveat}"
+    keys = only_simulated(scenario)
+    return f"runs only in virtual time (uses {', '.join(keys)})" if keys else "runs in virtual time or with -live"

@@ -60,8 +60,9 @@ def fidelity(
     longest time without a response, the number of elections, and the number of Raft messages per response. Live runs
     also include any delays on your machine, so run this command when it's idle.
 
-    With -on, the simulation uses each product's timeouts. The table shows how many runs passed, the sequence of leaders
-    in one run, the median of the longest write downtime, and whether any acknowledged writes were lost.
+    With -on, the simulation uses each product's timeouts and election rules. The table shows how many runs passed, the
+    sequence of leaders in one run, the median of the longest write downtime, how many reads were found to be
+    linearizable, and whether any acknowledged writes were lost.
 
     The exit code is 0 if all outages match within a factor of 1.5, 1 if any doesn't, 2 for an invalid file or option,
     and 3 if no run passed.
@@ -107,7 +108,8 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     If a product can't run a scenario, a note below the table explains why.
     """
     from raftsim.measure.product_fidelity import compare_with_product
-    from raftsim.scenario.live.on_product import impossible, on_product, refusal
+    from raftsim.scenario.live.on_product import impossible, on_product
+    from raftsim.scenario.live.premises import skip_reason
 
     programs = [program_of(product) for product in on]
     scenarios = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
@@ -121,16 +123,18 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
         for scenario in scenarios:
             name = scenario.name
             product = scenario.cluster.product.name
-            unsupported = impossible(scenario)
-            comparison = compare_with_product(scenario, () if unsupported else seeds, slack, progress.show)
+            skipped = skip_reason(scenario)
+            comparison = compare_with_product(scenario, () if skipped else seeds, slack, progress.show)
             runs_by_mode = comparison.runs
             for mode, seed, outcome in comparison.failures:
                 has_failed = True
                 notes.append(f"{name}, {mode} {product}, seed {seed}: {outcome.reason}")
-            if unsupported:
-                notes.append(f"{name}: {refusal(scenario)}")
+            if skipped:
+                notes.append(f"{name}: {skipped}")
             runs = {mode: [*map(asdict, results)] for mode, results in runs_by_mode.items()}
-            documents.append({"name": name, "on": product, "impossible": unsupported, **runs})
+            documents.append(
+                {"name": name, "on": product, "impossible": impossible(scenario), "skipped": skipped, **runs}
+            )
             rows += [(name, product, mode, *_cells(results)) for mode, results in runs_by_mode.items() if results]
             pauses = [_pause_s(results) for results in runs_by_mode.values()]
             if all(pauses):
@@ -138,7 +142,9 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     if as_json:
         show_json(documents)
     else:
-        table = fitted_table(rows, headings=[("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Lost")])
+        table = fitted_table(
+            rows, headings=[("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Reads", "Lost")]
+        )
         print("\n".join([table, *map(wrapped, notes)]))
     return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > MAX_RATIO)
 
@@ -159,5 +165,6 @@ def _cells(runs: Sequence[RunSummary]) -> tuple[str, ...]:
         lost = f"nothing in {len(passed)}"
     else:
         lost = "unknown"
+    reads = sum(run.checked_reads for run in runs)
     leaders = " ".join((passed or runs)[0].leaders)
-    return f"{len(passed)} of {len(runs)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", lost
+    return f"{len(passed)} of {len(runs)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", str(reads), lost

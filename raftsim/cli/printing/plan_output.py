@@ -12,11 +12,12 @@ from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import command_line, verdict_line
 from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.ops.plan.assessment import Assessment
+from raftsim.ops.plan.downtime import Downtime
 from raftsim.ops.plan.outcomes import IMPOSSIBLE, OUTAGE, SAFE
 from raftsim.ops.plan.plan import words
 from raftsim.ops.plan.safe_order import Suggestion
 from raftsim.ops.plan.step_safety import Row
-from raftsim.ops.plan.verdict_text import details, rounded, span, verdict
+from raftsim.ops.plan.verdict_text import details, prediction, rounded, verdict
 
 _OUTCOME_STYLES: Final = {SAFE: Style.GOOD, OUTAGE: Style.BAD, IMPOSSIBLE: Style.BAD}
 _HEADINGS: Final = (
@@ -76,8 +77,9 @@ def _cells(number: int, row: Row) -> tuple[str | Cell, ...]:
     members = row.members
     tolerance = Cell(str(max(0, row.tolerance)), Style.WARNING if row.tolerance <= 0 else None)
     counts = (str(len(members.voters)), str(len(members.working)), tolerance)
-    downtime = Cell(span(row.pause), Style.BAD if row.ends_plan else None)
-    return (str(number), name, *counts, downtime, "" if row.ends_plan else span(row.with_failure))
+    downtime = Cell(prediction(row.downtime, row.pause), Style.BAD if row.ends_plan else None)
+    with_failure = "" if row.ends_plan else prediction(row.downtime_with_failure, row.with_failure)
+    return (str(number), name, *counts, downtime, with_failure)
 
 
 def plain(assessment: Assessment, suggestion: Suggestion | None) -> dict[str, Any]:
@@ -95,6 +97,7 @@ def plain(assessment: Assessment, suggestion: Suggestion | None) -> dict[str, An
         "assumptions": assessment.assumptions,
         "longest_pause_s": pause and pause.most_s,
         "pause_s": pause,
+        "downtime": _plain_downtime(assessment.longest_downtime),
         "assumed_up": assessment.plan.cluster.assumed_up,
         "step": assessment.first_problem,
         "worst_step": assessment.worst_step,
@@ -115,7 +118,13 @@ def _plain_row(row: Row) -> dict[str, Any]:
         "worst_s": round(row.worst_s, 6) if row.pauses_s else None,
         "pause_s": rounded(row.pause),
         "pause_with_failure_s": rounded(row.with_failure),
+        "downtime": _plain_downtime(row.downtime),
+        "downtime_with_failure": _plain_downtime(row.downtime_with_failure),
         "safe": row.problem is None,
         "failure": failure and {"kind": failure.kind, "servers": failure.servers},
         "lost_zone": row.lost_zone and row.lost_zone.failure and row.lost_zone.failure.zone,
     }
+
+
+def _plain_downtime(downtime: Downtime | None) -> dict[str, float] | None:
+    return None if downtime is None else {key: round(time_s, 3) for key, time_s in downtime._asdict().items()}

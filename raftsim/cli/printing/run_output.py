@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Final
 from raftsim.cli.printing.results import label_style, result_line, suggestion
 from raftsim.cli.printing.terminal import Style, role_style, styled, wrapped
 from raftsim.scenario.titles import title
-from raftsim.scenario.verdicts import LABELS, WORST_FIRST, statistics
+from raftsim.scenario.verdicts import LABELS, WORST_FIRST, evidence, statistics
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
     from raftsim.scenario.steps.run_context import Line
     from raftsim.scenario.steps.run_report import Report
 
+SKIP: Final = "SKIP"
 _TIME_MARGIN: Final = " " * 12
 _BRIEF_MARGIN: Final = 9
 
@@ -48,7 +49,8 @@ def _details(report: Report) -> list[str]:
     from raftsim.scenario.language.inline_steps import PREFIX
 
     if not report.reason:
-        return [statistics(report)]
+        is_live = report.virtual_s is None
+        return [statistics(report), *(evidence(report) if is_live else ())]
     location = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(PREFIX) else ""
     return [f"{location}{report.reason}", statistics(report)]
 
@@ -77,8 +79,9 @@ def summary(reports: Sequence[Report]) -> list[str]:
     return [result_line(LABELS[report.verdict], report.file, margin=8) for report in reports]
 
 
-def totals(reports: Sequence[Report], wall_s: float) -> str:
+def totals(reports: Sequence[Report], wall_s: float, skipped: int = 0) -> str:
     """Return a line that counts the runs with each verdict."""
     counts = {LABELS[verdict]: sum(report.verdict == verdict for report in reports) for verdict in WORST_FIRST}
+    counts[SKIP] = skipped
     parts = [styled(f"{number} {label}", label_style(label)) for label, number in counts.items() if number]
-    return wrapped(f"{len(reports)} scenarios in {wall_s:.1f} s: {', '.join(parts)}")
+    return wrapped(f"{len(reports) + skipped} scenarios in {wall_s:.1f} s: {', '.join(parts)}")

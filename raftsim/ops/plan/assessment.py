@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from raftsim.ops.plan.assumptions import assumptions_of
 from raftsim.ops.plan.cluster_state import ClusterState
+from raftsim.ops.plan.downtime import Downtime
 from raftsim.ops.plan.forecast import Forecast, Prediction, forecast_plan
 from raftsim.ops.plan.further_failures import DIES, Failure, lost_zones
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN, Outcome
@@ -77,6 +78,12 @@ class Assessment:
         if not self.works:
             return None
         return Pause(*map(max, zip(*(row.pause for row in self.rows if row.pause), strict=True)))
+
+    @property
+    def longest_downtime(self) -> Downtime | None:
+        """The simulated downtime of the worst step, or None unless every step has a prediction."""
+        downtimes = [row.downtime for row in self.rows if row.downtime] if self.works else []
+        return max(downtimes) if len(downtimes) == len(self.rows) else None
 
 
 def assess(plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[[int], None]) -> Assessment:

@@ -50,6 +50,8 @@ def _about_leader(plan: Plan, cluster: ScenarioCluster) -> Iterator[str]:
 def _about_release(product: Product) -> Iterator[str]:
     if product.is_simulated:
         return
+    if product.waits_for_forwarded_requests:
+        yield "If the leader hangs or is isolated, add your clients' request timeout to the downtime."
     if not product.verified_on:
         yield f"{product.title} behaves as documented. Its rules weren't verified on real servers."
     elif release(product.version)[:2] != release(product.verified_on):

@@ -13,7 +13,7 @@ from raftsim.ops.plan.example_scenarios import Example, whole_plan
 from raftsim.ops.plan.outcomes import SAFE
 from raftsim.ops.plan.plan import WAITING, words
 from raftsim.ops.plan.step_safety import Row
-from raftsim.ops.plan.verdict_text import consequence, event, span, verdict
+from raftsim.ops.plan.verdict_text import consequence, event, prediction, verdict
 from raftsim.report import report_files
 from raftsim.report.plan_section import PlanRun, PlanStep
 from raftsim.report.report_model import Run, document
@@ -77,7 +77,7 @@ def _step(step: str, row: Row | None, time_s: float | None) -> PlanStep:
     safe = problem is None and row.tolerance > 0
     status = f"tolerates {max(0, row.tolerance)}"
     if problem is None:
-        pause = span(row.with_failure)
+        pause = prediction(row.downtime_with_failure, row.with_failure)
         return PlanStep(step, status, safe, f"{state} Write downtime after one more failure: {pause}.", time_s)
     return PlanStep(step, status, safe, f"{state} {consequence(row)}", time_s)
 

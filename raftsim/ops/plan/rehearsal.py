@@ -40,6 +40,7 @@ class Members:
     voters: tuple[str, ...] = ()
     working: tuple[str, ...] = ()
     term: int = 0
+    zones: tuple[str, ...] = ()  # the zone of each working voter, or "" if it has none
 
     @property
     def tolerance(self) -> int:
@@ -195,9 +196,9 @@ class _Simulation:
         view = self._context.view()
         working = _working(view, writes=pause_s is not None)
         voters = _members(view, voters=True)
-        return WriteAttempt(None, pause_s), Members(
-            voters, tuple(name for name in voters if name in working), self.term()
-        )
+        working_voters = tuple(name for name in voters if name in working)
+        zones = tuple(self._target.zone_of(name) or "" for name in working_voters)
+        return WriteAttempt(None, pause_s), Members(voters, working_voters, self.term(), zones)
 
     def _with_failure(self, failure: Failure) -> WriteAttempt:
         pause_s = self._pause_s(failure.steps)

@@ -8,11 +8,14 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime
 from raftsim.ops.plan.further_failures import ZONE, Failure
 from raftsim.ops.plan.plan import Plan, words
 from raftsim.ops.plan.rehearsal import Members, Moment, rehearse
+from raftsim.products.facts import Product
+from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step, verb_of
-from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
 
 MAX_PARTS: Final = 4  # the number of processes that share the further failures of one seed
 
@@ -34,7 +37,7 @@ class Problem:
 
 
 class Pause(NamedTuple):
-    """A range of write downtime."""
+    """The shortest and longest write downtime to expect. A rehearsal fails if it measures much more."""
 
     least_s: float
     most_s: float
@@ -53,6 +56,21 @@ class Row:
     zone_pauses_s: tuple[float, ...] = ()  # the downtime in each run that loses a zone
     lost_zone: Problem | None = None  # a zone failure that stops writes
     verb: str = ""  # the scenario keyword of the step, such as "join" for `add n6`
+    planned_pauses_s: tuple[float, ...] = ()  # the downtime in each run without a further failure
+    failover: Failover | None = None  # the leader change that the step causes, if any
+    next_failover: Failover | None = None  # the one that follows if the leader then stops responding
+
+    @property
+    def downtime(self) -> Downtime | None:
+        """The simulated downtime that the step causes, or None if writes stop or it can't be predicted."""
+        if self.pause is None:
+            return None
+        return predict_downtime(self.failover) if self.failover else Downtime.of(self.planned_pauses_s)
+
+    @property
+    def downtime_with_failure(self) -> Downtime | None:
+        """Like `downtime`, for a failure of the leader after the step."""
+        return predict_downtime(self.next_failover) if self.with_failure and self.next_failover else None
 
     @property
     def tolerance(self) -> int:
@@ -96,14 +114,14 @@ def _rows(plan: Plan, runs: Sequence[tuple[int, list[Moment]]]) -> tuple[Row, ..
     steps = [None, *(plan.steps[number] for number in plan.acts)]
     assert all(len(moments) <= len(steps) for _, moments in runs)
     count = min(len(moments) for _, moments in runs)
-    cluster = plan.cluster
+    scenario = parse(plan.scenario(()), "")
     return tuple(
-        _row(step, cluster, [(seed, moments[number]) for seed, moments in runs])
+        _row(step, scenario, [(seed, moments[number]) for seed, moments in runs])
         for number, step in enumerate(steps[:count])
     )
 
 
-def _row(step: Step | None, cluster: ScenarioCluster, moments: Sequence[tuple[int, Moment]]) -> Row:
+def _row(step: Step | None, scenario: Scenario, moments: Sequence[tuple[int, Moment]]) -> Row:
     attempts = [attempt for _, moment in moments for attempt in moment.attempts]
     recoveries = [(attempt.failure, attempt.pause_s) for attempt in attempts if attempt.pause_s is not None]
     zone_pauses = tuple(pause_s for failure, pause_s in recoveries if _is_zone(failure))
@@ -114,27 +132,51 @@ def _row(step: Step | None, cluster: ScenarioCluster, moments: Sequence[tuple[in
     new_leader = any(moment.new_leader for _, moment in moments)
     stops = not planned or any(moment.stops for _, moment in moments)
     verb = "" if step is None else verb_of(step)
+    cluster = scenario.cluster
+    cause = _cause(verb, cluster.product) if new_leader else None
+    members = min((moment.members for _, moment in moments), key=lambda members: members.tolerance)
     return Row(
         step="" if step is None else words(step),
         verb=verb,
-        members=min((moment.members for _, moment in moments), key=lambda members: members.tolerance),
+        members=members,
         pauses_s=pauses,
         problem=problem,
-        pause=None if stops else _pause(verb, cluster, max(planned), new_leader=new_leader),
+        pause=None if stops else _pause(cause, cluster, max(planned)),
+        planned_pauses_s=planned,
+        failover=_failover_before(members, cause, scenario) if cause else None,
+        next_failover=Failover(scenario.text, Cause.SILENCE, len(members.voters), tuple(sorted(members.zones))),
         with_failure=None if problem else _election(cluster, max(pauses)),  # the worst failure is a leader crash
         zone_pauses_s=zone_pauses,
         lost_zone=next((problem for problem in problems if _is_zone(problem.failure)), None),
     )
 
 
-def _pause(verb: str, cluster: ScenarioCluster, simulated_s: float, *, new_leader: bool) -> Pause:
-    """Estimate a step's downtime. The runs show whether the leader changes, and the product decides how."""
-    product = cluster.product
-    if not new_leader:
+def _cause(verb: str, product: Product) -> Cause:
+    """Return how a step replaces the leader. The runs show whether it does, and the product decides how."""
+    if verb in ("leave", "remove", "demote", "change"):
+        return Cause.TRANSFER if verb in product.transfers_before else Cause.REMOVAL
+    if verb == "transfer" or (verb == "stop" and product.transfers_on_stop):
+        return Cause.TRANSFER
+    return Cause.CRASH if verb in ("crash", "stop", "wipe") and product.has_fast_failover else Cause.SILENCE
+
+
+def _failover_before(after: Members, cause: Cause, scenario: Scenario) -> Failover:
+    """Return the failover that leaves these members. The old leader is placed in one of their zones."""
+    voters = len(after.voters)
+    if cause == Cause.REMOVAL or voters == 1:
+        voters += 1
+    zones = after.zones
+    if cause != Cause.TRANSFER or len(zones) == 1:
+        zones = (*zones, *zones[:1])[:voters]
+    return Failover(scenario.text, cause, voters, tuple(sorted(zones)))
+
+
+def _pause(cause: Cause | None, cluster: ScenarioCluster, simulated_s: float) -> Pause:
+    """Estimate the range of a step's downtime. `cause` is None if the leader doesn't change."""
+    if cause is None:
         return Pause(0.0, simulated_s)
-    transfers_on_removal = verb in ("leave", "remove", "demote", "change") and product.transfers_on_removal
-    if transfers_on_removal or verb == "transfer" or (verb == "stop" and product.transfers_on_stop):
-        return Pause(0.0, simulated_s + product.transfer_s)
+    if cause == Cause.TRANSFER:
+        return Pause(0.0, simulated_s + cluster.product.transfer_s)
     return _election(cluster, simulated_s)
 
 

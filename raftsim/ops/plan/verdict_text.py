@@ -7,6 +7,7 @@ from math import ceil, floor
 from typing import Final
 
 from raftsim.ops.plan.assessment import Assessment
+from raftsim.ops.plan.downtime import Downtime
 from raftsim.ops.plan.further_failures import DISK, LINK, Failure
 from raftsim.ops.plan.outcomes import AT_RISK, OUTAGE, SAFE, UNKNOWN
 from raftsim.ops.plan.plan import ELECTIONS
@@ -39,9 +40,8 @@ def verdict(assessment: Assessment) -> str:
 def details(assessment: Assessment) -> Iterator[str]:
     """Yield the sentences that explain the verdict, gravest first."""
     if (pause := assessment.longest_pause) is not None:
-        downtime = "no" if pause.most_s < NO_PAUSE_S else f"{span(pause)} of"
         condition = "the assumptions below hold and nothing else fails" if assessment.unknowns else "nothing else fails"
-        yield f"If {condition}, the plan completes with {downtime} write downtime."
+        yield f"If {condition}, the plan completes with {_longest(assessment.longest_downtime, pause)}."
     if assessment.unknowns and assessment.assumed_outcome == SAFE:
         yield "Under those assumptions, the cluster also tolerates one more failure at every step."
     for number in dict.fromkeys((assessment.worst_step, assessment.first_problem)):
@@ -57,6 +57,12 @@ def details(assessment: Assessment) -> Iterator[str]:
         yield f"If all of zone {problem.failure.zone} fails {_position(assessment, number)}, writes stop."
     elif assessment.outcome == SAFE and assessment.survives_zone_loss:
         yield "The cluster also survives the loss of any one zone."
+
+
+def _longest(downtime: Downtime | None, pause: Pause) -> str:
+    if pause.most_s < NO_PAUSE_S:
+        return "no write downtime"
+    return f"{prediction(downtime, pause)} of write downtime in its worst step"
 
 
 def _step(assessment: Assessment, number: int) -> str:
@@ -99,6 +105,14 @@ def event(failure: Failure) -> str:
     if failure.kind == LINK:
         return f"the link between {' and '.join(failure.servers)} breaks"
     return f"{failure.servers[0]} {'loses its disk' if failure.kind == DISK else 'fails'}"
+
+
+def prediction(downtime: Downtime | None, pause: Pause | None) -> str:
+    """Format a median and a 95th percentile, such as `2.9s (p95 3.7s)`, or the range if there are none."""
+    if downtime is None or pause is None or pause.most_s < NO_PAUSE_S:
+        return span(pause)
+    median, p95 = (f"<{NO_PAUSE_S}s" if time_s < NO_PAUSE_S else f"{time_s:.1f}s" for time_s in downtime)
+    return median if median == p95 else f"{median} (p95 {p95})"
 
 
 def span(pause: Pause | None) -> str:

@@ -13,6 +13,7 @@ _REMOVE: Final = "consul operator raft remove-peer -id={id}"
 FACTS: Final = gossip_product(
     title="Consul",
     program="consul",
+    old_package="1.7.3",
     address_variable="CONSUL_HTTP_ADDR",
     timeouts_source="Consul with raft_multiplier 5",
     removes_dead_s=16.0,
@@ -31,6 +32,7 @@ FACTS: Final = gossip_product(
     restore=peers_json_recovery(directory="raft", id_source="in DATA/node-id", restart="start"),
     older=(
         Before(release=(1, 20), facts={"pre_vote": False}),
+        Before(since=(1, 15), release=(1, 17), facts={"chooses_successor": True}),  # the CLI ignores -id
         Before(release=(1, 15), lacks=("transfer",)),
         Before(release=(1, 9), facts={"health": "consul members"}),
     ),

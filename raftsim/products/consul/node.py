@@ -6,7 +6,7 @@ from base64 import b64decode, b64encode
 from typing import Any, Final
 
 from raftsim.local_cluster.cluster_spec import NodePlan
-from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, RaftState, Response
+from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, RaftState, Response, SnapshotKeys
 from raftsim.network.addresses import LOOPBACK
 from raftsim.products.consul.endpoints import KV, TRANSACTION, TRANSFER_LEADER
 from raftsim.products.facts import release
@@ -21,6 +21,12 @@ class Consul(GossipNode):
     raft_subdir = "raft"
     id_file = "node-id"
     paths = (RAFT_CONFIGURATION, RAFT_PEER, "/v1/status/", AGENT_JOIN)
+
+    @classmethod
+    def snapshot_keys(cls, program: str) -> SnapshotKeys | None:
+        if release(cls.version(program)) < (1, 5, 3):
+            return None
+        return SnapshotKeys("raft_snapshot_threshold", "raft_trailing_logs", "raft_snapshot_interval")
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
@@ -44,15 +50,15 @@ class Consul(GossipNode):
         stats = self.ask("GET", AGENT_SELF, None, timeout_s)["Stats"]
         return self.state_of(stats["raft"], stats["consul"]["leader_addr"])
 
-    def get(self, key: str) -> tuple[str | None, int]:
-        entries = self.ask("GET", f"{KV}/{key}?consistent", none=404)
+    def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
+        entries = self.ask("GET", f"{KV}/{key}?consistent", None, timeout_s, none=404)
         return (b64decode(entries[0]["Value"] or "").decode(), entries[0]["ModifyIndex"]) if entries else (None, 0)
 
-    def put(self, key: str, value: str, version: int | None) -> int:
+    def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         """Write a key using a transaction, because only a transaction's response includes the new version."""
         verb = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
         write = {"Key": key, "Value": b64encode(value.encode()).decode(), **verb}
-        result = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)
+        result = self.ask("PUT", TRANSACTION, [{"KV": write}], timeout_s, none=0 if version is None else 409)
         return int(result["Results"][0]["KV"]["ModifyIndex"]) if result else 0
 
     def write_request(self, key: str, value: str) -> ApiRequest:

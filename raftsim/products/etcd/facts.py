@@ -6,6 +6,7 @@ from functools import partial
 from typing import Final
 
 from raftsim.products.facts import Before, Change, MemberColumns, Membership, Product
+from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Procedure, on_server, process_procedures
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
@@ -69,6 +70,7 @@ FACTS: Final = Product(
     title="etcd",
     article="an",
     program="etcd",
+    old_package="3.4.16",
     address_variable="ETCDCTL_ENDPOINTS",
     election=("1s", "2s"),
     timeouts_source="etcd",
@@ -76,7 +78,15 @@ FACTS: Final = Product(
     transfers_on_stop=True,
     adds_before_start=True,
     unnamed_until_started=True,
+    has_one_learner=True,
     refuse_change=_refuse_change,
+    differences={
+        Need.REMOVED_SERVER_KEEPS_RUNNING: "shuts down a removed member",
+        Need.WRITES_WAIT_FOR_TRANSFER: "rejects writes during a leadership transfer",
+        Need.CHANGES_ARE_QUEUED: "drops a membership change while another one is pending",
+        Need.WIPED_SERVER_LOSES_VOTE: "can't start a member whose data directory is empty",
+        Need.JOIN_WHILE_DEGRADED: "rejects the new member with 'unhealthy cluster'",
+    },
     members=_MEMBERS,
     status_command="etcdctl endpoint status",  # since 3.5, `--cluster` requires quorum
     all_statuses=_STATUS_TABLE,

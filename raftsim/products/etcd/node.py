@@ -9,12 +9,27 @@ from typing import Any, Final
 
 from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, ApiRequest, Member, ProductNode, RaftState, Response
+from raftsim.local_cluster.product_node import (
+    FAILURES,
+    REQUEST_S,
+    ApiRequest,
+    Member,
+    ProductNode,
+    RaftState,
+    Response,
+    SnapshotKeys,
+)
 from raftsim.products.etcd import endpoints
+from raftsim.products.facts import release
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.raft.roles import FOLLOWER, LEADER
 
 _TRANSIENT_ERRORS: Final = (b"unhealthy cluster", b"in sync with leader")
+_CATCH_UP_KEYS: Final = (  # the configuration key for trailing entries, and the first release that has it
+    ((3, 6), "snapshot-catchup-entries"),
+    ((3, 5, 14), "experimental-snapshot-catch-up-entries"),
+    ((0,), "SnapshotCatchUpEntries"),  # undocumented
+)
 _CONNECTED_S: Final = 8.0  # etcd rejects membership changes until the members have been connected for 5 s
 
 
@@ -25,6 +40,7 @@ class Etcd(RegisteredNode):
     cli = "etcdctl"
     arguments = ("--config-file",)
     raft_subdir = "member"
+    snapshot_installed = rb"finished applying incoming snapshot|applied snapshot"
     lacks = ("readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index")
     slack = 3.0
 
@@ -39,6 +55,11 @@ class Etcd(RegisteredNode):
     def listed_id(self) -> str:
         etcd_ids = {member.id: etcd_id for etcd_id, member in self._members_from_peers(REQUEST_S).items()}
         return f"{int(etcd_ids.get(self.plan.id) or self._etcd_id(self.plan.id)):x}"
+
+    @classmethod
+    def snapshot_keys(cls, program: str) -> SnapshotKeys | None:
+        numbers = release(cls.version(program))
+        return SnapshotKeys("snapshot-count", next(key for since, key in _CATCH_UP_KEYS if numbers >= since))
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
@@ -106,16 +127,16 @@ class Etcd(RegisteredNode):
             last_log_term=term,
         )
 
-    def get(self, key: str) -> tuple[str | None, int]:
-        entries = self.ask("POST", endpoints.RANGE, {"key": _encoded(key)}).get("kvs")
+    def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
+        entries = self.ask("POST", endpoints.RANGE, {"key": _encoded(key)}, timeout_s).get("kvs")
         return (
             (b64decode(entries[0].get("value", "")).decode(), int(entries[0]["mod_revision"])) if entries else (None, 0)
         )
 
-    def put(self, key: str, value: str, version: int | None) -> int:
+    def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         compare = [] if version is None else [{"key": _encoded(key), "target": "MOD", "mod_revision": version}]
         write = {"request_put": {"key": _encoded(key), "value": _encoded(value)}}
-        result = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]})
+        result = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]}, timeout_s)
         return int(result["header"]["revision"]) if result.get("succeeded") else 0
 
     def write_request(self, key: str, value: str) -> ApiRequest:

@@ -6,8 +6,10 @@ from functools import partial
 from typing import Final
 
 from raftsim.products.facts import Change, MemberColumns, Membership, Product
+from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
 
+SNAPSHOT_INSTALLED: Final = rb"Installed remote snapshot"
 BY_AUTOPILOT: Final = Procedure()
 LEAVE_ON_TERMINATE: Final = Procedure(
     (
@@ -41,6 +43,7 @@ hashicorp_product = partial(
     heartbeat="500ms",
     election=("5s", "10s"),
     own_timeout=True,
+    leader_lease=True,
     has_autopilot=True,
     accepts_quorum_loss=True,
     refuse_change=refuse_quorum_loss,
@@ -50,6 +53,12 @@ gossip_product = partial(
     hashicorp_product,
     takeover_s=2.0,
     readds_running_servers=True,
+    differences={
+        Need.REMOVED_SERVER_STAYS_REMOVED: "adds a removed server back if it's running",
+        Need.MOVED_SERVER_KEEPS_VOTE: "only accepts a server at a new address after removing it",
+        Need.JOIN_FINDS_MOVED_SERVERS: "doesn't regain its quorum when moved servers are joined by hand",
+        Need.WIPED_SERVER_LOSES_VOTE: "lets a wiped server vote if it has the same ID",
+    },
     member_columns=PEER_COLUMNS,
     rejections={
         "remove running": "the leader re-adds a running server within 60 s. Use 'leave {name}', or stop it first"

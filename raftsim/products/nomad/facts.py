@@ -16,6 +16,7 @@ FACTS: Final = gossip_product(
     heartbeat="100ms",
     election=("1s", "2s"),
     timeouts_source="Nomad with raft_multiplier 1",
+    member_wait_s=1.0,  # autopilot queries every server's health first
     removes_dead_s=40.0,
     removal_window_s=(25.0, 60.0),
     verified_on="1.11",

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from raftsim.local_cluster.cluster_spec import NodePlan
-from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, RaftState, Response
+from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, RaftState, Response, SnapshotKeys
 from raftsim.network.addresses import LOOPBACK
+from raftsim.products.facts import release
 from raftsim.products.hashicorp.endpoints import AGENT_JOIN, AGENT_SELF
 from raftsim.products.hashicorp.gossip_node import GossipNode
 from raftsim.products.nomad.endpoints import TRANSFER_LEADERSHIP, VARIABLE
@@ -20,6 +21,14 @@ class Nomad(GossipNode):
     raft_subdir = "server/raft"
     id_file = "server/node-id"
     paths = ("/v1/",)
+
+    @classmethod
+    def snapshot_keys(cls, program: str) -> SnapshotKeys | None:
+        if release(cls.version(program)) < (1, 5):
+            return None
+        return SnapshotKeys(
+            "server.raft_snapshot_threshold", "server.raft_trailing_logs", "server.raft_snapshot_interval"
+        )
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
@@ -44,13 +53,13 @@ class Nomad(GossipNode):
         stats = self.ask("GET", AGENT_SELF, None, timeout_s)["stats"]
         return self.state_of(stats["raft"], stats["nomad"]["leader_addr"])
 
-    def get(self, key: str) -> tuple[str | None, int]:
-        variable = self.ask("GET", f"{VARIABLE}/{key}", none=404)
+    def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
+        variable = self.ask("GET", f"{VARIABLE}/{key}", None, timeout_s, none=404)
         return (variable["Items"]["value"], variable["ModifyIndex"]) if variable else (None, 0)
 
-    def put(self, key: str, value: str, version: int | None) -> int:
+    def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         path = f"{VARIABLE}/{key}" + ("" if version is None else f"?cas={version}")
-        variable = self.ask("PUT", path, {"Items": {"value": value}}, none=409)
+        variable = self.ask("PUT", path, {"Items": {"value": value}}, timeout_s, none=409)
         return int(variable["ModifyIndex"]) if variable else 0
 
     def write_request(self, key: str, value: str) -> ApiRequest:

@@ -7,9 +7,11 @@ from typing import Final
 
 from raftsim.products.facts import Before, MemberColumns, Product
 from raftsim.products.hashicorp.facts import BY_AUTOPILOT, hashicorp_product, peers_json_recovery
+from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
 
 _STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
+_DIFFERENCES: Final = {Need.WIPED_SERVER_LOSES_VOTE: "still lists a wiped server as a voter"}
 
 
 def join_template(program: str) -> str:
@@ -64,14 +66,18 @@ def vault_product(title: str, program: str) -> Product:
         program=program,
         address_variable=f"{program.upper()}_ADDR",
         timeouts_source=f"{title} with performance_multiplier 5",
+        leader_setup_s=0.3,
+        waits_for_forwarded_requests=True,
         takeover_s=20.0,
         transfer_s=5.0,
         transfers_on_stop=True,
+        transfers_before=("leave", "remove"),  # these procedures start with `step-down`
         members=f"{program} operator raft list-peers",
         status_command=f"{program} status",
         health=f"{program} operator raft autopilot state",
         remove_by_id=f"{program} operator raft remove-peer {{id}}",
         chooses_successor=True,
+        differences=_DIFFERENCES,
         procedures=_procedures(program),
         rejections={"start removed": "a removed server can only rejoin with an empty data directory. Use 'add {name}'"},
         member_columns=MemberColumns(id=1, has_name="$1 == key", has_address="$2 == key", is_leader='$3 == "leader"'),
@@ -85,5 +91,9 @@ def vault_product(title: str, program: str) -> Product:
 FACTS: Final = replace(
     vault_product("Vault", "vault"),
     verified_on="2.0",
-    older=(Before(release=(1, 18), facts={"pre_vote": False}),),
+    differences={**_DIFFERENCES, Need.REMOVED_SERVER_KEEPS_RUNNING: "seals a removed server"},
+    older=(
+        Before(release=(1, 19), facts={"differences": _DIFFERENCES}),
+        Before(release=(1, 18), facts={"pre_vote": False}),
+    ),
 )

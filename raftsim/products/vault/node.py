@@ -10,7 +10,6 @@ import json
 import re
 import time
 from collections.abc import Mapping
-from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from threading import Lock
@@ -19,8 +18,20 @@ from typing import Any, Final
 
 from raftsim.agent.process import ProcessId
 from raftsim.local_cluster.credentials import read_secret, write_secret
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
-from raftsim.local_cluster.product_node import REQUEST_S, ApiRequest, Member, RaftState, Response, decoded
+from raftsim.local_cluster.product_node import (
+    FAILURES,
+    REQUEST_S,
+    ApiRequest,
+    Member,
+    RaftState,
+    Response,
+    SnapshotKeys,
+    decoded,
+)
+from raftsim.products.facts import release
+from raftsim.products.hashicorp.facts import SNAPSHOT_INSTALLED
 from raftsim.products.registered_node import RegisteredNode
 from raftsim.products.vault import endpoints
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -37,6 +48,7 @@ class Vault(RegisteredNode):
     ids_are_names = True
     arguments = ("server", "-config")
     raft_subdir = "raft"
+    snapshot_installed = SNAPSHOT_INSTALLED
     # `transfer` is unsupported because `step-down` doesn't accept a target.
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
     _logged = 0, FOLLOWER, 0  # bytes of the log read so far, the latest role, and the latest term won
@@ -47,6 +59,14 @@ class Vault(RegisteredNode):
     @classmethod
     def accepts_id(cls, id: str) -> bool:  # noqa: ARG003 - `node_id` can be any string
         return True
+
+    @classmethod
+    def snapshot_keys(cls, program: str) -> SnapshotKeys | None:
+        if release(cls.version(program)) < (1, 8):
+            return None
+        return SnapshotKeys(
+            "storage.raft.snapshot_threshold", "storage.raft.trailing_logs", "storage.raft.snapshot_interval"
+        )
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
@@ -74,12 +94,20 @@ class Vault(RegisteredNode):
 
     def prepare(self) -> None:
         if not self._keys():
-            keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
-            write_secret(self._keys_path, json.dumps(keys))
+            self._initialize()
         if self.auto_unseal:
             self.unseal()
         else:
             self.ask("GET", endpoints.SEAL_STATUS)
+
+    def _initialize(self) -> None:
+        """Initialize the cluster. Only the first response has the keys, so the request is never repeated."""
+        self.ask("GET", endpoints.SEAL_STATUS)  # raises until the server is listening
+        try:
+            keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
+        except FAILURES as error:
+            raise ClusterError(f"can't initialize {self.plan.name}: {error}") from None
+        write_secret(self._keys_path, json.dumps(keys))
 
     def unseal(self) -> None:
         """Send the key once per process, and raise LookupError until the server is unsealed.
@@ -91,9 +119,11 @@ class Vault(RegisteredNode):
         if not status["sealed"]:
             return
         if status["initialized"] and self._key_sent_to != self.process():
-            with suppress(TimeoutError):  # The server has the key, even though it's slow to respond.
-                self.ask("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})
-            self._key_sent_to = self.process()
+            self._key_sent_to = self.process()  # The server may get the key even if there's no response.
+            code, content = self.request("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})
+            if code >= 400:
+                self._key_sent_to = None
+            decoded(code, content)
         raise LookupError("it's still sealed")
 
     def await_formed(self) -> None:
@@ -146,17 +176,17 @@ class Vault(RegisteredNode):
             serves=serves,
         )
 
-    def get(self, key: str) -> tuple[str | None, int]:
-        value, version = self._read(key)
+    def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
+        value, version = self._read(key, timeout_s)
         return value, 0 if value is None else version
 
-    def put(self, key: str, value: str, version: int | None) -> int:
+    def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         if version != 0:
-            return self._write(key, value, version)
-        old_value, version = self._read(key)  # A deleted key still has a version.
+            return self._write(key, value, version, timeout_s)
+        old_value, version = self._read(key, timeout_s)  # A deleted key still has a version.
         if old_value is not None:
             return 0
-        new_version = self._write(key, value, version)
+        new_version = self._write(key, value, version, timeout_s)
         if not new_version:
             raise ConnectionRefusedError("the key was modified concurrently and may have been deleted again")
         return new_version
@@ -180,17 +210,17 @@ class Vault(RegisteredNode):
     def transfer(self, id: str) -> Response:  # noqa: ARG002 - `leave` accepts any successor
         return self.request("PUT", endpoints.STEP_DOWN)
 
-    def _read(self, key: str) -> tuple[str | None, int]:
-        status, content = self.request("GET", f"{endpoints.SECRET_DATA}/{key}")
+    def _read(self, key: str, timeout_s: float) -> tuple[str | None, int]:
+        status, content = self.request("GET", f"{endpoints.SECRET_DATA}/{key}", None, timeout_s)
         # A 404 with errors means the engine isn't mounted yet.
         if status == 404 and json.loads(content)["errors"] == []:
             return None, 0
         secret = decoded(status, content)["data"]
         return secret["data"]["value"], secret["metadata"]["version"]
 
-    def _write(self, key: str, value: str, version: int | None) -> int:
+    def _write(self, key: str, value: str, version: int | None, timeout_s: float) -> int:
         body = {"data": {"value": value}, "options": {} if version is None else {"cas": version}}
-        status, content = self.request("POST", f"{endpoints.SECRET_DATA}/{key}", body)
+        status, content = self.request("POST", f"{endpoints.SECRET_DATA}/{key}", body, timeout_s)
         return 0 if status == 400 and b"check-and-set" in content else int(decoded(status, content)["data"]["version"])
 
     def _read_log(self) -> tuple[str, int]:

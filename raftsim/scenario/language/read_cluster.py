@@ -25,7 +25,7 @@ from raftsim.sim.server_identities import Identity
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")
 FREQUENT_SNAPSHOT_ENTRIES: Final = 10  # entries between snapshots of a custom state machine
 SETTINGS_BY_KEY: Final = {  # key -> settings that it controls
-    "lease_reads": ("lease_reads",),
+    **{key: (key,) for key in ("prevote", "check_quorum", "lease_reads", "raft_protocol")},
     "snapshot": SNAPSHOT,
 }
 KNOWN: Final = "known"
@@ -101,7 +101,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
             election_timeout_min_s=election[0],
             election_timeout_max_s=election[1],
             heartbeat_interval_s=heartbeat,
-            pre_vote=block.get("prevote", Field.boolean, default.pre_vote),
+            pre_vote=block.get("prevote", Field.boolean, product.pre_vote),
             check_quorum=block.get("check_quorum", Field.boolean, default.check_quorum),
             lease_reads=leases,
             fast_failover=not leases,
@@ -121,7 +121,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
             permanent_non_voters=tuple(node.name for node in nodes if not node.is_voter),
             first_autopilot=autopilot_config,
         )
-    return ScenarioCluster(
+    cluster = ScenarioCluster(
         names=tuple(node.name for node in nodes),
         zone_of={node.name: node.zone for node in nodes if node.zone is not None},
         raft_protocol=protocol,
@@ -147,6 +147,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         assumed_up=tuple(node.name for node in nodes if node.up is None and not node.sealed),
         assumed_voters=tuple(node.name for node in nodes if node.voter is None),
     )
+    return cluster.with_election_rules()
 
 
 def with_frequent_snapshots(cluster: ScenarioCluster) -> ScenarioCluster:

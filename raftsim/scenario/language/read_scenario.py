@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from raftsim.agent.import_state_machine import NamedMachine, is_machine_name, resolve_from
 from raftsim.machine.standard import standard_machine
+from raftsim.products.needs import Need
 from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language import (
     python_values,
@@ -38,6 +39,8 @@ CHOICE_KEYS: Final[dict[str, Schema]] = {  # keys of an entry in `vary`
     **{kind: {"type": "array", "minItems": 1} for kind in ("uniform", "choose", "subset")},
     "at_least": {"type": "integer"},
 }
+_NEEDS: Final = tuple(need.value for need in Need)
+_OPTIONAL: Final = ("election", "prevote", "check_quorum", "raft_protocol", *read_settings.SETTINGS)
 KEYS: Final[dict[str, Schema]] = {
     "name": {"type": "string", "pattern": f"^{NAME.pattern}$"},
     **dict.fromkeys(("about", "paper", "violates"), schemas.TEXT),
@@ -45,6 +48,8 @@ KEYS: Final[dict[str, Schema]] = {
     "machine": schemas.TEXT,
     "cluster": object_with(read_cluster.KEYS),
     "settings": object_with(read_settings.SETTING_KEYS),
+    "needs": one_or_list(schemas.enum_of(_NEEDS)),
+    "optional": one_or_list(schemas.enum_of(_OPTIONAL)),
     "network": object_with(read_network.NETWORK_KEYS),
     "disks": object_with(read_disks.DISK_KEYS),
     "clock": {"type": "object", "additionalProperties": object_with(read_clocks.CLOCK_KEYS)},
@@ -66,6 +71,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         cluster = read_cluster.with_frequent_snapshots(cluster)
     cluster = block.get("settings", lambda field: read_settings.settings(field, cluster), cluster)
     root.problems.election_s = cluster.settings.election_timeout_min_s
+    root.problems.within_s = cluster.default_within_s
     zones = {*cluster.zone_of.values(), *block.get("steps", _join_zones, ())}
     names = Names(cluster.names, zones, cluster)
     require_unless_program = block.require if program is None else block.get
@@ -89,6 +95,8 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         always=block.get("always", lambda field: conditions(field, names), ()),
         expect=block.get("expect", lambda field: conditions(field, names, final=True), ()),
         machine=machine,
+        needs=block.get("needs", lambda field: tuple(map(Need, _choices(field, _NEEDS))), ()),
+        optional=block.get("optional", lambda field: _choices(field, _OPTIONAL), ()),
     )
 
 
@@ -133,6 +141,11 @@ def _no_op(_: Any) -> None:
 def scenario_directory(file: str) -> Path:
     """Return the scenario's directory, which its state machine path is relative to."""
     return Path(file).parent if file.endswith(FILES) else Path()
+
+
+def _choices(field: Field, choices: tuple[str, ...]) -> tuple[str, ...]:
+    items = field.items("the value") if field.is_sequence else [field]
+    return tuple(item.choice(choices) for item in items)
 
 
 def _machine(field: Field, file: str) -> NamedMachine:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from itertools import chain
 from typing import Final
 
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.selectors import ALL
-from raftsim.scenario.steps.basic_actions import Check
 from raftsim.scenario.steps.fault_actions import Disk, Hold
 from raftsim.scenario.steps.final_checks import Watched
 from raftsim.scenario.steps.operator_actions import Join
+from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
 
 NOT_LIVE: Final = ("cut_power", "lie", "misdirect")  # faults that require a simulated disk
 
@@ -23,7 +22,7 @@ def only_simulated(scenario: Scenario) -> list[str]:
         keys.append("settings.stickiness")
     if scenario.cluster.acl:
         keys.append("cluster.acl")
-    for step in scenario.steps:
+    for step in all_steps(scenario.steps):
         action = step.action
         if isinstance(action, Disk) and action.fault in NOT_LIVE:
             keys.append(f"disk: {action.fault}")
@@ -32,8 +31,7 @@ def only_simulated(scenario: Scenario) -> list[str]:
         # Each server counts its own held messages, so a limit can't span multiple servers.
         if isinstance(action, Hold) and action.limit is not None and (not action.dst or action.dst[0] is ALL):
             keys.append("hold: 'limit' without a single server in 'to'")
-    checks = [step.action.conditions for step in scenario.steps if isinstance(step.action, Check)]
-    for condition in chain(scenario.expect, *checks):
+    for condition in all_conditions(scenario):
         keys += [
             f"invariant: {final_check.invariant}"
             for final_check in condition.final_checks

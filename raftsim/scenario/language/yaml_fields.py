@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 
 from raftsim.agent.formats.yaml import yaml_scalar
 from raftsim.scenario.language.problems import FieldError, Problem, did_you_mean
+from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 
 T = TypeVar("T")
 D = TypeVar("D")
@@ -36,6 +37,7 @@ class Notes(list[Problem]):
     """
 
     election_s: float = 0.5
+    within_s: float = DEFAULT_WITHIN_S  # the timeout for a step that doesn't set `within`
 
 
 @dataclass(frozen=True, slots=True)

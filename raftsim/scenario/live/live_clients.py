@@ -12,10 +12,10 @@ from raftsim.check import Operation
 from raftsim.client.server_connection import Link, LinkLost
 from raftsim.client.settings import ClientSettings
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.product_node import FAILURES, ProductNode
+from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, ProductNode
 from raftsim.machine.variable_commands import decode_command
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.scenario.model.client_group import ClientGroup, ServerDirectory
+from raftsim.scenario.model.client_group import ANSWER_TIMEOUT_S, ClientGroup, ServerDirectory
 from raftsim.scenario.model.variable_requests import ITEM
 from raftsim.server.requests import INVALID, LINK_LOST, OK, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
 from raftsim.sim.clients import Clients
@@ -62,7 +62,7 @@ class LiveClients:
     def ask(self, name: str, request: Command | Query) -> LiveTicket:
         """Send a request to a server, without retries."""
         ticket = LiveTicket()
-        self._loop.call_soon_threadsafe(self.submit, name, request, ticket.end)
+        self._loop.call_soon_threadsafe(self._start, name, request, ticket.end, REQUEST_S)
         return ticket
 
     def close(self) -> None:
@@ -97,15 +97,22 @@ class LiveClients:
         self._loop.call_later(delay_s, callback)
 
     def submit(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
+        # A client disconnects when it gives up. Otherwise, its abandoned requests would hold up Vault's failover.
+        self._start(name, request, done, ANSWER_TIMEOUT_S)
+
+    def _start(self, name: str, request: Command | Query, done: Callable[[Outcome], None], timeout_s: float) -> None:
+        """Start sending a request. `timeout_s` only applies to a product, where each request has its own connection."""
         if self._closing:
             return  # the loop is shutting down, so the client no longer needs an outcome
-        task = self._loop.create_task(self._send(name, request, done))
+        task = self._loop.create_task(self._send(name, request, done, timeout_s))
         self._requests.add(task)
         task.add_done_callback(self._requests.discard)
 
-    async def _send(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
+    async def _send(
+        self, name: str, request: Command | Query, done: Callable[[Outcome], None], timeout_s: float
+    ) -> None:
         if isinstance(node := self._cluster.nodes[name], ProductNode):
-            done(await self._loop.run_in_executor(self._pool, ask_product, node, request))
+            done(await self._loop.run_in_executor(self._pool, ask_product, node, request, timeout_s))
             return
         try:
             link = await self._link(name, type(request))
@@ -130,7 +137,7 @@ class LiveClients:
         return await asyncio.shield(task)
 
 
-def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
+def ask_product(node: ProductNode, request: Command | Query, timeout_s: float = REQUEST_S) -> Outcome:
     """Read, write, or delete a key on a product, and return the outcome in the variable store's format.
 
     An error from a product never guarantees that the request had no effect. Its version numbers aren't positions in a
@@ -141,12 +148,12 @@ def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
     version = 0
     try:
         if verb == "get":
-            value, version = node.get(key)
+            value, version = node.get(key, timeout_s)
         elif verb == "put":
             value = arguments[0][ITEM]
-            version = node.put(key, arguments[0][ITEM], arguments[1])
+            version = node.put(key, arguments[0][ITEM], arguments[1], timeout_s)
         elif verb == "delete":
-            node.delete(key)
+            node.delete(key, timeout_s)
         else:
             return Outcome(REFUSED, reason=INVALID)
     except ConnectionRefusedError:

@@ -27,6 +27,7 @@ from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call
 from raftsim.scenario.live.live_clients import LiveClients, LiveTicket
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.on_product import slack_of
+from raftsim.scenario.live.premises import product_config
 from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
@@ -177,6 +178,10 @@ class LiveTarget:
         """Return the number of Raft messages received so far."""
         return self.faults.fault_state.counts()[("messages",)]
 
+    def snapshot_installs(self) -> int:
+        """Return the number of snapshots that a product's servers have installed so far."""
+        return sum(node.snapshot_installs() for node in self._cluster.nodes.values() if isinstance(node, ProductNode))
+
     def digest(self) -> str | None:
         return None
 
@@ -241,8 +246,14 @@ def spec_of(scenario: Scenario) -> ClusterSpec:
     )
     if not scenario.on:
         return spec
-    autopilot = cluster.node_settings.autopilot
-    return replace(spec, program=scenario.on, pre_vote=settings.pre_vote, autopilot=autopilot, config={})
+    return replace(
+        spec,
+        program=scenario.on,
+        raft_protocol=3,
+        pre_vote=settings.pre_vote,
+        autopilot=cluster.node_settings.autopilot,
+        config=product_config(scenario),
+    )
 
 
 @contextmanager

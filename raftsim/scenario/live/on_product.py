@@ -14,11 +14,11 @@ from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.model.conditions import Condition, Number, OperatorResponseCheck, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
-from raftsim.scenario.steps.basic_actions import Check, Restart, Run, Until
+from raftsim.scenario.steps.basic_actions import Restart
 from raftsim.scenario.steps.fault_actions import Link
 from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
 from raftsim.scenario.steps.operator_actions import Change, Join, Operator
-from raftsim.scenario.steps.run_phases import Repeat
+from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
 
 # Steps that need access to a server's internals or its messages.
 _NEEDS_INTERNALS: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
@@ -53,8 +53,8 @@ def on_product(scenario: Scenario, program: str) -> Scenario:
         return scenario
     real, emulated = product_of(program), scenario.cluster.product
     plain = replace(PRODUCTS[RAFTSIM], title=real.title, version=real.version)
-    product = replace(plain, adds_before_start=emulated.adds_before_start)
-    return replace(scenario, on=program, cluster=replace(scenario.cluster, product=product, raft_protocol=3))
+    product = replace(plain, adds_before_start=emulated.adds_before_start, has_one_learner=real.has_one_learner)
+    return replace(scenario, on=program, cluster=replace(scenario.cluster, product=product))
 
 
 def as_simulated(scenario: Scenario) -> Scenario:
@@ -64,9 +64,10 @@ def as_simulated(scenario: Scenario) -> Scenario:
     cluster, product = scenario.cluster, product_of(scenario.on)
     min_timeout_s = adapter_of(scenario.on).election_s(cluster.settings.election_timeout_min_s)
     times = replace(cluster.settings, election_timeout_min_s=min_timeout_s, election_timeout_max_s=2 * min_timeout_s)
-    settings = replace(times, pre_vote=pre_vote_on(scenario), check_quorum=True, fast_failover=False)
+    settings = replace(times, pre_vote=pre_vote_on(scenario), check_quorum=True)
     product = replace(product, adds_before_start=cluster.product.adds_before_start)
-    return replace(scenario, on="", cluster=replace(cluster, settings=settings, product=product))
+    model = replace(cluster, settings=settings, product=product, raft_protocol=3)
+    return replace(scenario, on="", cluster=model.with_election_rules())
 
 
 def slack_of(program: str) -> float:
@@ -74,28 +75,9 @@ def slack_of(program: str) -> float:
     return adapter_of(program).slack if program else 1.0
 
 
-def settings_on(scenario: Scenario) -> str:
-    """Describe the election timeouts that the product will use, and the scenario settings that it ignores."""
-    adapter, settings = adapter_of(scenario.on), scenario.cluster.settings
-    min_timeout_s = adapter.election_s(settings.election_timeout_min_s)
-    ignored = [key for key in scenario.cluster.settings_given if key != "autopilot"]
-    if pre_vote_on(scenario) != settings.pre_vote:
-        ignored.append("prevote")
-    if not settings.check_quorum:
-        ignored.append("check_quorum")
-    text = (
-        f"election timeouts of {min_timeout_s:g} to {2 * min_timeout_s:g} s and every 'within' multiplied by "
-        f"{adapter.slack:g}"
-    )
-    if ignored:
-        text += f" (ignored settings: {', '.join(ignored)})"
-    return text
-
-
 def pre_vote_on(scenario: Scenario) -> bool:
     """Return whether the product's servers use pre-vote in this scenario."""
-    product = product_of(scenario.on)
-    return scenario.cluster.settings.pre_vote if product.has_pre_vote_setting else product.pre_vote
+    return product_of(scenario.on).runs_pre_vote(requested=scenario.cluster.settings.pre_vote)
 
 
 def impossible(scenario: Scenario) -> list[str]:
@@ -120,8 +102,8 @@ def impossible(scenario: Scenario) -> list[str]:
     menu = scenario.background.menu if scenario.background else ()
     keys += [f"background: {chance.kind}" for chance in menu if chance.kind in ("slow_disk", *_NOT_ON_TCP)]
     keys += [
-        *_step_features(scenario.steps, adapter.paths),
-        *_condition_features(scenario.always + scenario.expect, adapter.paths),
+        *_step_features(all_steps(scenario.steps), adapter.paths),
+        *_condition_features(all_conditions(scenario), adapter.paths),
     ]
     lacks = set(adapter.lacks)
     if not product_of(scenario.on).commands["transfer"]:
@@ -146,12 +128,6 @@ def _step_features(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[st
 
 def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
     match action:
-        case Repeat():
-            yield from _step_features(action.steps, paths)
-        case Until():
-            yield from _condition_features([action.condition], paths)
-        case Run(throughout=conditions) | Check(conditions=conditions):
-            yield from _condition_features(conditions, paths)
         case Link():
             yield from (f"link: {key}" for key in _NOT_ON_TCP if action.changes.get(key))
         case Restart() if action.peer_protocol is not None or not action.starts:

@@ -12,6 +12,8 @@ from raftsim.sim.workload import Mix
 
 MAX_CLIENTS: Final = 64  # per group
 PREFIX: Final = "clients/"  # path prefix for the variables that clients read and write
+_DEFAULTS: Final = Load()
+ANSWER_TIMEOUT_S: Final = _DEFAULTS.answer_timeout_s
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,10 +34,13 @@ class ClientGroup:
     sticky: bool = False
     zone: str | None = None  # clients use this zone's servers as long as any of them is up
     same_id: bool = False
+    patience_s: float = _DEFAULTS.patience_s  # how long a client keeps retrying a call
 
     def load(self) -> Load:
         """Return the load that this group generates."""
-        return Load(self.count, self.mix, sessions=self.same_id, think_s=self.count / self.rate)
+        return Load(
+            self.count, self.mix, sessions=self.same_id, think_s=self.count / self.rate, patience_s=self.patience_s
+        )
 
     def choice(self, servers: ServerDirectory) -> Choose | None:
         """Return a function that picks the server for each request, or None if clients should pick randomly."""

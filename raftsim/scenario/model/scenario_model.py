@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
-from typing import Any
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
 
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.products.facts import RAFTSIM, Product
+from raftsim.products.needs import Need
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.settings import Settings
 from raftsim.scenario.model.client_group import ClientGroup
@@ -21,6 +22,9 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.server_identities import Identity
+
+DEFAULT_WITHIN_S: Final = 10.0  # the timeout for a wait that doesn't set `within`
+_SLOW_FAILOVER_TIMEOUTS: Final = 10  # the minimum election timeouts to allow for a failover with `own_timeout`
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +48,8 @@ class Scenario:
     expect: tuple[Condition, ...]
     machine: Callable[[], Machine] = standard_machine
     on: str = ""  # the binary of a real product to run the scenario on (see live/on_product.py)
+    needs: tuple[Need, ...] = ()  # what a real product must do (see live/premises.py)
+    optional: tuple[str, ...] = ()  # the settings that a real product may ignore
 
     @property
     def has_custom_machine(self) -> bool:
@@ -85,7 +91,7 @@ class ScenarioCluster:
     non_voters: tuple[str, ...] = ()
     down: tuple[str, ...] = ()
     leader: str = ""  # "" means any server
-    product: Product = PRODUCTS[RAFTSIM]  # servers handle operator steps the way this product does
+    product: Product = PRODUCTS[RAFTSIM]  # servers elect leaders and handle operator steps as this product does
     retry_join: bool = True  # whether a server that moves is given the other servers' current addresses
     membership_known: bool = True  # if false, the real cluster may have other members than `names`
     alarms: tuple[str, ...] = ()  # active alarms, such as NOSPACE, which make the real cluster reject writes
@@ -98,6 +104,27 @@ class ScenarioCluster:
     @property
     def nodes(self) -> int:
         return len(self.names)
+
+    @property
+    def default_within_s(self) -> float:
+        """The timeout for a wait that doesn't set `within`. It allows for the failover of a modeled product."""
+        if not self.settings.own_timeout:
+            return DEFAULT_WITHIN_S
+        return max(DEFAULT_WITHIN_S, _SLOW_FAILOVER_TIMEOUTS * self.settings.election_timeout_min_s)
+
+    def with_election_rules(self) -> ScenarioCluster:
+        """Return a copy whose servers replace a leader the way `product` does."""
+        product = self.product
+        settings = replace(
+            self.settings,
+            fast_failover=self.settings.fast_failover and product.has_fast_failover,
+            own_timeout=product.own_timeout,
+            leader_lease=product.leader_lease,
+        )
+        node_settings = replace(
+            self.node_settings, leader_setup_s=product.leader_setup_s, member_wait_s=product.member_wait_s
+        )
+        return replace(self, settings=settings, node_settings=node_settings)
 
     def real_id(self, name: str) -> str:
         """Return the ID that the real product knows a server by, or "" if the file doesn't specify it."""

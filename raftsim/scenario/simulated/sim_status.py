@@ -17,7 +17,7 @@ _KEYS: Final[Mapping[str, Callable[[Node], Any]]] = {
     "role": attrgetter("raft.role"),
     "term": attrgetter("raft.term"),
     "leader": attrgetter("raft.leader"),
-    "ready": attrgetter("raft.ready"),
+    "ready": lambda node: node.raft.ready and node.router.setup.is_over(),
     "commit_index": attrgetter("raft.commit"),
     "applied_index": attrgetter("applied_index"),
     "last_log_index": attrgetter("raft.log.last_index"),

@@ -36,7 +36,7 @@ class Until:
         if not await context.wait(self.condition.holds, self.within_s):
             measured = self.condition.measured(context.view())
             raise context.timed_out(
-                f"until {self.condition.text} timed out after {self.within_s:g} s{measured}", self.within_s
+                f"until {self.condition.text} timed out after {context.limit(self.within_s)}{measured}", self.within_s
             )
         context.report.expectations += 1
         suffix = ""
@@ -153,7 +153,8 @@ class Restart:
                 f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name))
             )
             raise context.timed_out(
-                f"restart {self.server.text}: no response within {self.within_s:g} s{halt_reasons}", self.within_s
+                f"restart {self.server.text}: no response within {context.limit(self.within_s)}{halt_reasons}",
+                self.within_s,
             )
         if context.product.readds_running_servers:
             for name in servers:
@@ -308,6 +309,8 @@ class Get:
         if mismatches:
             raise context.violated(f"get {label}: expected {self.value}, got {mismatches[0] or 'no value'}")
         context.report.expectations += 1
+        if self.value is not None:
+            context.report.checked.expected_reads += reads.acked
         values = "" if self.path == PATH else "".join(f": {value or 'no value'}" for value in reads.values)
         context.say(f"get {label} via {self.via.text}  {reads.acked} succeeded{values}", verb="get")
 

@@ -12,7 +12,7 @@ from raftsim.scenario.model.history_periods import as_open, history_since, perio
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
-from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunContext
+from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
 from raftsim.server.requests import OK, Outcome
 
@@ -51,6 +51,10 @@ class Durable:
         final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
         for violation in lost_writes(history, final, context.target.now(), Map()):
             raise context.violated(violation.sentence, DURABILITY)
+        _, client_writes = _count_completed(history)
+        checked = context.report.checked
+        checked.acknowledged_writes = client_writes + sum(batch.counts()[OK] for batch in context.batches)
+        checked.keys_read_back = len(expected.keys() | final.keys())
         _resume_clients(context)
 
 
@@ -90,6 +94,7 @@ class Linearizable:
             run_history.recoveries
         )  # these servers may have lost writes that they didn't know were committed
         known_index = context.committed_by(recovered) if recovered else inf
+        verified: list[Operation] = []
         for history in histories:
             if self.since is not None:
                 history = history_since(run_history.since(self.since), history, known_index)
@@ -99,6 +104,16 @@ class Linearizable:
                 raise context.violated(str(result), LINEARIZABILITY)
             if result.verdict == UNKNOWN:
                 raise Ended(UNDECIDED, str(result), LINEARIZABILITY)
+            verified += history
+        checked = context.report.checked
+        checked.linearizable_reads, checked.linearizable_writes = _count_completed(verified)
+
+
+def _count_completed(history: list[Operation]) -> tuple[int, int]:
+    """Return the numbers of reads and writes that got a response."""
+    functions = [operation.function for operation in history if operation.returned is not None]
+    reads = functions.count("get")
+    return reads, len(functions) - reads
 
 
 def _record_comparison(context: RunContext, operations: int) -> None:
@@ -224,7 +239,7 @@ def _resume_clients(context: RunContext) -> None:
 
 
 async def _finish_batches(context: RunContext) -> None:
-    if not await context.wait(lambda _: all(batch.done for batch in context.batches), DEFAULT_WITHIN_S):
+    if not await context.wait(lambda _: all(batch.done for batch in context.batches), context.default_within_s):
         for batch in context.batches:
             batch.give_up()
 
@@ -234,7 +249,7 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
 
     Raises Ended if it doesn't succeed in time.
     """
-    deadline = context.target.now() + DEFAULT_WITHIN_S * context.target.slack
+    deadline = context.target.now() + context.default_within_s * context.target.slack
     reason = "no server is in service"
     while (remaining_s := deadline - context.target.now()) > 0:
         servers = context.server_groups.in_service()
@@ -249,7 +264,9 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
         reason = ticket.outcome.reason
         await context.spend(lambda _: False, min(remaining_s, RETRY_DELAY_S))
     verb = "read" if isinstance(request, ReadVariable) else "write"
-    raise context.violated(f"can't {verb} {request.path} within {DEFAULT_WITHIN_S:g} s ({reason})", LIVENESS)
+    raise context.violated(
+        f"can't {verb} {request.path} within {context.limit(context.default_within_s)} ({reason})", LIVENESS
+    )
 
 
 async def _read(context: RunContext, path: str) -> str | None:

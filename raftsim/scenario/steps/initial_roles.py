@@ -6,11 +6,11 @@ from typing import Final
 
 from raftsim.raft.change_ops import LEARNER
 from raftsim.scenario.model.conditions import OneLeader
-from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, ScenarioCluster
 from raftsim.scenario.model.selectors import LEADER, named, union
 from raftsim.scenario.steps.basic_actions import Crash
 from raftsim.scenario.steps.operator_actions import Change, RetryPolicy, Transfer
-from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, RunContext
+from raftsim.scenario.steps.run_context import RunContext
 from raftsim.scenario.steps.run_report import LIVENESS
 
 MAX_ELECTIONS: Final = 10  # how long to wait for the first leader, in multiples of the maximum election timeout
@@ -22,7 +22,7 @@ async def assign_initial_roles(context: RunContext, cluster: ScenarioCluster) ->
         return
     within_s = max(DEFAULT_WITHIN_S, MAX_ELECTIONS * cluster.settings.election_timeout_max_s)
     if not await context.wait(OneLeader(()).holds, within_s):
-        raise context.violated(f"no leader was elected within {within_s:g} s", LIVENESS)
+        raise context.violated(f"no leader was elected within {context.limit(within_s)}", LIVENESS)
     policy = RetryPolicy(LEADER, within_s, within_s)
     if cluster.non_voters:
         changes = tuple((LEARNER, named(name)) for name in cluster.non_voters)

@@ -133,6 +133,13 @@ class Join:
         names = tuple(
             name for requested in self.names for name in context.server_groups.bound.get(requested, (requested,))
         )
+        product = context.product
+        # A new voter starts as a learner, unless the product that's being modeled adds it before it starts.
+        if len(names) > 1 and self.voter and product.has_one_learner and not product.adds_before_start:
+            for number, name in enumerate(names):
+                await replace(self, names=(name,), zones=self.zones[number : number + 1], bind=None).take(context)
+            context.bind(self.bind, names)
+            return
         _check_product(context, tuple((VOTER if self.voter else LEARNER, name) for name in names))
         for name, zone in zip(names, self.zones or (None,) * len(names), strict=True):
             if name in context.target.names:
@@ -150,7 +157,7 @@ class Join:
             ids = [context.target.ids[name] for name in names]
             if not await context.wait(lambda view: all(map(view.is_caught_up, ids)), self.retry_policy.within_s):
                 raise context.timed_out(
-                    f"{', '.join(names)} didn't catch up within {self.retry_policy.within_s:g} s",
+                    f"{', '.join(names)} didn't catch up within {context.limit(self.retry_policy.within_s)}",
                     self.retry_policy.within_s,
                 )
             longer_policy = replace(
@@ -351,7 +358,9 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
     body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
     ticket = context.target.call(name, Call(step.method, target, body, step.token, step.reset_index))
     if not await context.wait(lambda _: ticket.reply is not None, step.within_s) or ticket.reply is None:
-        raise context.timed_out(f"operator {step.text}: no response within {step.within_s:g} s", step.within_s)
+        raise context.timed_out(
+            f"operator {step.text}: no response within {context.limit(step.within_s)}", step.within_s
+        )
     return name, ticket.reply
 
 
@@ -410,7 +419,7 @@ async def _retry_until_done(
                 raise context.violated(f"{label} via {name} was rejected: {format_reply(reply)}")
             via = f"via {name}" if name else "(no server available)"
             raise context.timed_out(
-                f"{label} {via} didn't complete within {retry_policy.within_s:g} s", retry_policy.within_s
+                f"{label} {via} didn't complete within {context.limit(retry_policy.within_s)}", retry_policy.within_s
             )
         context.say(f"{label}: {format_reply(reply)}, retrying", verb=verb)
         await context.spend(lambda _: False, RETRY_DELAY_S)

@@ -18,6 +18,7 @@ from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, FaultTable
 from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
+from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import EffectCount, Held, Target
 from raftsim.scenario.steps.put_and_get import Batch, Reads
@@ -27,7 +28,6 @@ from raftsim.scenario.steps.timed_actions import TimedActions
 from raftsim.server.status_types import ServerStatus
 
 _BINDING: Final = " (as %s)"
-DEFAULT_WITHIN_S: Final = 10.0  # the timeout for a wait that doesn't set `within`
 Look = Callable[[float, int, ObservedState], None]  # receives each observation: the time, file line, and cluster state
 
 
@@ -62,6 +62,7 @@ class RunContext:
         self.reads: list[Reads] = []
         self.always: tuple[Condition, ...] = ()
         self.product = PRODUCTS[RAFTSIM]
+        self.default_within_s = DEFAULT_WITHIN_S
         self.timed_actions = TimedActions()
         self._names_by_id = {id: name for name, id in target.ids.items()}
         self._tell = tell
@@ -245,9 +246,14 @@ class RunContext:
     def violated(self, reason: str, judge: str = EXPECTATION) -> Ended:
         return Ended(VIOLATED, reason, judge, state=self.view().describe())
 
+    def limit(self, within_s: float) -> str:
+        """Format the time that `wait` really allows for `within_s`."""
+        slack = self.target.slack
+        return f"{within_s:g} s" if slack == 1 else f"{within_s * slack:g} s ({within_s:g} s times {slack:g})"
+
     def timed_out(self, reason: str, within_s: float) -> Ended:
         """Return the failure for a step that exceeded `within_s`, and explain the limit if it's the default."""
-        if within_s == DEFAULT_WITHIN_S:
+        if within_s == self.default_within_s:
             reason += ". That's the default timeout, which you can change with 'within'"
         return self.violated(reason, LIVENESS)
 

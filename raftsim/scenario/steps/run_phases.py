@@ -25,6 +25,7 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
         context.say(note)
     await assign_initial_roles(context, scenario.cluster)
     context.product = scenario.cluster.product
+    context.default_within_s = scenario.cluster.default_within_s
     context.start_clients(scenario.clients)
     context.always = scenario.always
     for clock in scenario.clocks:

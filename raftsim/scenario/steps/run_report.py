@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from raftsim.check import Judgement, Operation
@@ -20,6 +20,19 @@ UNREACHABLE = "unreachable"  # the cluster couldn't be started or reached
 LIVENESS = "liveness"  # a wait timed out
 DURABILITY = "acknowledged writes"  # an acknowledged write can no longer be read
 EXPECTATION = "expectation"  # any other condition in the file failed
+
+
+@dataclass(slots=True)
+class Checked:
+    """The evidence behind a verdict. A count of 0 means that the check wasn't made."""
+
+    invariants: int = 0  # Raft invariants that were checked after every event
+    acknowledged_writes: int = 0  # writes covered by `acked: present`, which reads the last value of each key
+    keys_read_back: int = 0
+    linearizable_reads: int = 0  # completed operations in the client history that was found to be linearizable
+    linearizable_writes: int = 0
+    expected_reads: int = 0  # reads in `get` steps that were compared with an expected value
+    snapshot_installs: int = 0  # according to a product's logs, if the scenario needs one
 
 
 @dataclass(slots=True)
@@ -55,6 +68,7 @@ class Report:
     histories: dict[str, list[Operation]] = field(default_factory=dict)  # each client group's operations
     elections: int = 0  # number of leaders seen, counting each term once
     writes: Counter[str] = field(default_factory=Counter)
+    checked: Checked = field(default_factory=Checked)
     digest: str | None = None
     events: int | None = None
     virtual_s: float | None = None  # simulated runs only
@@ -89,6 +103,7 @@ class Report:
             "seed": self.seed,
             "story": self.story,
             "faults": [{"fault": fault, "felt": effect_count} for fault, effect_count in self.faults],
+            "checked": asdict(self.checked),
             "digest": self.digest,
             "events": self.events,
             "virtual_s": None if self.virtual_s is None else round(self.virtual_s, 6),

@@ -70,13 +70,21 @@ def test_measured_pauses_are_in_the_range(
     assert most <= most_s
 
 
-def test_pauses_are_shown_as_ranges(planned: Planned) -> None:
+def test_downtime_is_shown_as_a_median_and_a_percentile(planned: Planned) -> None:
+    downtime = json.loads(planned(NOMAD, "stop n1", "-json"))["downtime"]
+    assert 2.5 < downtime["median_s"] < downtime["p95_s"] < 4.5
+    cell = "{median_s:.1f}s (p95 {p95_s:.1f}s)".format(**downtime)
     shown = planned(NOMAD, "stop n1").splitlines()
-    assert shown[2] == "If nothing else fails, the plan completes with 0.8-5s of write downtime."
+    assert shown[2] == f"If nothing else fails, the plan completes with {cell} of write downtime in its worst step."
     assert [" ".join(line.split()) for line in shown[7:9]] == [
-        "0 (start) 3 3 1 none 0.8-5s",
-        "1 stop n1 3 2 0 0.8-5s indefinite",
+        f"0 (start) 3 3 1 none {cell}",
+        f"1 stop n1 3 2 0 {cell} indefinite",
     ]
+
+
+def test_a_new_leaders_setup_is_not_charged_to_the_next_step(planned: Planned) -> None:
+    steps = json.loads(planned(VAULT, "stop n1; start n1", "-json"))["steps"]
+    assert [step["downtime"]["p95_s"] > 0.1 for step in steps] == [False, True, False]
 
 
 def test_the_autopilot_removes_dead_servers_except_in_vault(planned: Planned) -> None:

@@ -7,6 +7,7 @@ import re
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
@@ -19,40 +20,19 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.machine.variable_commands import put_command
 from raftsim.measure.product_fidelity import RunSummary
 from raftsim.products.programs import adapter_of
-from raftsim.scenario.language.load import parse, resolve_vary
-from raftsim.scenario.live.live_clients import ask_product
-from raftsim.scenario.live.on_product import as_simulated, impossible, on_product, settings_on
+from raftsim.scenario.language.load import resolve_vary
+from raftsim.scenario.live.live_clients import LiveClients, ask_product
+from raftsim.scenario.live.on_product import as_simulated, impossible
+from raftsim.scenario.live.premises import settings_on
+from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.runner import play_live
 from raftsim.server.requests import Command, Query
 from tests.agent.processes import wait_until
 from tests.cli.terminal import run
+from tests.scenario.live.stub_programs import VERSIONS, cluster_of, programs, scenario_on
 
+__all__ = ["programs"]
 pytestmark = pytest.mark.linux
-
-VERSIONS = {
-    "nomad": "Nomad v1.11.3",
-    "consul": "Consul v1.7.3",
-    "vault": "Vault v2.0.1",
-    "etcd": "etcd Version: 3.4.23",
-}
-
-
-@pytest.fixture(scope="module")
-def programs(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("programs")
-    for name, version in {**VERSIONS, "nomad-other": "cat 9.1.0"}.items():
-        (folder / name).write_text(f"#!/bin/sh\necho '{version}'\n")
-        (folder / name).chmod(0o755)
-    return folder
-
-
-def cluster_of(program, folder, nodes=1):
-    spec = ClusterSpec(nodes, http_port=0, rpc_port=0, raft_protocol=3, program=str(program))
-    return LocalCluster.create(folder / "c", spec, adapter_of=adapter_of)
-
-
-def scenario_on(program, steps="{put: 1}", head=""):
-    return on_product(parse(f"name: x\n{head}\nsteps: [{steps}]", "x"), str(program))
 
 
 @pytest.mark.parametrize(
@@ -102,11 +82,10 @@ def test_an_unsupported_vary_value_is_reported(programs):
 
 def test_the_simulation_uses_the_products_timeouts(programs):
     scenario = scenario_on(programs / "consul", head="cluster: {election: [500ms, 1s]}\nsettings: {dead_after: 2s}")
-    assert settings_on(scenario).endswith(
-        "1 to 2 s and every 'within' multiplied by 5 (ignored settings: dead_after, prevote)"
-    )
+    assert settings_on(scenario).endswith("1 to 2 s and every 'within' multiplied by 5 (ignored settings: dead_after)")
     settings = as_simulated(scenario).cluster.settings
     assert (settings.election_timeout_min_s, settings.election_timeout_max_s, settings.pre_vote) == (1, 2, False)
+    assert (settings.own_timeout, settings.leader_lease, settings.fast_failover) == (True, True, False)
 
 
 @pytest.mark.parametrize(
@@ -116,6 +95,7 @@ def test_the_simulation_uses_the_products_timeouts(programs):
             "run leader-crash -live -on=/nowhere/nomad",
             "is not an executable file. To install it, run:\n  micromamba create",
         ),
+        ("list -on=/nowhere/consul", "That installs Consul 1.7.3, which is old"),
         ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, bao, etcd"),
         ("run leader-crash -live -on=nomad-other", "doesn't appear to be nomad"),
         ("run leader-crash -on=nomad", "-on requires -live"),
@@ -227,3 +207,39 @@ def test_a_script_that_runs_the_server_as_its_child_is_rejected(tmp_path):
         cluster_of(script, tmp_path).start()
     child = ProcessId.of(int((tmp_path / "c/n1/agent.json.pid").read_text()))
     wait_until(lambda: child is None or child.state() == DEAD)
+
+
+@pytest.mark.parametrize(("program", "role"), [("consul", "candidate"), ("consul-1.22", "pre-candidate")])
+def test_only_a_release_with_pre_vote_has_pre_candidates(programs, tmp_path, program, role):
+    cluster = cluster_of(programs / program, tmp_path)
+    node = cluster.nodes["n1"]
+    roles = iter(["follower", "candidate"])
+    node.raft_state = lambda _: product_node.RaftState(next(roles), 2, None, (), 1, 1, 1, 2)
+    assert [node.status(cluster.credentials)["role"] for _ in range(2)] == ["follower", role]
+
+
+@pytest.mark.parametrize("product", VERSIONS)
+@pytest.mark.parametrize(
+    "asked", [Query(("get", "default", "k")), Command(put_command("default", "k", {"value": "v"}, None, 1))]
+)
+def test_a_client_keeps_its_connection_only_until_it_gives_up(programs, tmp_path, product, asked):
+    cluster = cluster_of(programs / product, tmp_path)
+    timeouts, outcomes = [], []
+
+    def send(*arguments):
+        timeouts.append(arguments[-1])
+        raise TimeoutError
+
+    cluster.nodes["n1"].send = send
+    with closing(LiveClients(cluster, float, None)) as clients:
+        clients.call(lambda: clients.submit("n1", asked, outcomes.append))
+        wait_until(lambda: outcomes)
+    assert (timeouts, outcomes[0].kind) == ([ClientGroup("app").load().answer_timeout_s], "unknown")
+
+
+@pytest.mark.parametrize(("error", "kind"), [(b"stream closed", "ok"), (b"EOF", "unknown")])
+def test_a_write_is_only_resent_if_it_was_not_forwarded(programs, tmp_path, error, kind):
+    node = cluster_of(programs / "consul", tmp_path).nodes["n1"]
+    responses = iter([(500, b"rpc error making call: " + error), (200, b'{"Results": [{"KV": {"ModifyIndex": 9}}]}')])
+    node.send = lambda *_: next(responses)
+    assert ask_product(node, Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind

@@ -1,0 +1,138 @@
+"""Pass a scenario's premises on to a product's real servers, or explain why the scenario has to be skipped.
+
+A premise is a setting that the file specifies, unless it's listed in `optional`, or an entry in `needs`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from math import isclose
+from typing import Any, Final
+
+from raftsim.products.needs import Need
+from raftsim.products.programs import adapter_of
+from raftsim.scenario.language.read_cluster import SNAPSHOT
+from raftsim.scenario.language.simulated_only import only_simulated
+from raftsim.scenario.live.on_product import pre_vote_on, product_of, refusal
+from raftsim.scenario.model.client_group import ClientGroup
+from raftsim.scenario.model.conditions import Latency, Unavailable
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.operator_actions import Join
+from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
+from raftsim.sim.workload import Mix
+
+_PROBE_WRITES: Final = Mix("probe/", keys=1, gets=0, puts=1, cas=0, deletes=0)
+_PROBE_READS: Final = replace(_PROBE_WRITES, gets=1, puts=0)
+# Reads aren't retried. A retry keeps the start time of its first attempt, which would excuse an old value.
+_PROBES: Final = (
+    ClientGroup("probe_writer", count=2, mix=_PROBE_WRITES, rate=5.0),
+    ClientGroup("probe_any_server", count=2, mix=_PROBE_READS, rate=5.0, patience_s=0.0),
+    ClientGroup("probe_first_leader", count=2, mix=_PROBE_READS, rate=10.0, patience_s=0.0, sticky=True),
+)
+
+
+def skip_reason(scenario: Scenario) -> str:
+    """Return why the scenario can't run on its product, or "" if it can or has no product."""
+    if not scenario.on:
+        return ""
+    if unsupported := refusal(scenario):
+        return unsupported
+    if keys := only_simulated(scenario):
+        return f"live servers don't support {', '.join(keys)} (virtual time only)"
+    return "; ".join(_unmet_premises(scenario))
+
+
+def _unmet_premises(scenario: Scenario) -> Iterator[str]:
+    product = product_of(scenario.on)
+    for key, reason in _dropped_settings(scenario).items():
+        if key not in scenario.optional:
+            yield f"the scenario sets {key}, but {reason}"
+    for need in scenario.needs:
+        if need == Need.JOIN_FINDS_MOVED_SERVERS and scenario.cluster.retry_join:
+            continue
+        if difference := product.differences.get(need):
+            yield f"the scenario needs {need}, but {product.name} {difference}"
+    if _depends_on_timeouts(scenario) and not _keeps_timeouts(scenario):
+        yield f"the scenario depends on its exact timeouts, but {product.name} would use {_timeouts(scenario)}"
+    joins = [step.action for step in all_steps(scenario.steps) if isinstance(step.action, Join)]
+    if product.has_one_learner and any(len(join.names) > 1 and not join.voter for join in joins):
+        yield f"the scenario adds several non-voters at once, but {product.name} allows only one by default"
+
+
+def _dropped_settings(scenario: Scenario) -> dict[str, str]:
+    """Return the settings in the file that the product's servers won't have, each with the reason."""
+    cluster = scenario.cluster
+    settings = cluster.settings
+    product = product_of(scenario.on)
+    requested_and_actual: dict[str, tuple[object, object]] = {
+        "prevote": (settings.pre_vote, pre_vote_on(scenario)),
+        "check_quorum": (settings.check_quorum, True),
+        "stickiness": (settings.stickiness, True),
+        "lease_reads": (settings.lease_reads, False),
+        "fast_failover": (settings.fast_failover, product.has_fast_failover),
+        "own_timeout": (settings.own_timeout, product.own_timeout),
+        "leader_lease": (settings.leader_lease, product.leader_lease),
+        "raft_protocol": (cluster.raft_protocol, 3),
+    }
+    passed_on = {"autopilot", *_snapshot_settings(scenario)}
+    dropped = {}
+    for key in cluster.settings_given:
+        if key in requested_and_actual:
+            requested, actual = requested_and_actual[key]
+            if requested != actual:
+                dropped[key] = f"{product.name} runs with '{key}: {str(actual).lower()}'"
+        elif key not in passed_on:
+            dropped[key] = f"raftsim can't configure {product.name} with that value"
+    return dropped
+
+
+def _depends_on_timeouts(scenario: Scenario) -> bool:
+    clauses = [clause for condition in all_conditions(scenario) for clause in condition.clauses]
+    has_time_budget = any(isinstance(clause, Unavailable | Latency) for clause in clauses)
+    return Need.EXACT_TIMEOUTS in scenario.needs or (has_time_budget and "election" not in scenario.optional)
+
+
+def _min_timeout_s(scenario: Scenario) -> float:
+    return adapter_of(scenario.on).election_s(scenario.cluster.settings.election_timeout_min_s)
+
+
+def _keeps_timeouts(scenario: Scenario) -> bool:
+    settings = scenario.cluster.settings
+    min_s = _min_timeout_s(scenario)
+    return isclose(min_s, settings.election_timeout_min_s) and isclose(2 * min_s, settings.election_timeout_max_s)
+
+
+def _timeouts(scenario: Scenario) -> str:
+    min_s = _min_timeout_s(scenario)
+    return f"election timeouts of {min_s:g} to {2 * min_s:g} s"
+
+
+def _snapshot_settings(scenario: Scenario) -> dict[str, int]:
+    """Return the file's snapshot settings that the product accepts. That excludes 0, which selects a default."""
+    cluster = scenario.cluster
+    if adapter_of(scenario.on).snapshot_keys(scenario.on) is None:
+        return {}
+    values = {name: getattr(cluster.node_settings, name) for name in SNAPSHOT if name in cluster.settings_given}
+    return {name: value for name, value in values.items() if value}
+
+
+def product_config(scenario: Scenario) -> dict[str, Any]:
+    """Return the product's equivalents of the scenario's snapshot settings, by dotted configuration key."""
+    values = _snapshot_settings(scenario)
+    keys = adapter_of(scenario.on).snapshot_keys(scenario.on)
+    return keys.config(**values) if keys else {}
+
+
+def settings_on(scenario: Scenario) -> str:
+    """Describe the election timeouts that the product will use, and the optional settings that it ignores."""
+    text = f"{_timeouts(scenario)} and every 'within' multiplied by {adapter_of(scenario.on).slack:g}"
+    if ignored := _dropped_settings(scenario):
+        text += f" (ignored settings: {', '.join(ignored)})"
+    return text
+
+
+def with_probes(scenario: Scenario) -> Scenario:
+    """Add clients that detect stale reads. Some of them stay with the first leader, even after it's deposed."""
+    names = {group.name for group in scenario.clients}
+    return replace(scenario, clients=(*scenario.clients, *(probe for probe in _PROBES if probe.name not in names)))

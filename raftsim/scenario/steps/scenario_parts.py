@@ -1,0 +1,29 @@
+"""List a scenario's steps and conditions, including those inside `repeat`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from raftsim.scenario.model.conditions import Condition
+from raftsim.scenario.model.scenario_model import Scenario, Step
+from raftsim.scenario.steps.basic_actions import Check, Run, Until
+from raftsim.scenario.steps.run_phases import Repeat
+
+
+def all_steps(steps: Iterable[Step]) -> Iterator[Step]:
+    for step in steps:
+        if isinstance(step.action, Repeat):
+            yield from all_steps(step.action.steps)
+        else:
+            yield step
+
+
+def all_conditions(scenario: Scenario) -> Iterator[Condition]:
+    for step in all_steps(scenario.steps):
+        match step.action:
+            case Until(condition=condition):
+                yield condition
+            case Run(throughout=conditions) | Check(conditions=conditions):
+                yield from conditions
+    yield from scenario.always
+    yield from scenario.expect

@@ -1,0 +1,64 @@
+"""A model's product and version select its election rules, and those determine the predicted downtime."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.runner import play_simulated
+
+
+def predict(cluster, cause=Cause.CRASH, voters=3, zones=("",) * 3, head=""):
+    text = f"name: x\ncluster: {{election: [1s, 2s], {cluster}}}\n{head}\nsteps: [{{run: 1s}}]"
+    return predict_downtime(Failover(text, cause, voters, zones))
+
+
+@pytest.mark.parametrize(
+    ("cluster", "cause", "median_s"),
+    [
+        ("product: raftsim", Cause.CRASH, 0.0),
+        ("product: etcd", Cause.CRASH, 1.3),  # the first follower to time out wins
+        ("product: consul", Cause.CRASH, 1.9),  # both followers have to time out
+        ("product: consul, version: 1.7.3", Cause.CRASH, 2.9),  # and then they split the vote
+        ("product: nomad", Cause.CRASH, 2.9),  # the new leader waits for the dead server
+        ("product: nomad", Cause.TRANSFER, 0.0),
+    ],
+)
+def test_election_rules_determine_the_downtime(cluster, cause, median_s):
+    assert predict(cluster, cause).median_s == pytest.approx(median_s, abs=0.2)
+
+
+def test_links_between_zones_add_to_the_downtime():
+    nodes = "nodes: [{id: a, zone: eu}, {id: b, zone: us}]"
+    head = "network: {zones: {eu-us: {delay: 100ms}}}"
+    assert predict(nodes, Cause.TRANSFER, 2, ("eu", "us"), head).median_s > 0.4
+
+
+def test_there_is_no_prediction_without_a_quorum():
+    assert predict("product: etcd", zones=("", "")) is None
+
+
+def test_the_percentile_is_the_nearest_rank():
+    assert Downtime.of(range(100, 0, -1)) == (50.5, 95)
+
+
+def test_the_default_timeout_allows_for_a_slow_products_failover():
+    text = """
+        name: x
+        cluster: {product: consul, version: 1.7.3, heartbeat: 500ms, election: [5s, 10s]}
+        steps: [{until: {leader: one}}, {crash: leader}, {until: {leader: one}}]
+    """
+    report = play_simulated(parse(text, "x"), 1, print)
+    assert report.verdict == "pass"
+    assert report.virtual_s - report.taken[-1][1] > 10
+
+
+@pytest.mark.parametrize(("product", "verdict"), [("nomad", "pass"), ("etcd", "violated")])
+def test_a_leader_with_a_lease_steps_down_before_an_election_timeout(product, verdict):
+    text = f"""
+        name: x
+        cluster: {{product: {product}, election: [1s, 2s]}}
+        steps: [{{until: {{leader: one}}}}, {{isolate: leader}}, {{until: {{leader: none}}, within: 800ms}}]
+    """
+    assert play_simulated(parse(text, "x"), 1, print).verdict == verdict

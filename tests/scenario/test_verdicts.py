@@ -1,0 +1,40 @@
+"""A result says what was checked, and how long a step really waited."""
+
+from __future__ import annotations
+
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.runner import play_simulated, run
+from raftsim.scenario.simulated.sim_target import SimTarget
+from raftsim.scenario.verdicts import evidence
+
+
+def scenario_of(steps, rest=""):
+    return parse(f"name: x\nsteps: [{{until: {{leader: one}}}}, {steps}]\n{rest}", "x")
+
+
+def test_requests_that_nothing_verified_are_not_evidence():
+    checked, unchecked = evidence(play_simulated(scenario_of("{put: 3}, {get: {count: 2, every: 1ms}}"), 1, print))
+    assert checked == "Checked: 3 expectations"
+    assert "lost writes" in unchecked
+    assert "stale reads" in unchecked
+
+
+def test_read_backs_and_expected_values_are_counted():
+    scenario = scenario_of("{put: {count: 6, keys: 2}}, {put: x=1}, {get: x=1}", "expect: {acked: present}")
+    checked, _ = evidence(play_simulated(scenario, 1, print))
+    assert checked.endswith("7 acknowledged writes, by reading back 3 keys; the value of 1 read")
+
+
+def test_a_history_counts_its_completed_reads_and_writes():
+    report = play_simulated(scenario_of("{run: 2s}, {crash: all}, {run: 1s}", "clients: [{name: a}]"), 1, print)
+    functions = [operation.function for operation in report.histories["a"] if operation.returned is not None]
+    checked, unchecked = evidence(report)
+    assert checked.endswith(f"linearizability of {functions.count('get')} reads and {functions.count('put')} writes")
+    assert "stale reads" not in unchecked
+
+
+def test_a_timeout_includes_the_slack():
+    scenario = scenario_of("{until: {leader: none}, within: 1s}")
+    target = SimTarget(scenario, 1)
+    target.slack = 5.0
+    assert run(scenario, target, 1, print).problem.endswith("timed out after 5 s (1 s times 5)")
