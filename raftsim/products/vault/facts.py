@@ -66,7 +66,7 @@ def vault_product(title: str, program: str) -> Product:
         program=program,
         address_variable=f"{program.upper()}_ADDR",
         timeouts_source=f"{title} with performance_multiplier 5",
-        leader_setup_s=0.3,
+        leader_setup_s=0.6,
         waits_for_forwarded_requests=True,
         takeover_s=20.0,
         transfer_s=5.0,
